@@ -43,6 +43,8 @@ impl Configurations {
                 self.0.entry(0).or_default();
                 self.0.values_mut().for_each(|group| group.observe(node, saw));
             }
+            // Most of a history.
+            Observation::Append { .. } | Observation::Synced { .. } | Observation::Commit { .. } | Observation::Apply { .. } => {}
             _ => self.0.entry(0).or_default().observe(node, saw),
         }
     }

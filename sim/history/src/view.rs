@@ -67,8 +67,7 @@ impl View<'_> {
     ///
     /// # Panics
     /// When two packs judge one history.
-    pub fn once<T: Send + 'static>(&self, make: impl FnOnce(&mut dyn Iterator<Item = &Entry>) -> T) -> &T {
-        let make = || make(&mut self.entries().map(|(_, entry)| entry));
+    pub fn once<T: Send + 'static>(&self, make: impl FnOnce() -> T) -> &T {
         self.of_pack.get_or_init(|| Box::new(make())).downcast_ref().expect("one pack judges a history")
     }
 }
@@ -135,11 +134,12 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
 
     /// Every operation with its end, in order of invocation.
     pub fn ops(&self) -> &[CompletedOp<O, A>] {
-        self.ops.get_or_init(|| self.put_together())
+        self.ops.get_or_init(|| self.to_ops())
     }
 
-    fn put_together(&self) -> Vec<CompletedOp<O, A>> {
-        let mut ops: Vec<CompletedOp<O, A>> = Vec::new();
+    /// The same, made anew: for a caller that changes them.
+    pub fn to_ops(&self) -> Vec<CompletedOp<O, A>> {
+        let mut ops: Vec<CompletedOp<O, A>> = Vec::with_capacity(self.asks().count());
         let mut open: BTreeMap<OpId, usize> = BTreeMap::new();
         for (at, entry) in self.entries.iter().enumerate() {
             let (id, end, position) = match &entry.what {

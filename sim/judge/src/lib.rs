@@ -4,6 +4,7 @@
 //! says `valid`, `invalid` with a witness, or `unknown` with a reason; never nothing, never by default.
 
 mod available;
+mod by_index;
 mod disk_errors;
 mod judge;
 mod liveness;
@@ -13,6 +14,7 @@ mod prompt;
 mod replicas_equal;
 mod verdict;
 
+pub use by_index::ByIndex;
 pub use judge::{Judged, judge};
 pub use model::{by_model, by_model_of, unexplained};
 pub use verdict::{Judgement, Verdict, Witness, merge};

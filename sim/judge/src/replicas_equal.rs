@@ -4,7 +4,7 @@
 //! that it installs, and after a restart; at the end, a hash over its whole store. What it cannot see:
 //! an index that only one node ever applied, and a collision of hashes.
 
-use crate::{Checker, Verdict};
+use crate::{Checker, Verdict, by_index::ByIndex};
 use squall_history::{NodeId, Observation, SimTime, View};
 use std::collections::BTreeMap;
 
@@ -19,12 +19,12 @@ pub(crate) const CHECKER: Checker = Checker {
 
 #[derive(Default)]
 struct Seen {
-    states: BTreeMap<u64, (u32, NodeId)>,
+    states: ByIndex<(u32, NodeId)>,
 }
 
 impl Seen {
     fn state(&mut self, at: SimTime, node: NodeId, index: u64, state: u32) -> Option<Verdict> {
-        let (first, by) = *self.states.entry(index).or_insert((state, node));
+        let (first, by) = *self.states.get_or_insert(index, (state, node));
         (first != state).then(|| {
             let now = if by == node { "now".to_string() } else { node.to_string() };
             let text = format!("after index {index}, {by} held state {first:08x} and {now} holds {state:08x}");

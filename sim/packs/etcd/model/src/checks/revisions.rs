@@ -134,12 +134,12 @@ fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
     for (op, told_at, seen_at, kvs) in ranged.chain(shown) {
         for kv in kvs {
             let (Some(revision), Some(made)) = (kv.revision, kv.made) else { continue };
-            let says = format!("{op} says that {} was written at revision {revision}, {made}", kv.key);
+            let says = format_args!("{op} says that {} was written at revision {revision}, {made}", kv.key);
             if let Some(seen_at) = seen_at.filter(|at| revision > *at) {
                 return Some(wrong("from-the-future", told_at, vec![op], format!("{says}, and was answered at revision {seen_at}")));
             }
             if made.version == 0 || made.created > revision || (made.version == 1) != (made.created == revision) {
-                return Some(wrong("version", told_at, vec![op], says));
+                return Some(wrong("version", told_at, vec![op], says.to_string()));
             }
             if let Some((writer, told)) = elsewhere(&kv.key, &kv.value, revision) {
                 let text = format!("{says}, and {writer}, which wrote that, was told of revision {told}");

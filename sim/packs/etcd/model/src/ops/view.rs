@@ -42,12 +42,18 @@ struct Shard {
 
 impl Known {
     fn of<'v>(view: &'v squall_history::View<'_>) -> &'v Known {
-        view.once(|entries| Known { entries: Known::typed(entries), ops: Arc::default(), shards: OnceLock::new() })
+        view.once(|| Known { entries: Known::typed(view), ops: Arc::default(), shards: OnceLock::new() })
     }
 
-    fn typed(entries: &mut dyn Iterator<Item = &squall_history::Entry>) -> Option<Vec<Entry>> {
+    fn typed(view: &squall_history::View<'_>) -> Option<Vec<Entry>> {
         let concerns = |entry: &&squall_history::Entry| !matches!(&entry.what, EntryKind::Node { saw, .. } if shard::is_of_a_log(saw));
-        entries.filter(concerns).map(squall_history::Entry::typed).collect()
+        let entries = || view.entries().map(|(_, entry)| entry).filter(concerns);
+        // Counted first: what grows is there twice while it is moved.
+        let mut typed = Vec::with_capacity(entries().count());
+        for entry in entries() {
+            typed.push(entry.typed()?);
+        }
+        Some(typed)
     }
 }
 
@@ -140,7 +146,7 @@ impl<'h> View<'h> {
 
     fn operations(&self) -> &Operations {
         self.ops.get_or_init(|| {
-            let mut all = self.plain.ops().to_vec();
+            let mut all = self.plain.to_ops();
             all.iter_mut().for_each(spread::without_session);
             let ranges = |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });
             if !all.iter().any(ranges) {

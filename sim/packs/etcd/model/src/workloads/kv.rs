@@ -8,7 +8,7 @@ use squall_scenario::{
     values::{Number, Probability, Seed},
     workloads::{Asks, Clients, Keys, Kind, Loop, Mix, Mixed, OpSource, Pace, asks, source},
 };
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::LazyLock};
 
 arguments! {
     /// How many ask, how fast.
@@ -72,6 +72,9 @@ const PAST: u64 = 300;
 
 /// The length of a large value: it spans two to four disk sectors.
 const LARGE: std::ops::RangeInclusive<u64> = 600..=1800;
+
+/// What makes a value large. No two pieces of it look alike: a misplaced or stale sector shows.
+static FILLER: LazyLock<String> = LazyLock::new(|| (0..LARGE.end() / 2).map(|i| format!("{i:x}.")).collect());
 
 impl Kind for Kv {
     const NAME: &'static str = "kv";
@@ -173,12 +176,9 @@ impl Source {
         if draws.ratio(u64::from(self.writes.large.numerator), u64::from(self.writes.large.denominator)) {
             let length = draws.in_range(LARGE) as usize;
             value.push('~');
-            // No two pieces of it look alike: a misplaced or stale sector shows.
-            for i in 0.. {
-                if value.len() >= length {
-                    break;
-                }
-                value.push_str(&format!("{i:x}."));
+            // Up to the end of a piece.
+            if let Some(last) = length.checked_sub(value.len() + 1) {
+                value.push_str(&FILLER[..=last + FILLER[last..].find('.').expect("each piece ends with a dot")]);
             }
         }
         value

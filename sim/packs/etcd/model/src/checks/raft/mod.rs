@@ -25,6 +25,7 @@ mod node;
 use crate::checks::{Checker, Verdict};
 use node::{Log, NodeState, Removed};
 use squall_history::{BootData, DiskHealth, EntryKind, LogMark, NodeId, Observation, Role, SimTime, View};
+use squall_judge::ByIndex;
 use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -83,12 +84,12 @@ struct Known {
 struct Raft {
     leaders: BTreeMap<u64, NodeId>,
     nodes: BTreeMap<NodeId, NodeState>,
-    /// By (index, term).
-    entries: BTreeMap<(u64, u64), Known>,
+    /// By term, then by index.
+    entries: BTreeMap<u64, ByIndex<Known>>,
     /// The sets of voters, by (index, term).
     memberships: BTreeMap<(u64, u64), Vec<Vec<u64>>>,
     /// By index: the term and who said so first.
-    committed: BTreeMap<u64, (u64, NodeId)>,
+    committed: ByIndex<(u64, NodeId)>,
     /// When what is looked at was told.
     now: SimTime,
 }
@@ -134,9 +135,9 @@ impl Raft {
                 let (needless, now) = (self.needless(id, from), self.now);
                 let node = self.nodes.entry(id).or_default();
                 (node.needless_since, node.needless) = (needless.as_ref().map(|_| now), needless);
-                let gone = node.log.from(from).find(|mark| self.committed.get(&mark.0).is_some_and(|(term, _)| *term == mark.1));
-                if let Some(LogMark(index, term, _)) = gone {
-                    let by = self.committed[&index].1;
+                let committed = |LogMark(index, term, _)| Some((index, *self.committed.get(index).filter(|first| first.0 == term)?));
+                let gone = node.log.from(from).find_map(committed);
+                if let Some((index, (term, by))) = gone {
                     // A leader's snapshot may follow, which has it: openraft makes room for that first.
                     let text = format!("{id} removed its entry of term {term} at index {index}, which {by} had committed");
                     node.removed = Some(Removed { index, term, durable: node.durable >= Some(index), text });
@@ -160,7 +161,7 @@ impl Raft {
                     return Err(("committed-lost", format!("{}; it started anew without it", missing.text)));
                 }
                 node.jump(id, *index)?;
-                let committed = |at: &(u64, u64)| self.committed.get(&at.0).is_some_and(|(term, _)| *term == at.1);
+                let committed = |at: &(u64, u64)| self.committed.get(at.0).is_some_and(|(term, _)| *term == at.1);
                 let known = self.memberships.range(..=(*index, u64::MAX)).rev().find(|(at, _)| committed(at));
                 node.jump_membership(*index, known.map(|((at, _), voters)| (*at, voters.clone())));
                 self.agree(id, *index, *term)
@@ -213,7 +214,7 @@ impl Raft {
             return Err(("election-safety", format!("{first} and {id} both became leader of term {term}")));
         }
         let log: &Log = &self.nodes[&id].log;
-        if let Some((&index, &(committed, by))) = self.committed.last_key_value()
+        if let Some(&(index, (committed, by))) = self.committed.last()
             && committed < term
             && !log.covers(index, committed)
         {
@@ -243,7 +244,7 @@ impl Raft {
         }
         let log = &mut self.nodes.entry(id).or_default().log;
         for mark in entries {
-            if let Some(&(term, by)) = self.committed.get(&mark.0).filter(|(term, by)| *by == id && *term != mark.1) {
+            if let Some(&(term, by)) = self.committed.get(mark.0).filter(|(term, by)| *by == id && *term != mark.1) {
                 let text = format!("{by} committed an entry of term {term} at index {}, and puts one of term {} there", mark.0, mark.1);
                 return Err(("committed-overwritten", text));
             }
@@ -256,7 +257,7 @@ impl Raft {
         let behind = entries.last().and_then(|last| log.at(last.0.saturating_add(1)));
         for LogMark(index, term, hash) in entries.iter().copied().chain(behind) {
             let before = index.checked_sub(1).and_then(|i| log.term_at(i));
-            let known = self.entries.entry((index, term)).or_insert(Known { hash, before, by: id });
+            let known = self.entries.entry(term).or_default().get_or_insert(index, Known { hash, before, by: id });
             if known.hash != hash {
                 let who = both(known.by, id);
                 let text = format!("{who} different entries of term {term} at index {index}");
@@ -281,7 +282,7 @@ impl Raft {
     fn commit(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
         let newly = self.nodes.entry(id).or_default().commit(id, index)?;
         // With a later one, it was committed long ago.
-        if self.committed.range(index..).next().is_none() {
+        if self.committed.last().is_none_or(|(last, _)| *last < index) {
             if let Some(leads) = self.nodes[&id].leads.filter(|leads| *leads != term) {
                 let text = format!(
                     "{id} leads term {leads} and committed index {index}, whose entry is of term {term}: a leader's commit moves by entries of \
@@ -322,7 +323,7 @@ impl Raft {
     }
 
     fn agree(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
-        let (first, by) = *self.committed.entry(index).or_insert((term, id));
+        let (first, by) = *self.committed.get_or_insert(index, (term, id));
         if first != term {
             let (then, whose) = if by == id { (" before", "now".to_string()) } else { ("", id.to_string()) };
             let text = format!("at index {index}, {by} committed an entry of term {first}{then} and {whose} one of term {term}");

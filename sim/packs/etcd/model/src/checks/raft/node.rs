@@ -2,33 +2,34 @@
 
 use super::Broken;
 use squall_history::{LogMark, NodeId, SimTime};
+use squall_judge::ByIndex;
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 /// A node's log, as its own observations make it.
 #[derive(Default)]
 pub(super) struct Log {
-    entries: BTreeMap<u64, LogMark>,
+    entries: ByIndex<LogMark>,
     /// The last index that was dropped from the head, and its term.
     purged: Option<(u64, u64)>,
 }
 
 impl Log {
     pub(super) fn put(&mut self, mark: LogMark) {
-        self.entries.insert(mark.0, mark);
+        *self.entries.get_or_insert(mark.0, mark) = mark;
     }
 
     /// The last index, of an entry or of what was purged.
     pub(super) fn last(&self) -> Option<u64> {
-        self.entries.last_key_value().map(|(index, _)| *index).max(self.purged.map(|(upto, _)| upto))
+        self.entries.last().map(|(index, _)| *index).max(self.purged.map(|(upto, _)| upto))
     }
 
     pub(super) fn at(&self, index: u64) -> Option<LogMark> {
-        self.entries.get(&index).copied()
+        self.entries.get(index).copied()
     }
 
     pub(super) fn term_at(&self, index: u64) -> Option<u64> {
         let purged = self.purged.filter(|(upto, _)| *upto == index).map(|(_, term)| term);
-        self.entries.get(&index).map(|mark| mark.1).or(purged)
+        self.entries.get(index).map(|mark| mark.1).or(purged)
     }
 
     /// Whether the committed entry at `index` is in the log, or was compacted into a snapshot.
@@ -37,11 +38,11 @@ impl Log {
     }
 
     pub(super) fn from(&self, index: u64) -> impl Iterator<Item = LogMark> + '_ {
-        self.entries.range(index..).map(|(_, mark)| *mark)
+        self.entries.values_from(index).copied()
     }
 
     pub(super) fn purge(&mut self, upto: u64, term: u64) {
-        self.entries = self.entries.split_off(&(upto + 1));
+        self.entries.purge(upto);
         self.purged = Some((upto, term));
     }
 }
@@ -146,9 +147,9 @@ impl NodeState {
         let kept = |index: u64, mark: &LogMark| {
             self.log.purged.is_some_and(|(purged, _)| index <= purged) || self.log.term_at(index) == Some(mark.1)
         };
-        let lost = log.entries.range(..=upto).find(|(index, mark)| !kept(**index, mark));
-        let Some((index, mark)) = lost else { return Ok(()) };
-        let now = self.log.term_at(*index).map_or("nothing".to_string(), |term| format!("an entry of term {term}"));
+        let lost = log.from(0).take_while(|mark| mark.0 <= *upto).find(|mark| !kept(mark.0, mark));
+        let Some(mark @ LogMark(index, ..)) = lost else { return Ok(()) };
+        let now = self.log.term_at(index).map_or("nothing".to_string(), |term| format!("an entry of term {term}"));
         let text = format!(
             "{id} told that its log was durable up to index {upto}, and found {now} at index {index} when it started again, where an entry of term {} was",
             mark.1
@@ -259,7 +260,7 @@ impl NodeState {
         if let Some(committed) = self.committed.filter(|c| from <= *c) {
             return Err(("committed-truncated", format!("{id} removed its log from index {from} on, but had committed up to {committed}")));
         }
-        drop(self.log.entries.split_off(&from));
+        self.log.entries.truncate(from);
         drop(self.memberships.split_off(&from));
         self.durable = self.durable.min(from.checked_sub(1));
         Ok(())
