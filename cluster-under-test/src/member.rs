@@ -121,6 +121,28 @@ pub(crate) fn peer_addr(urls: &str) -> Option<SocketAddr> {
     urls.split(',').next().and_then(|url| url_addr(url).ok())
 }
 
+/// A member's peer URLs, as Raft keeps them. Cheap to clone: a follower's core clones its leader's at every step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PeerUrls(std::sync::Arc<(String, Option<SocketAddr>)>);
+
+impl PeerUrls {
+    pub(crate) fn new(urls: impl Into<String>) -> PeerUrls {
+        let urls = urls.into();
+        let addr = peer_addr(&urls);
+        PeerUrls((urls, addr).into())
+    }
+
+    /// The URLs, with commas between them.
+    pub(crate) fn urls(&self) -> &str {
+        &self.0.0
+    }
+
+    /// Where the member is dialled.
+    pub(crate) fn addr(&self) -> Option<SocketAddr> {
+        self.0.1
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -13,13 +13,15 @@ use std::collections::{BTreeMap, BTreeSet};
 impl Store {
     /// Everything, for a snapshot. `meta` is left for the caller.
     pub fn to_snapshot(&self) -> internal::Snapshot {
+        let mut versions = Vec::with_capacity(self.keys.values().map(Vec::len).sum());
+        versions.extend(self.versions().map(|(key, version)| version.to_wire(key)));
         let mut snapshot = internal::Snapshot {
             format: 1,
             meta: None,
             revision: self.revision,
             compacted: self.compacted,
             chain: self.chain,
-            versions: self.versions().map(|(key, version)| version.to_wire(key)).collect(),
+            versions,
             leases: self.leases.iter().map(|(id, lease)| internal::Lease { id: *id, ttl: lease.ttl, grant: lease.grant }).collect(),
             grants: self.grants,
             members: self.members.values().cloned().collect(),

@@ -6,14 +6,12 @@ use super::{
     start::{LOOK_FOR_SPACE, open},
 };
 use crate::{
+    member::PeerUrls,
     observe::Observer,
     raft::{Heard, LogReader, Peers, Raft, RaftService, Told, Wires},
     service::{Channels, Parts, Replica},
 };
-use openraft::{
-    BasicNode,
-    errors::{InitializeError, RaftError},
-};
+use openraft::errors::{InitializeError, RaftError};
 use openraft_rt::WatchReceiver as _;
 use squall_env::{Disk as _, Env};
 use std::{
@@ -67,7 +65,7 @@ impl<E: Env> Group<E> {
             .await
             .map_err(|e| StartError::Raft(e.to_string()))?;
         if pristine && config.founding {
-            let members: BTreeMap<u64, BasicNode> = config.members.iter().map(|(id, urls)| (*id, BasicNode::new(urls))).collect();
+            let members: BTreeMap<u64, PeerUrls> = config.members.iter().map(|(id, urls)| (*id, PeerUrls::new(urls))).collect();
             match raft.initialize(members).await {
                 // A peer was quicker, and its leader has reached us already.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}

@@ -2,7 +2,7 @@
 
 use crate::{
     Bug,
-    member::{self, request},
+    member::request,
     pb::peer::{MembersRequest, peer_client::PeerClient},
     service::{Members, Replica, move_leader},
 };
@@ -92,5 +92,5 @@ fn others<E: Env>(replica: &Replica<E>) -> Vec<SocketAddr> {
     let applying = replica.machine.applying();
     let membership = applying.membership.membership();
     let others = membership.nodes().filter(|(id, _)| **id != replica.id && membership.get_node(&replica.id).is_some());
-    others.filter_map(|(_, node)| member::peer_addr(&node.addr)).collect()
+    others.filter_map(|(_, node)| node.addr()).collect()
 }

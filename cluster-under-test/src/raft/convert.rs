@@ -1,9 +1,9 @@
 //! openraft's types to protobuf and back. An absent message is an absent Option.
 
 use super::types::{Command, Types};
-use crate::{observe::LogMark, pb::raft as pb};
+use crate::{member::PeerUrls, observe::LogMark, pb::raft as pb};
 use openraft::{
-    BasicNode, EntryPayload, Membership, StoredMembership,
+    EntryPayload, Membership, StoredMembership,
     raft::{AppendEntriesRequest, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse},
     type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, VoteOf},
 };
@@ -45,15 +45,15 @@ fn required_vote<E: Env>(vote: &Option<pb::VoteState>) -> Result<Vote<E>, Status
     vote.as_ref().map(vote_from::<E>).ok_or_else(|| missing("vote"))
 }
 
-pub fn membership_to(membership: &Membership<u64, BasicNode>) -> pb::Membership {
+pub fn membership_to(membership: &Membership<u64, PeerUrls>) -> pb::Membership {
     let configs = membership.get_joint_config().iter().map(|c| pb::membership::Config { voters: c.iter().copied().collect() });
-    let nodes = membership.nodes().map(|(id, node)| pb::membership::Node { id: *id, addr: node.addr.clone() });
+    let nodes = membership.nodes().map(|(id, node)| pb::membership::Node { id: *id, addr: node.urls().to_string() });
     pb::Membership { configs: configs.collect(), nodes: nodes.collect() }
 }
 
-pub fn membership_from(membership: &pb::Membership) -> Result<Membership<u64, BasicNode>, Status> {
+pub fn membership_from(membership: &pb::Membership) -> Result<Membership<u64, PeerUrls>, Status> {
     let configs: Vec<BTreeSet<u64>> = membership.configs.iter().map(|c| c.voters.iter().copied().collect()).collect();
-    let nodes: BTreeMap<u64, BasicNode> = membership.nodes.iter().map(|n| (n.id, BasicNode::new(&n.addr))).collect();
+    let nodes: BTreeMap<u64, PeerUrls> = membership.nodes.iter().map(|n| (n.id, PeerUrls::new(&n.addr))).collect();
     Membership::new(configs, nodes).map_err(|e| Status::invalid_argument(format!("raft message with a bad membership: {e}")))
 }
 

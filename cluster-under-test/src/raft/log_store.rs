@@ -156,14 +156,15 @@ impl<E: Env> LogStore<E> {
     /// openraft takes a snapshot for committed when it begins to install it, and appends what comes after. A log with a
     /// hole must not be acknowledged: the snapshot is durable first, and the log says that it covers the hole.
     async fn close_the_gap(&mut self, first: u64) -> Result<(), io::Error> {
-        let Some(machine) = self.machine.clone() else { return Ok(()) };
         let end = locked(&self.cache).last().map_or(0, |id| id.index + 1);
         if first <= end {
             return Ok(());
         }
+        let Some(machine) = self.machine.clone() else { return Ok(()) };
         loop {
             if let Some(id) = machine.durable_snapshot().filter(|id| id.index + 1 >= first) {
-                return self.purge(id).await;
+                // Boxed, since it is rare: openraft's core copies the room for the future of `append` several times at each step.
+                return Box::pin(self.purge(id)).await;
             }
             E::sleep(LOOK_AGAIN).await;
         }

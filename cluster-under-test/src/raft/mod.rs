@@ -6,6 +6,7 @@ pub(crate) mod convert;
 mod handle;
 mod log_store;
 mod long;
+mod mpsc;
 mod network;
 mod pipeline;
 mod progress;

@@ -16,13 +16,13 @@ use super::{
 };
 use crate::Bug;
 use crate::{
-    member::{channel_options, of_group, peer_addr, request},
+    member::{PeerUrls, channel_options, of_group, request},
     pb::raft::{self as pb, raft_client::RaftClient},
 };
 use bytes::Bytes;
 use futures_util::{Stream, stream};
 use openraft::{
-    BasicNode, OptionalSend, RaftNetworkFactory, RaftNetworkV2,
+    OptionalSend, RaftNetworkFactory, RaftNetworkV2,
     base::{BoxFuture, BoxStream},
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError},
     network::{RPCOption, stream_append_sequential},
@@ -107,10 +107,10 @@ pub(crate) struct Peers<E: Env> {
 }
 
 impl<E: Env> Peers<E> {
-    fn peer(&self, node: &BasicNode, heartbeat: bool) -> Peer<E> {
+    fn peer(&self, node: &PeerUrls, heartbeat: bool) -> Peer<E> {
         // The planted bug has a connection of its own, or the heartbeats on it would find out its death.
         let endless = E::bug(Bug::RpcWithoutDeadline) && !heartbeat;
-        let addr = peer_addr(&node.addr).expect("a member's address is checked before it is one");
+        let addr = node.addr().expect("a member's address is checked before it is one");
         let (patience, pipeline) = if endless { (FOR_EVER, 1) } else { (self.patience, PIPELINE) };
         let client = RaftClient::new(of_group(self.wires.to(addr, endless), self.group));
         let again = Again { addr, client: RaftClient::new(of_group(self.wires.twin(addr), self.group)) };
@@ -134,11 +134,11 @@ impl<E: Env> Peers<E> {
 impl<E: Env> RaftNetworkFactory<Types<E>> for Peers<E> {
     type Network = Peer<E>;
 
-    async fn new_client(&mut self, _target: u64, node: &BasicNode) -> Peer<E> {
+    async fn new_client(&mut self, _target: u64, node: &PeerUrls) -> Peer<E> {
         self.peer(node, false)
     }
 
-    async fn new_heartbeat_client(&mut self, _target: u64, node: &BasicNode) -> Peer<E> {
+    async fn new_heartbeat_client(&mut self, _target: u64, node: &PeerUrls) -> Peer<E> {
         self.peer(node, true)
     }
 }
@@ -250,7 +250,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             timer: None,
             over: false,
         };
-        let output = stream::unfold(pipeline, |mut pipeline| async move { pipeline.next().await.map(|item| (item, pipeline)) });
+        let output = stream::unfold(Box::new(pipeline), |mut pipeline| async move { pipeline.next().await.map(|item| (item, pipeline)) });
         Box::pin(async move { Ok(Box::pin(output) as BoxStream<'s, _>) })
     }
 

@@ -26,7 +26,8 @@ impl Change {
 
 /// The last changes of a store, whole revisions.
 pub(crate) struct Recent {
-    changes: VecDeque<Change>,
+    /// Boxed: the ring has room for twice as many, and is moved when it grows.
+    changes: VecDeque<Box<Change>>,
     bytes: usize,
     /// Every change from this revision on is here.
     from: i64,
@@ -48,7 +49,7 @@ impl Recent {
         for KeyChange { key, version, before } in store.changes(revision) {
             let change = Change { key: key.clone(), version: version.clone(), before: before.cloned() };
             self.bytes += change.bytes();
-            self.changes.push_back(change);
+            self.changes.push_back(Box::new(change));
         }
         while self.changes.len() > CHANGES_MAX || self.bytes > BYTES_MAX {
             let Some(oldest) = self.changes.front().map(|c| c.version.mod_revision) else { return };
@@ -70,7 +71,7 @@ impl Recent {
     ) -> Result<(), i64> {
         if from >= self.from {
             let first = self.changes.partition_point(|c| c.version.mod_revision < from);
-            let changes = self.changes.range(first..).map(|Change { key, version, before }| {
+            let changes = self.changes.range(first..).map(Box::as_ref).map(|Change { key, version, before }| {
                 let before = before.as_ref().filter(|_| version.mod_revision > floor);
                 KeyChange { key, version, before }
             });

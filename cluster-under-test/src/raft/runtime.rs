@@ -1,8 +1,8 @@
 //! openraft's `AsyncRuntime` on an Env.
 
-use super::watch::OrderedWatch;
+use super::{mpsc::LockedMpsc, watch::OrderedWatch};
 use openraft_rt::{AsyncRuntime, OptionalSend};
-use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot};
+use openraft_rt_tokio::{TokioMutex, TokioOneshot};
 use squall_env::{Elapsed, Env, JoinError, LocalInstant, Timeout, timeout, timeout_at};
 use std::{
     cell::Cell,
@@ -120,7 +120,7 @@ impl<E: Env> AsyncRuntime for RaftRuntime<E> {
     type TimeoutError = Elapsed;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = Timeout<E, T>;
     type ThreadLocalRng = rand_chacha::ChaCha8Rng;
-    type Mpsc = TokioMpsc;
+    type Mpsc = LockedMpsc;
     type Watch = OrderedWatch;
     type Oneshot = TokioOneshot;
     type Mutex<T: OptionalSend + 'static> = TokioMutex<T>;

@@ -99,7 +99,7 @@ pub(super) fn seal(snapshot: &internal::Snapshot) -> Bytes {
     let mut sealed = Vec::with_capacity(length + HEAD);
     sealed.extend_from_slice(&[0; 4]);
     sealed.extend_from_slice(&(length as u64).to_le_bytes());
-    snapshot.encode(&mut sealed).expect("a Vec has room");
+    snapshot.encode_raw(&mut sealed);
     let sum = crc32c::crc32c(&sealed[HEAD..]);
     sealed[..4].copy_from_slice(&sum.to_le_bytes());
     Bytes::from(sealed)

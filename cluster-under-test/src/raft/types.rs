@@ -1,9 +1,10 @@
 //! openraft's type configuration, generic over the Env: written by hand, the macro cannot be.
 
 use super::runtime::RaftRuntime;
+use crate::member::PeerUrls;
 use crate::mvcc::Applied;
 use bytes::Bytes;
-use openraft::{BasicNode, EntryPayload, OptionalSend};
+use openraft::{EntryPayload, OptionalSend};
 use squall_env::Env;
 use std::{fmt, marker::PhantomData};
 
@@ -95,11 +96,11 @@ impl<E: Env> openraft::RaftTypeConfig for Types<E> {
     type D = Command;
     type R = CommandReply;
     type NodeId = u64;
-    type Node = BasicNode;
+    type Node = PeerUrls;
     type Term = u64;
     type LeaderId = LeaderId;
     type Vote = openraft::impls::Vote<LeaderId>;
-    type Payload = EntryPayload<Command, u64, BasicNode>;
+    type Payload = EntryPayload<Command, u64, PeerUrls>;
     type Entry = openraft::Entry<CommittedLeaderId, Self::Payload>;
     type AsyncRuntime = RaftRuntime<E>;
     type Responder<T>

@@ -6,9 +6,12 @@
 use openraft_rt::{OptionalSend, OptionalSync, watch};
 use smallvec::SmallVec;
 use std::{
-    future::poll_fn,
-    sync::{Arc, Mutex, MutexGuard, RwLock, RwLockReadGuard},
-    task::{Poll, Waker},
+    future::{Future, poll_fn},
+    sync::{
+        Arc, Mutex, MutexGuard, RwLock, RwLockReadGuard,
+        atomic::{AtomicU64, Ordering},
+    },
+    task::{Context, Poll, Waker},
 };
 
 /// The family of these channels.
@@ -27,10 +30,6 @@ struct Turn {
 type Woken = SmallVec<[Waker; 4]>;
 
 impl Turn {
-    fn take_wakers(&mut self) -> Woken {
-        self.wakers.iter_mut().filter_map(|(_, waker)| waker.take()).collect()
-    }
-
     fn wakes(&mut self, id: u64, waker: &Waker) {
         match self.wakers.binary_search_by_key(&id, |(id, _)| *id) {
             Ok(at) => match &mut self.wakers[at].1 {
@@ -45,6 +44,8 @@ impl Turn {
 struct Shared<T> {
     value: RwLock<T>,
     turn: Mutex<Turn>,
+    /// How often the wakers were taken. Written under the lock only.
+    wakings: AtomicU64,
 }
 
 impl<T> Shared<T> {
@@ -56,20 +57,33 @@ impl<T> Shared<T> {
         self.value.read().expect("a writer of the watched value does not panic")
     }
 
-    fn changed(&self) {
-        let wakers = {
-            let mut turn = self.turn();
-            turn.version += 1;
-            turn.take_wakers()
-        };
+    fn wake_all(&self, mut turn: MutexGuard<'_, Turn>) {
+        if turn.wakers.is_empty() {
+            return;
+        }
+        self.wakings.fetch_add(1, Ordering::Release);
+        let wakers: Woken = turn.wakers.iter_mut().filter_map(|(_, waker)| waker.take()).collect();
+        drop(turn);
         wakers.into_iter().for_each(Waker::wake);
+    }
+
+    fn changed(&self) {
+        let mut turn = self.turn();
+        turn.version += 1;
+        self.wake_all(turn);
     }
 
     fn subscribe(self: &Arc<Self>, seen: Option<u64>) -> OrderedReceiver<T> {
         let mut turn = self.turn();
         turn.subscriptions += 1;
         turn.receivers += 1;
-        OrderedReceiver { shared: self.clone(), id: turn.subscriptions, seen: seen.unwrap_or(turn.version) }
+        OrderedReceiver {
+            shared: self.clone(),
+            id: turn.subscriptions,
+            seen: seen.unwrap_or(turn.version),
+            waits_since: None,
+            waker: Waker::noop().clone(),
+        }
     }
 }
 
@@ -85,15 +99,11 @@ impl<T> Clone for OrderedSender<T> {
 
 impl<T> Drop for OrderedSender<T> {
     fn drop(&mut self) {
-        let wakers = {
-            let mut turn = self.0.turn();
-            turn.senders -= 1;
-            if turn.senders > 0 {
-                return;
-            }
-            turn.take_wakers()
-        };
-        wakers.into_iter().for_each(Waker::wake);
+        let mut turn = self.0.turn();
+        turn.senders -= 1;
+        if turn.senders == 0 {
+            self.0.wake_all(turn);
+        }
     }
 }
 
@@ -102,6 +112,31 @@ pub struct OrderedReceiver<T> {
     shared: Arc<Shared<T>>,
     id: u64,
     seen: u64,
+    /// After how many wakings it left a waker last, and which one.
+    waits_since: Option<u64>,
+    waker: Waker,
+}
+
+impl<T> OrderedReceiver<T> {
+    /// Whether nothing has happened since this task asked last. Mostly so: a task waits for several things.
+    fn still_waits(&self, cx: &Context<'_>) -> bool {
+        self.waits_since == Some(self.shared.wakings.load(Ordering::Acquire)) && self.waker.will_wake(cx.waker())
+    }
+
+    fn poll_locked(&mut self, cx: &Context<'_>) -> Poll<Result<(), watch::RecvError>> {
+        let mut turn = self.shared.turn();
+        if turn.version != self.seen {
+            self.seen = turn.version;
+            return Poll::Ready(Ok(()));
+        }
+        if turn.senders == 0 {
+            return Poll::Ready(Err(watch::RecvError(())));
+        }
+        turn.wakes(self.id, cx.waker());
+        self.waker.clone_from(cx.waker());
+        self.waits_since = Some(self.shared.wakings.load(Ordering::Relaxed));
+        Poll::Pending
+    }
 }
 
 impl<T> Clone for OrderedReceiver<T> {
@@ -128,7 +163,7 @@ impl watch::Watch for OrderedWatch {
 
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (OrderedSender<T>, OrderedReceiver<T>) {
         let turn = Turn { version: 0, subscriptions: 0, receivers: 0, senders: 1, wakers: Vec::new() };
-        let shared = Arc::new(Shared { value: RwLock::new(init), turn: Mutex::new(turn) });
+        let shared = Arc::new(Shared { value: RwLock::new(init), turn: Mutex::new(turn), wakings: AtomicU64::new(0) });
         let receiver = shared.subscribe(Some(0));
         (OrderedSender(shared), receiver)
     }
@@ -165,21 +200,8 @@ impl<T: OptionalSend + OptionalSync> watch::WatchSender<OrderedWatch, T> for Ord
 }
 
 impl<T: OptionalSend + OptionalSync> watch::WatchReceiver<OrderedWatch, T> for OrderedReceiver<T> {
-    async fn changed(&mut self) -> Result<(), watch::RecvError> {
-        let Self { shared, id, seen } = self;
-        poll_fn(|cx| {
-            let mut turn = shared.turn();
-            if turn.version != *seen {
-                *seen = turn.version;
-                return Poll::Ready(Ok(()));
-            }
-            if turn.senders == 0 {
-                return Poll::Ready(Err(watch::RecvError(())));
-            }
-            turn.wakes(*id, cx.waker());
-            Poll::Pending
-        })
-        .await
+    fn changed(&mut self) -> impl Future<Output = Result<(), watch::RecvError>> + Send {
+        poll_fn(|cx| if self.still_waits(cx) { Poll::Pending } else { self.poll_locked(cx) })
     }
 
     fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {

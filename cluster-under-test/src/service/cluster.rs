@@ -11,6 +11,7 @@ use super::{
 use crate::Bug;
 use crate::{
     member,
+    member::PeerUrls,
     pb::{
         etcdserverpb::{
             Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse, MemberPromoteRequest,
@@ -26,7 +27,7 @@ use crate::{
     raft::{Command, Types},
 };
 use openraft::{
-    BasicNode, ChangeMembers,
+    ChangeMembers,
     errors::{ChangeMembershipError, ClientWriteError, RaftError},
     raft::ClientWriteResponse,
 };
@@ -114,7 +115,7 @@ impl<E: Env> Members<E> {
             Member {
                 id: *id,
                 name: info.name,
-                peer_ur_ls: node.addr.split(',').map(str::to_string).collect(),
+                peer_ur_ls: node.urls().split(',').map(str::to_string).collect(),
                 client_ur_ls: info.client_urls,
                 is_learner: !voters.contains(id) && !info.vote_wanted,
             }
@@ -175,7 +176,7 @@ impl<E: Env> Members<E> {
         let info = MemberInfo { id, vote_wanted: !learner, ..Default::default() };
         let command = internal::Command { request: Some(command::Request::Member(info)), ..Default::default() };
         self.replica.propose_here(Command(command.encode_to_vec().into())).await?;
-        let node = BasicNode::new(peer_urls.join(","));
+        let node = PeerUrls::new(peer_urls.join(","));
         self.settled(id, || self.replica.raft.add_learner(id, node.clone(), false)).await
     }
 
@@ -223,7 +224,7 @@ impl<E: Env> Members<E> {
         if self.list().iter().any(|m| m.id != *id && m.peer_ur_ls.iter().any(|url| peer_urls.contains(url))) {
             return Err(refused("etcdserver: Peer URLs already exists"));
         }
-        let nodes: BTreeMap<u64, BasicNode> = [(*id, BasicNode::new(peer_urls.join(",")))].into();
+        let nodes: BTreeMap<u64, PeerUrls> = [(*id, PeerUrls::new(peer_urls.join(",")))].into();
         self.settled(*id, || self.replica.raft.change_membership(ChangeMembers::SetNodes(nodes.clone()), true)).await
     }
 

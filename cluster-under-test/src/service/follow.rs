@@ -21,7 +21,8 @@ fn known<E: Env>(replica: &Replica<E>) -> Option<Known> {
     let membership = applying.membership.membership();
     let is_wanted = |store: &Store, id: &u64| store.members().get(id).is_some_and(|info| info.vote_wanted);
     let votes = |id: &u64| membership.voter_ids().any(|voter| voter == *id) || is_wanted(&applying.store, id);
-    (membership.get_joint_config().len() == 1).then(|| membership.nodes().map(|(id, node)| (*id, (node.addr.clone(), votes(id)))).collect())
+    (membership.get_joint_config().len() == 1)
+        .then(|| membership.nodes().map(|(id, node)| (*id, (node.urls().to_string(), votes(id)))).collect())
 }
 
 /// The next change that brings one closer to the other.

@@ -8,7 +8,7 @@ use super::{
     Replica,
     replica::{Leader, Refused, leader},
 };
-use crate::{Bug, member, pb::peer::ReadIndexRequest};
+use crate::{Bug, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use openraft::{
     ReadPolicy,
@@ -129,7 +129,7 @@ impl<E: Env> Replica<E> {
         let voters = membership.get_joint_config().clone();
         let is_voter = |id: &u64| voters.iter().any(|set| set.contains(id));
         let others = membership.nodes().filter(|(id, _)| **id != self.id && is_voter(id));
-        let others = others.filter_map(|(id, node)| Some((*id, member::peer_addr(&node.addr)?))).collect();
+        let others = others.filter_map(|(id, node)| Some((*id, node.addr()?))).collect();
         (Majority { voters, agree: BTreeSet::new() }, others)
     }
 
@@ -138,7 +138,7 @@ impl<E: Env> Replica<E> {
         let id = self.leader()?;
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        Some(Leader { id, addr: metrics.membership_config.membership().get_node(&id).and_then(|node| member::peer_addr(&node.addr)) })
+        Some(Leader { id, addr: metrics.membership_config.membership().get_node(&id).and_then(|node| node.addr()) })
     }
 
     /// A planted bug: by heartbeats, whose answers may be older than the read.

@@ -4,7 +4,7 @@
 //! service, and the answer waits until it is applied here too. Whoever is asked so and does not lead
 //! refuses; nobody passes a request on twice.
 
-use crate::{Bug, Failpoint};
+use crate::{Bug, Failpoint, member::PeerUrls};
 use crate::{
     exchange::Exchange,
     member,
@@ -19,7 +19,7 @@ use crate::{
 };
 use bytes::Bytes;
 use openraft::{
-    BasicNode, ServerState,
+    ServerState,
     errors::{ClientWriteError, ForwardToLeader, RaftError},
 };
 use openraft_rt::{Instant as _, WatchReceiver as _};
@@ -377,6 +377,6 @@ fn nobody_leads_there(status: &Status) -> bool {
 }
 
 pub(crate) fn leader<E: Env>(to: &ForwardToLeader<Types<E>>) -> Option<Leader> {
-    let addr = |node: &BasicNode| member::peer_addr(&node.addr);
+    let addr = |node: &PeerUrls| node.addr();
     to.leader_id.map(|id| Leader { id, addr: to.leader_node.as_ref().and_then(addr) })
 }

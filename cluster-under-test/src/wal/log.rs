@@ -219,7 +219,7 @@ impl<E: Env> Wal<E> {
     /// Puts records into the log; a new segment begins when the current one is full. They are visible to nobody
     /// but a reader of the file, and durable only after a flush.
     pub(crate) async fn write(&mut self, records: &[Record]) -> io::Result<()> {
-        let (mut from, mut bytes) = (self.len, Vec::with_capacity(records.len() * 64));
+        let (mut from, mut bytes) = (self.len, Vec::new());
         for record in records {
             let place = |wal: &Self| (wal.segments.back().map_or(0, |s| s.sequence), wal.durable.load(Ordering::Relaxed));
             let (sequence, durable) = place(self);
@@ -243,7 +243,7 @@ impl<E: Env> Wal<E> {
                 Record::Head(_) | Record::Truncate { .. } => {}
             }
             self.len += encoded.len() as u64;
-            bytes.extend_from_slice(&encoded);
+            if bytes.is_empty() { bytes = encoded } else { bytes.extend_from_slice(&encoded) }
         }
         self.put(from, bytes).await?;
         self.space.is_left(file_for(self.capacity - self.len));

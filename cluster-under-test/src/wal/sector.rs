@@ -20,6 +20,11 @@ fn guard(sequence: u64, sector: u64) -> [u8; GUARD] {
     sum.to_le_bytes().map(|byte| byte | 1)
 }
 
+/// Whether nothing was written there. Most of a segment is so: it is compared a sector at a time.
+pub(super) fn is_zero(bytes: &[u8]) -> bool {
+    bytes.chunks(SECTOR).all(|chunk| *chunk == [0; SECTOR][..chunk.len()])
+}
+
 /// Where a place of the stream is in the file.
 pub(super) fn place(at: u64) -> u64 {
     let payload = PAYLOAD as u64;
@@ -74,7 +79,7 @@ pub(super) fn unwrap(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
         let is_prefix = found[..written] == expected[..written] && found[written..].iter().all(|byte| *byte == 0);
         guards.push(match is_prefix {
             true if written == GUARD => Guard::Whole,
-            true if written == 0 && payload.iter().all(|byte| *byte == 0) => Guard::Empty,
+            true if written == 0 && is_zero(payload) => Guard::Empty,
             true => Guard::Open,
             false => Guard::Foreign,
         });

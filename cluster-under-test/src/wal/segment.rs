@@ -8,7 +8,7 @@
 use super::{
     Record, WalError,
     record::{Check, END},
-    sector::{Guard, sector_of, unwrap},
+    sector::{Guard, is_zero, sector_of, unwrap},
 };
 
 /// A segment's good records, and where they end.
@@ -50,7 +50,7 @@ pub(super) fn scan(sequence: u64, file: &[u8], is_last: bool, check: Check) -> R
         _ => return corrupt("there is no head, although it was written before anything else"),
     }
     let empty_beyond = |guard: &Guard| *guard == Guard::Empty;
-    if stream[at..].iter().all(|byte| *byte == 0) && guards[(sector_of(at) + 1).min(guards.len())..].iter().all(empty_beyond) {
+    if is_zero(&stream[at..]) && guards[(sector_of(at) + 1).min(guards.len())..].iter().all(empty_beyond) {
         return match (at as u64) < durable {
             true => corrupt(&format!("nothing is there, although the first {durable} bytes were durable")),
             false => Ok(Scanned { records, end: at }),

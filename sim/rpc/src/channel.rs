@@ -6,9 +6,8 @@
 //! HTTP/2 pings find out a dead peer.
 
 use crate::{
-    GRPC_TIMEOUT,
     connection::Requests,
-    format_timeout,
+    deadline, format_timeout,
     options::ChannelOptions,
     outcome::never_sent,
     parse_timeout,
@@ -87,7 +86,7 @@ impl<E: Env> Channel<E> {
             return Ok(requests.clone());
         }
         if E::now() < link.not_before {
-            return Err(format!("{} was unreachable a moment ago", self.addr));
+            return Err(format!("{} was unreachable a moment ago", self.authority));
         }
         let limit = E::now() + self.options.dial_timeout;
         let dialled = match timeout_at::<E, _>(limit, self.dial()).await {
@@ -126,11 +125,11 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
         let channel = self.clone();
-        let asked = request.headers().get(GRPC_TIMEOUT).and_then(|v| v.to_str().ok()).and_then(parse_timeout);
+        let asked = request.headers().get(&deadline::HEADER).and_then(|v| v.to_str().ok()).and_then(parse_timeout);
         let limit = asked.or(channel.options.default_deadline);
         if let (None, Some(limit)) = (asked, limit) {
             let value = format_timeout(limit).parse().expect("digits and a letter make a header value");
-            request.headers_mut().insert(GRPC_TIMEOUT, value);
+            request.headers_mut().insert(&deadline::HEADER, value);
         }
         for (name, value) in channel.options.header.iter().chain(&channel.header) {
             request.headers_mut().insert(name, value.clone());
@@ -148,7 +147,8 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
 
             let ready = match channel.standing() {
                 Some(requests) => Some(Ok(requests)),
-                None => within::<E, _>(deadline, channel.ready()).await,
+                // Boxed: it is rare, and would make the future of each call large.
+                None => Box::pin(within::<E, _>(deadline, channel.ready())).await,
             };
             let requests = match ready {
                 Some(Ok(requests)) => requests,

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 /// The header's name.
 pub const GRPC_TIMEOUT: &str = "grpc-timeout";
+/// The same, parsed once.
+pub(crate) static HEADER: http::HeaderName = http::HeaderName::from_static(GRPC_TIMEOUT);
 
 /// Reads a header value; `None` when it is not of the protocol's form.
 pub fn parse_timeout(value: &str) -> Option<Duration> {

@@ -4,9 +4,9 @@
 //! whenever the connection does anything.
 
 use crate::{
-    GRPC_TIMEOUT,
     body::{Incoming, Outgoing},
     calls::Call,
+    deadline,
     options::ServerOptions,
     parse_timeout,
     silence::{Heard, Silence},
@@ -126,7 +126,7 @@ async fn answer<E: Env>(
         return refused;
     }
     let path = request.uri().path().to_string();
-    let asked = match request.headers().get(GRPC_TIMEOUT) {
+    let asked = match request.headers().get(&deadline::HEADER) {
         None => None,
         Some(value) => match value.to_str().ok().and_then(parse_timeout) {
             Some(asked) => Some(asked),
@@ -146,7 +146,8 @@ async fn answer<E: Env>(
     };
     let answered = answered.unwrap_or_else(|never: Infallible| match never {});
     // What nobody serves is told without a word by the router.
-    let is_unknown = Status::from_header_map(answered.headers()).is_some_and(|s| s.code() == Code::Unimplemented && s.message().is_empty());
+    let is_unknown = answered.body().is_end_stream()
+        && Status::from_header_map(answered.headers()).is_some_and(|s| s.code() == Code::Unimplemented && s.message().is_empty());
     if is_unknown { unknown(&path, services).into_http() } else { answered }
 }
 
