@@ -14,6 +14,10 @@ fn main() {
     if set("PROFILE") == "release" && set("CARGO_CFG_TARGET_OS") == "linux" && set("SQUALL_SYMBOLS").is_empty() {
         println!("cargo::rustc-link-arg-bins=-s");
     }
+    // Full RELRO, which .cargo/config.toml took away.
+    if set("CARGO_CFG_TARGET_OS") == "linux" {
+        println!("cargo::rustc-link-arg-bins=-Wl,-z,now");
+    }
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut files = vec![root.join("Cargo.toml")];
     println!("cargo::rerun-if-changed={}", files[0].display());

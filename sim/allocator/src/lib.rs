@@ -1,6 +1,51 @@
 //! The allocator of our binaries: `use squall_allocator as _;`.
 //!
-//! With glibc's, a run takes 6 % more instructions, and a sixth less memory (`squall bench world`). Whoever names an allocator has the code around each call of it: here that is optimised, in a binary's own crate it need not be.
+//! It is mimalloc: with glibc's, a run takes more instructions (`squall bench world`). The crate that names an allocator has the code around each
+//! call of it. Here that code is optimised; in a binary's own crate it need not be.
+
+use libmimalloc_sys::{MI_SMALL_SIZE_MAX, mi_free, mi_malloc_aligned, mi_malloc_small, mi_realloc_aligned, mi_zalloc_aligned};
+use std::alloc::{GlobalAlloc, Layout};
+
+/// Unlike the crate `mimalloc`, it asks for no alignment of a small block that has it anyway: to ask doubles what an allocation costs.
+struct Mimalloc;
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: Mimalloc = Mimalloc;
+
+#[allow(unsafe_code, reason = "each call is passed on as it is, and every block of mimalloc is aligned to a word")]
+unsafe impl GlobalAlloc for Mimalloc {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        let (size, align) = (layout.size(), layout.align());
+        let is_usual = size <= MI_SMALL_SIZE_MAX && align <= align_of::<usize>();
+        unsafe { if is_usual { mi_malloc_small(size) } else { mi_malloc_aligned(size, align) } }.cast()
+    }
+
+    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        unsafe { mi_zalloc_aligned(layout.size(), layout.align()) }.cast()
+    }
+
+    unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        unsafe { mi_realloc_aligned(block.cast(), size, layout.align()) }.cast()
+    }
+
+    unsafe fn dealloc(&self, block: *mut u8, _: Layout) {
+        unsafe { mi_free(block.cast()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[allow(unsafe_code, reason = "no layout is empty, and each block is freed once")]
+    fn every_block_is_aligned() {
+        for (size, align) in (1..1100).flat_map(|size| (0..13).map(move |bits| (size, 1 << bits))) {
+            let layout = Layout::from_size_align(size, align).unwrap();
+            for block in [(); 8].map(|()| unsafe { ALLOCATOR.alloc(layout) }) {
+                assert!(!block.is_null() && block.addr().is_multiple_of(align), "{layout:?} at {block:?}");
+                unsafe { ALLOCATOR.dealloc(block, layout) };
+            }
+        }
+    }
+}

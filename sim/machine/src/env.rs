@@ -21,9 +21,10 @@ impl Env for SimEnv {
     type Disk = SimDisk;
 
     fn now() -> LocalInstant {
-        let process = Process::current();
-        let (now, state) = process.machine().lock();
-        state.hosts[process.host].clock.local(now)
+        Process::with_current(|process| {
+            let (now, state) = process.machine().lock();
+            state.hosts[process.host].clock.local(now)
+        })
     }
 
     fn wall_now() -> WallTime {
@@ -48,8 +49,9 @@ impl Env for SimEnv {
         Process::current().fork_rng()
     }
 
+    #[inline]
     fn bug(bug: impl Into<Bug>) -> bool {
-        Process::current().has_bug(bug.into())
+        Process::has_bug(bug.into())
     }
 
     async fn failpoint(point: impl Into<Failpoint> + Send) -> io::Result<()> {

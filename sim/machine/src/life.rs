@@ -26,6 +26,7 @@ impl Life {
     }
 
     /// Whether it may still do something.
+    #[inline]
     pub(crate) fn is_alive(&self) -> bool {
         self.alive.load(Ordering::Relaxed)
     }

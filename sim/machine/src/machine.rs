@@ -15,13 +15,14 @@ use crate::{
     watcher::Watcher,
 };
 use madsim::time::TimeHandle;
+use spin::{Mutex, MutexGuard};
 use squall_effect::Probability;
 use squall_env::LocalInstant;
 use squall_history::{NodeId, Observation, SimTime, stream};
 use std::{
     collections::BTreeSet,
     net::{IpAddr, Ipv4Addr, SocketAddr},
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
@@ -83,7 +84,10 @@ pub struct Machine {
     pub(crate) time: TimeHandle,
     pub(crate) config: MachineConfig,
     pub(crate) madsim: madsim::runtime::Handle,
+    /// Not std's, which costs three times as much to take. It knows no poison, hence `torn`.
     state: Mutex<State>,
+    /// What a process panicked with under the lock: a bug of the machine, and none of that process.
+    torn: OnceLock<String>,
 }
 
 impl Machine {
@@ -125,16 +129,39 @@ impl Machine {
             seed,
             drawn_anew: config.drawn_anew,
         };
-        Arc::new(Machine { time: TimeHandle::current(), madsim: madsim::runtime::Handle::current(), config, state: Mutex::new(state) })
+        Arc::new(Machine {
+            time: TimeHandle::current(),
+            madsim: madsim::runtime::Handle::current(),
+            config,
+            state: Mutex::new(state),
+            torn: OnceLock::new(),
+        })
     }
 
     /// Virtual time since the start.
+    #[inline]
     pub fn now(&self) -> SimTime {
         SimTime(self.time.elapsed().as_nanos() as u64)
     }
 
+    #[inline(always)]
     pub(crate) fn lock(&self) -> (SimTime, MutexGuard<'_, State>) {
-        (self.now(), self.state.lock().expect("nothing panics under the machine's lock"))
+        (self.now(), self.state.lock())
+    }
+
+    /// A process panics right now, and has not unwound yet.
+    pub(crate) fn note_panic(&self, message: &str) {
+        if self.state.is_locked() {
+            self.torn.get_or_init(|| message.to_string());
+        }
+    }
+
+    /// Ends the run without a result if the machine itself has panicked.
+    #[inline]
+    pub(crate) fn assert_whole(&self) {
+        if let Some(message) = self.torn.get() {
+            panic!("under the machine's lock: {message}");
+        }
     }
 
     /// What it is made of.

@@ -42,7 +42,13 @@ impl Process {
     /// # Panics
     /// Outside of any process: code of the system under test must run on a node.
     pub(crate) fn current() -> Arc<Process> {
-        Process::try_current().expect("this runs outside of any simulated process: spawn it on a host")
+        Process::with_current(Arc::clone)
+    }
+
+    /// The same, lent for a moment.
+    #[inline]
+    pub(crate) fn with_current<R>(ask: impl FnOnce(&Arc<Process>) -> R) -> R {
+        CURRENT.with_borrow(|current| ask(current.as_ref().expect("this runs outside of any simulated process: spawn it on a host")))
     }
 
     pub(crate) fn try_current() -> Option<Arc<Process>> {
@@ -53,6 +59,7 @@ impl Process {
         &self.machine
     }
 
+    #[inline]
     pub(crate) fn is_alive(&self) -> bool {
         self.life.is_alive()
     }
@@ -66,7 +73,14 @@ impl Process {
         self.life.ends();
     }
 
-    pub(crate) fn has_bug(&self, bug: Bug) -> bool {
+    /// Whether a planted bug is on for the running task.
+    #[inline]
+    pub(crate) fn has_bug(bug: Bug) -> bool {
+        Process::with_current(|process| !process.machine.config.bugs.is_empty() && process.is_planted(bug))
+    }
+
+    #[cold]
+    fn is_planted(&self, bug: Bug) -> bool {
         self.machine.config.bugs.contains(bug.0)
     }
 
@@ -89,7 +103,7 @@ impl Process {
     {
         // In a box, what stands around a task is compiled once for each output, not once for each future; and its state stays where it is.
         let future: Pin<Box<dyn Future<Output = F::Output> + Send>> = Box::pin(future);
-        let scoped = Scoped { process: self.clone(), future: Some(future) };
+        let scoped = Scoped { process: self.clone(), lent: Some(self.clone()), future: Some(future) };
         SimJoin(self.is_alive().then(|| self.life.node.spawn(scoped)))
     }
 
@@ -111,12 +125,18 @@ impl Process {
     }
 }
 
+/// Swaps this with the current process.
+#[inline(always)]
+fn exchange(other: &mut Option<Arc<Process>>) {
+    CURRENT.with_borrow_mut(|current| std::mem::swap(current, other));
+}
+
 /// Restores the process that was current before, when dropped.
 struct Entered(Option<Arc<Process>>);
 
 impl Drop for Entered {
     fn drop(&mut self) {
-        CURRENT.set(self.0.take());
+        exchange(&mut self.0);
     }
 }
 
@@ -124,6 +144,8 @@ pin_project! {
     /// A task's future with its process around it: polled and dropped in its scope, its panics caught.
     struct Scoped<F: Future> {
         process: Arc<Process>,
+        // The same once more: it is the current one during each poll, without a clone.
+        lent: Option<Arc<Process>>,
         #[pin]
         future: Option<F>,
     }
@@ -145,9 +167,11 @@ impl<F: Future> Future for Scoped<F> {
         if !this.process.is_alive() {
             return Poll::Pending;
         }
-        let _entered = this.process.enter();
         let Some(future) = this.future.as_mut().as_pin_mut() else { return Poll::Ready(Err(JoinError::Panicked)) };
-        match std::panic::catch_unwind(AssertUnwindSafe(|| future.poll(cx))) {
+        exchange(this.lent);
+        let polled = std::panic::catch_unwind(AssertUnwindSafe(|| future.poll(cx)));
+        exchange(this.lent);
+        match polled {
             Ok(Poll::Ready(value)) => Poll::Ready(Ok(value)),
             Ok(Poll::Pending) => Poll::Pending,
             Err(payload) => {
@@ -189,15 +213,14 @@ pub(crate) fn install_panic_hook() {
     ONCE.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            if Process::try_current().is_none() {
-                return before(info);
-            }
+            let Some(process) = Process::try_current() else { return before(info) };
             let place = info.location().map(|l| {
                 // The path as the compiler saw it may hold the builder's home; the file's name will do.
                 let file = l.file().rsplit('/').next().unwrap_or_default();
                 format!(" at {file}:{}", l.line())
             });
             let message = format!("{}{}", panic_text(info.payload()), place.unwrap_or_default());
+            process.machine.note_panic(&message);
             LAST_PANIC.set(Some(message));
         }));
     });

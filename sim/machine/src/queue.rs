@@ -14,11 +14,29 @@ use std::{cmp::Reverse, collections::BinaryHeap, task::Waker};
 
 /// Where an event stands in the queue: by its moment, then in the order of their making.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Key {
-    at: SimTime,
-    sequence: u64,
+pub(crate) struct Key(u128);
+
+impl Key {
+    /// The moment is the upper half; the sequence and the slot share the lower one. So keys are compared without a branch.
+    const SLOT_BITS: u32 = 24;
+
+    fn new(at: SimTime, sequence: u64, slot: usize) -> Key {
+        assert!(slot >> Key::SLOT_BITS == 0 && sequence >> (64 - Key::SLOT_BITS) == 0, "too many events: {sequence}, {slot} at once");
+        Key(u128::from(at.0) << 64 | u128::from(sequence << Key::SLOT_BITS | slot as u64))
+    }
+
+    fn at(self) -> SimTime {
+        SimTime((self.0 >> 64) as u64)
+    }
+
+    fn sequence(self) -> u64 {
+        self.0 as u64 >> Key::SLOT_BITS
+    }
+
     /// Which slot has the event, as long as it is of this sequence.
-    slot: usize,
+    fn slot(self) -> usize {
+        self.0 as usize % (1 << Key::SLOT_BITS)
+    }
 }
 
 /// What is due. An end of a connection is 0 (it connected) or 1 (it accepted).
@@ -64,9 +82,9 @@ impl Queue {
             self.slots.push(None);
             self.slots.len() - 1
         });
-        let key = Key { at, sequence: self.next, slot };
+        let key = Key::new(at, self.next, slot);
         self.next += 1;
-        self.slots[slot] = Some((key.sequence, due));
+        self.slots[slot] = Some((key.sequence(), due));
         self.order.push(Reverse(key));
         if self.armed.is_none_or(|armed| at < armed)
             && let Some(pump) = self.pump.take()
@@ -82,14 +100,14 @@ impl Queue {
     }
 
     fn take(&mut self, key: Key) -> Option<TimerEvent> {
-        let (_, due) = self.slots[key.slot].take_if(|(sequence, _)| *sequence == key.sequence)?;
-        self.free.push(key.slot);
+        let (_, due) = self.slots[key.slot()].take_if(|(sequence, _)| *sequence == key.sequence())?;
+        self.free.push(key.slot());
         Some(due)
     }
 
     /// The next event that is due at `now`.
     pub(crate) fn pop(&mut self, now: SimTime) -> Option<TimerEvent> {
-        let key = self.first().filter(|key| key.at <= now)?;
+        let key = self.first().filter(|key| key.at() <= now)?;
         self.order.pop();
         self.take(key)
     }
@@ -98,7 +116,7 @@ impl Queue {
     fn first(&mut self) -> Option<Key> {
         loop {
             let Reverse(key) = *self.order.peek()?;
-            if matches!(self.slots[key.slot], Some((sequence, _)) if sequence == key.sequence) {
+            if matches!(self.slots[key.slot()], Some((sequence, _)) if sequence == key.sequence()) {
                 return Some(key);
             }
             self.order.pop();
@@ -106,9 +124,10 @@ impl Queue {
     }
 
     /// When the pump must run next, if its timer is not set to that or an earlier moment already.
+    #[inline]
     pub(crate) fn rearm(&mut self, now: SimTime, pump: &Waker) -> Option<SimTime> {
-        self.pump = Some(pump.clone());
-        let next = self.first().map(|key| key.at);
+        self.pump.get_or_insert_with(|| pump.clone());
+        let next = self.first().map(|key| key.at());
         if self.armed.is_some_and(|armed| armed <= now) {
             self.armed = None;
         }
@@ -147,7 +166,7 @@ mod tests {
         let gone = queue.push(SimTime(3), due(1));
         assert!(queue.cancel(gone));
         let next = queue.push(SimTime(7), due(2));
-        assert_eq!((gone.slot, queue.cancel(gone), queue.pop(SimTime(5))), (next.slot, false, None));
+        assert_eq!((gone.slot(), queue.cancel(gone), queue.pop(SimTime(5))), (next.slot(), false, None));
         assert_eq!(queue.pop(SimTime(7)), Some(due(2)));
         assert!(!queue.cancel(next));
     }

@@ -92,6 +92,7 @@ impl Machine {
                 let pump = madsim::task::spawn(Machine::pump(machine.clone()));
                 body(machine.clone()).await;
                 machine.power_off().await;
+                machine.assert_whole();
                 pump.abort();
             });
             drop(runtime);
@@ -105,6 +106,7 @@ impl Machine {
         let mut sleep = Box::pin(madsim::time::sleep(Duration::ZERO));
         poll_fn::<(), _>(|cx| {
             loop {
+                machine.assert_whole();
                 let mut crashes = Vec::new();
                 let rearm = {
                     let (now, mut state) = machine.lock();

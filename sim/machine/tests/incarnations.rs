@@ -3,8 +3,8 @@
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::ClockChange;
 use squall_env::{Disk, Env, File, OpenMode};
-use squall_history::Observation;
-use squall_machine::{Machine, Seen, SimDisk, SimEnv, SimFile};
+use squall_history::{Observation, SimTime};
+use squall_machine::{HostId, Machine, MachineConfig, Process, Seen, SimDisk, SimEnv, SimFile, Watcher};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -167,4 +167,23 @@ fn clocks_that_are_set_right_show_the_true_time_and_run_exactly() {
         assert!((6_890_000_000..6_910_000_000).contains(&off), "{off}");
         assert!(right.0.abs() < 1_000_000 && right.1 < Duration::from_millis(1001), "{right:?}");
     });
+}
+
+#[test]
+fn a_panic_of_the_machine_is_not_blamed_on_the_process_that_called_it() {
+    struct Broken;
+    impl Watcher for Broken {
+        fn saw(&self, _: SimTime, _: HostId, saw: Observation, _: bool) {
+            assert!(!matches!(saw, Observation::Reached { .. }), "a bug of ours");
+        }
+    }
+    let ended = Machine::run_watched(MachineConfig::bare(1), Arc::new(Broken), |machine| async move {
+        machine.boot(n(&machine, 1), |_| async {
+            Process::reaches("here");
+            Ok(())
+        });
+        machine.sleep_until(SimTime(1_000_000)).await;
+    });
+    let panic = ended.expect_err("the run has no result");
+    assert!(panic.downcast_ref::<String>().unwrap().contains("under the machine's lock: a bug of ours"));
 }

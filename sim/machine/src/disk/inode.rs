@@ -104,8 +104,9 @@ impl Inode {
 
     /// Takes out what a sync of this layer covers: each sector, with what it held before the oldest such layer.
     fn covered(&mut self, layer: u64) -> BTreeMap<usize, Before> {
-        let mut covered = BTreeMap::new();
-        for (_, done) in self.syncing.extract_if(.., |(n, _)| *n <= layer) {
+        let mut layers = self.syncing.extract_if(.., |(n, _)| *n <= layer);
+        let mut covered = layers.next().map(|(_, oldest)| oldest.before).unwrap_or_default();
+        for (_, done) in layers {
             for (sector, before) in done.before {
                 covered.entry(sector).or_insert(before);
             }

@@ -6,6 +6,7 @@ use super::{
     network::Attempt,
 };
 use crate::{ids::ConnId, machine::State, process::Process};
+use spin::MutexGuard;
 use squall_env::{Listener, Net};
 use squall_history::SimTime;
 use std::{
@@ -13,7 +14,7 @@ use std::{
     io,
     net::{IpAddr, SocketAddr},
     pin::Pin,
-    sync::{Arc, MutexGuard},
+    sync::Arc,
     task::{Context, Poll},
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -176,6 +177,7 @@ impl SimStream {
     }
 
     /// The machine's state, unless the process is dead.
+    #[inline(always)]
     fn live(&self) -> Option<(SimTime, MutexGuard<'_, State>)> {
         self.process.is_alive().then(|| self.process.machine().lock())
     }
@@ -234,7 +236,9 @@ impl AsyncRead for SimStream {
         if let Some(error) = this.error {
             return Poll::Ready(Err(error.into()));
         }
-        this.reader = Some(cx.waker().clone());
+        if !this.reader.as_ref().is_some_and(|reader| reader.will_wake(cx.waker())) {
+            this.reader = Some(cx.waker().clone());
+        }
         Poll::Pending
     }
 }
