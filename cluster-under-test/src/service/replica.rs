@@ -183,6 +183,11 @@ impl<E: Env> Replica<E> {
         (metrics.state == ServerState::Leader).then(|| metrics.vote.leader_id.term)
     }
 
+    /// Whether this node leads, and no quorum has answered it yet.
+    pub(crate) fn is_new_leader(&self) -> bool {
+        self.leads().is_some() && self.raft.metrics().borrow_watched().last_quorum_acked.is_none()
+    }
+
     /// As the leader: who acknowledged anything to it. `None` where this node does not lead.
     pub(crate) fn replicated(&self) -> Option<Vec<u64>> {
         let metrics = self.raft.metrics();

@@ -87,7 +87,7 @@ impl<E: Env> WatchService<E> {
             async move {
                 // What was acknowledged before does not come from now on: a follower may not have heard of it yet, nor a new leader applied it.
                 // A member that hears nobody takes watches, too, and need not find out first.
-                if asked.begins_now() && (replica.leads().is_some() || replica.served_leader().is_some()) {
+                if asked.begins_now() && (replica.is_new_leader() || replica.served_leader().is_some()) {
                     let _ = timeout::<E, _>(replica.leaderless / 4, replica.read_barrier()).await;
                 }
                 Ok(asked)

@@ -69,3 +69,20 @@ fn a_member_that_is_cut_off_takes_watches_too() {
         .await;
     });
 }
+
+#[test]
+fn a_leader_that_has_lost_its_quorum_takes_watches_without_asking() {
+    on_cluster(3, true, |cluster| async move {
+        let leader = cluster.log.leader().unwrap();
+        as_client(&cluster, move |addrs| put(addrs[leader as usize - 1])).await;
+        cluster.isolate(leader, true);
+        as_client(&cluster, move |addrs| async move {
+            SimEnv::sleep(Duration::from_secs(3)).await;
+            let began = SimEnv::now();
+            watch(addrs[leader as usize - 1]).await;
+            let took = SimEnv::now().since(began);
+            assert!(took < Duration::from_millis(75), "{took:?}: as long as a question that nobody answers");
+        })
+        .await;
+    });
+}
