@@ -4,7 +4,8 @@ use crate::{Entry, codec::FORMAT};
 use serde::ser::{self, Serialize, Serializer as _};
 use std::fmt;
 
-/// The BLAKE3 of a history, as 64 hexadecimal digits: two that differ in anything have different ones. Only digests of one build are compared,
+/// The BLAKE3 of a history, as 64 hexadecimal digits: two that differ in any value have different ones; names of fields do not count.
+/// Only digests of one build are compared,
 /// and of operations that their own service's pack has read.
 pub fn digest_of(history: &[Entry]) -> String {
     let mut out = Hashing { hash: blake3::Hasher::new(), buffer: Vec::with_capacity(1 << 17) };
