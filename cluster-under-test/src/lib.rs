@@ -14,7 +14,6 @@
 
 mod backup;
 mod bug;
-pub mod codec;
 mod exchange;
 mod failpoint;
 mod identity;
@@ -40,26 +39,26 @@ pub use slot::{Slot, slot_of};
 pub use wal::LOG_DIR;
 
 /// What the services and messages of [`pb`] consist of: an encoded `FileDescriptorSet`.
-pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+pub const DESCRIPTORS: &[u8] = include_bytes!("../proto/generated/descriptors.bin");
 
-/// Generated from `proto/`.
+/// Generated from `proto/`, by `cargo run -p squall-protogen`.
 pub mod pb {
     #![allow(missing_docs, clippy::all)]
     /// etcd's key-value pairs.
     pub mod mvccpb {
-        tonic::include_proto!("mvccpb");
+        include!("../proto/generated/mvccpb.rs");
     }
     /// etcd's services.
     pub mod etcdserverpb {
-        tonic::include_proto!("etcdserverpb");
+        include!("../proto/generated/etcdserverpb.rs");
     }
     /// etcd's election service.
     pub mod v3electionpb {
-        tonic::include_proto!("v3electionpb");
+        include!("../proto/generated/v3electionpb.rs");
     }
     /// etcd's lock service.
     pub mod v3lockpb {
-        tonic::include_proto!("v3lockpb");
+        include!("../proto/generated/v3lockpb.rs");
     }
     /// gRPC's health protocol.
     pub mod grpc {
@@ -67,35 +66,35 @@ pub mod pb {
         pub mod health {
             /// Version 1.
             pub mod v1 {
-                tonic::include_proto!("grpc.health.v1");
+                include!("../proto/generated/grpc.health.v1.rs");
             }
         }
     }
     /// A greeting.
     pub mod myservice {
-        tonic::include_proto!("myservice");
+        include!("../proto/generated/myservice.rs");
     }
     /// Our own.
     pub mod squall {
         /// Raft between the nodes.
         pub mod raft {
-            tonic::include_proto!("squall.raft");
+            include!("../proto/generated/squall.raft.rs");
         }
         /// Log and disk.
         pub mod internal {
-            tonic::include_proto!("squall.internal");
+            include!("../proto/generated/squall.internal.rs");
         }
         /// What members ask of each other beside Raft.
         pub mod peer {
-            tonic::include_proto!("squall.peer");
+            include!("../proto/generated/squall.peer.rs");
         }
         /// Requests that take effect once.
         pub mod session {
-            tonic::include_proto!("squall.session");
+            include!("../proto/generated/squall.session.rs");
         }
         /// What an engineer asks of a node.
         pub mod admin {
-            tonic::include_proto!("squall.admin");
+            include!("../proto/generated/squall.admin.rs");
         }
     }
     pub use mvccpb::KeyValue;

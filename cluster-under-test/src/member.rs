@@ -90,13 +90,13 @@ pub(crate) fn channel_options(cluster_id: u64, deadline: Duration) -> ChannelOpt
 
 /// Refuses requests from another cluster. One that wants to join does not know the cluster's id yet,
 /// and says none.
-pub(crate) fn of_cluster(cluster_id: u64) -> impl Fn(Request<()>) -> Result<Request<()>, Status> + Clone + Send + Sync + 'static {
+pub(crate) fn of_cluster(cluster_id: u64) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + Clone + Send + Sync + 'static {
     let ours = format!("{cluster_id:x}");
-    move |request| match request.metadata().get(CLUSTER) {
+    move |headers| match headers.get(CLUSTER) {
         Some(theirs) if theirs.as_bytes() != ours.as_bytes() => {
             Err(Status::failed_precondition("squall: this member is of another cluster: check the peers' addresses"))
         }
-        Some(_) | None => Ok(request),
+        Some(_) | None => Ok(()),
     }
 }
 

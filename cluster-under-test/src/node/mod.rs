@@ -17,7 +17,7 @@ use crate::{
     member::{ByGroup, of_cluster, peer_addr, url_addr},
     mvcc::Store,
     observe::Observer,
-    pb::{peer::peer_server::PeerServer, raft::raft_server::RaftServer},
+    pb::{peer::peer_server, raft::raft_server},
     raft::StateMachine,
     service::{AdminService, Lessor, Members, PeerService, Replica, Shards, move_leader},
 };
@@ -26,12 +26,11 @@ use futures_util::future::{join_all, select_all};
 use group::{Group, Shared};
 use pulse::keep_beating;
 use removal::removed_from_all;
-use routes::{SERVICES, public_routes};
+use routes::public_routes;
 use squall_env::{Env, Listener, Net};
-use squall_rpc::{ServerOptions, Shutdown, serve};
+use squall_rpc::{Routes, ServerOptions, Shutdown, serve};
 use start::{had_data, is_empty};
 use std::{future::Future, net::SocketAddr, sync::Arc, time::Duration};
-use tonic::service::{Routes, interceptor::InterceptedService};
 
 /// How long calls that are under way when the node stops may take.
 const DRAIN: Duration = Duration::from_secs(1);
@@ -98,8 +97,8 @@ impl<E: Env> Node<E> {
         let private = |routes: Routes| {
             let ours = of_cluster(config.cluster_id);
             // A part of the data that moves comes in pieces that may be longer than what clients send.
-            let peer = PeerServer::new(peer).max_decoding_message_size(usize::MAX);
-            routes.add_service(RaftServer::with_interceptor(raft, ours.clone())).add_service(InterceptedService::new(peer, ours))
+            let peer = peer_server::methods(peer).max_decoding_message_size(usize::MAX);
+            routes.add_methods(raft_server::methods(raft).guarded(ours.clone())).add_methods(peer.guarded(ours))
         };
         let (inside, outside) = match &for_clients {
             None => (private(public), None),
@@ -107,7 +106,7 @@ impl<E: Env> Node<E> {
         };
         // Peers are served to the end: this node may have to hand over.
         let stopping = Shutdown::default();
-        let options = ServerOptions { stopping: stopping.clone(), services: SERVICES, calls, ..Default::default() };
+        let options = ServerOptions { stopping: stopping.clone(), calls, ..Default::default() };
         let serving = async move {
             let inside =
                 std::pin::pin!(serve::<E>(for_peers, inside, if outside.is_none() { options.clone() } else { ServerOptions::default() }));

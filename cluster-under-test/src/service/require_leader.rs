@@ -5,23 +5,25 @@ use super::replica::{Replica, no_leader};
 use futures_util::{Stream, StreamExt, stream};
 use squall_env::{Env, timeout};
 use std::pin::Pin;
-use tonic::{Request, Status, metadata::MetadataMap};
+use tonic::{Status, metadata::MetadataMap};
 
 /// As etcd: a stream stands for so many election timeouts without a leader.
 const PATIENCE: u32 = 3;
 
 pub(crate) fn asks(metadata: &MetadataMap) -> bool {
-    metadata.get("hasleader").is_some_and(|value| value == "true")
+    is_in(metadata.as_ref())
+}
+
+fn is_in(headers: &http::HeaderMap) -> bool {
+    headers.get("hasleader").is_some_and(|value| value == "true")
 }
 
 /// What every service looks at first.
-pub(crate) fn refuse_without_leader<E: Env>(
-    replica: &Replica<E>,
-) -> impl FnMut(Request<()>) -> Result<Request<()>, Status> + Clone + use<E> {
+pub(crate) fn refuse_without_leader<E: Env>(replica: &Replica<E>) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {
     let replica = replica.clone();
-    move |request| match asks(request.metadata()) && replica.served_leader().is_none() {
+    move |headers| match is_in(headers) && replica.served_leader().is_none() {
         true => Err(no_leader()),
-        false => Ok(request),
+        false => Ok(()),
     }
 }
 

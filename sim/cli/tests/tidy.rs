@@ -33,6 +33,7 @@ const FLOORS: &[(&str, u32)] = &[
     ("squall-history", 0),
     ("squall-init", 0),
     ("squall-linear", 0),
+    ("squall-protogen", 0),
     ("squall-env", 0),
 ];
 
@@ -147,7 +148,7 @@ fn sources() -> Vec<PathBuf> {
         for entry in fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                todo.extend(Some(path).filter(|path| !path.ends_with("target")));
+                todo.extend(Some(path).filter(|path| !path.ends_with("target") && !path.ends_with("proto/generated")));
             } else if path.extension().is_some_and(|e| e == "rs") {
                 found.push(path);
             }

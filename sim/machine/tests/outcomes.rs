@@ -6,7 +6,7 @@ use squall_env::{Env, Listener, Net};
 use squall_history::{Observation, SimTime};
 use squall_machine::{DeviceEvent, HostId, Machine, MachineConfig, SimEnv, SimNet, Tap, Watcher, Wire, WireEvent};
 use squall_rpc::{
-    Channel, ChannelOptions, ServerOptions,
+    Channel, ChannelOptions, Routes, ServerOptions,
     outcome::{Certainty, Refusals, classify},
     serve,
 };
@@ -18,7 +18,7 @@ use std::{
     task::{Context, Poll},
     time::Duration,
 };
-use tonic::{Status, body::Body, server::NamedService, service::Routes};
+use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 
 /// Answers every call after 100 ms.

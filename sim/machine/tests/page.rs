@@ -6,7 +6,7 @@ use squall_effect::Http2Change;
 use squall_env::{Env, Net};
 use squall_machine::{Machine, MachineConfig, SimEnv, SimNet};
 use squall_rpc::{
-    Channel, ChannelOptions, Refusals, ServerOptions,
+    Channel, ChannelOptions, Refusals, Routes, ServerOptions,
     outcome::{Certainty, classify},
     serve,
 };
@@ -26,7 +26,6 @@ use tonic::{
     body::Body,
     codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
     server::{NamedService, UnaryService},
-    service::Routes,
 };
 
 const PAGE: &str = include_str!("../../client/OUTCOMES.md");

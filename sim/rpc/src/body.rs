@@ -7,7 +7,7 @@ use std::{
     pin::Pin,
     task::{Context, Poll, Waker, ready},
 };
-use tonic::{Status, body::Body};
+use tonic::{Code, Status, body::Body};
 
 /// What the other end sends.
 pub(crate) struct Incoming {
@@ -64,10 +64,16 @@ impl http_body::Body for Incoming {
 
 /// What a call is told whose stream broke off, or its whole connection.
 fn failed(error: h2::Error) -> Status {
-    match error.reason() {
-        Some(_) => Status::from(error),
-        None => Status::unavailable(error.to_string()),
-    }
+    // As gRPC's "HTTP2 Transport Mapping" has it. tonic knows that only when it is built with hyper.
+    let code = match error.reason() {
+        None => return Status::unavailable(error.to_string()),
+        Some(Reason::REFUSED_STREAM) => Code::Unavailable,
+        Some(Reason::CANCEL) => Code::Cancelled,
+        Some(Reason::ENHANCE_YOUR_CALM) => Code::ResourceExhausted,
+        Some(Reason::INADEQUATE_SECURITY) => Code::PermissionDenied,
+        Some(_) => Code::Internal,
+    };
+    Status::new(code, format!("h2 protocol error: {error}"))
 }
 
 /// What this end sends.

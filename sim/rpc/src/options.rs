@@ -58,8 +58,6 @@ pub struct ServerOptions {
     pub stopping: Shutdown,
     /// How many calls of one connection are served at a time; further ones wait at the client.
     pub streams_max: u32,
-    /// The services that `routes` has, as `package.Service`: what is asked of another one is told so.
-    pub services: &'static [&'static str],
     /// Who is told of each call.
     pub calls: Calls,
 }
@@ -73,7 +71,6 @@ impl Default for ServerOptions {
             connections_max: 10_000,
             stopping: Shutdown::default(),
             streams_max: 20_000,
-            services: &[],
             calls: Calls::default(),
         }
     }

@@ -9,6 +9,7 @@ use crate::{
     deadline,
     options::ServerOptions,
     parse_timeout,
+    routes::Routes,
     silence::{Heard, Silence},
 };
 use bytes::Bytes;
@@ -19,14 +20,12 @@ use h2::{
 use http_body::Body as _;
 use squall_env::{ByteStream, Env, Listed, timeout};
 use std::{
-    convert::Infallible,
     future::{Future, poll_fn},
     pin::pin,
     task::{Poll, ready},
     time::Duration,
 };
-use tonic::{Code, Status, body::Body, service::Routes};
-use tower::Service;
+use tonic::{Status, body::Body};
 
 const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 4 << 20;
@@ -65,7 +64,7 @@ pub(crate) async fn connection<E: Env>(stream: impl ByteStream, routes: Routes, 
         }
         while let Some(Ok((request, respond))) = ready!(connection.poll_accept(cx)) {
             let observed = options.calls.began(request.uri().path(), request.headers());
-            drop(E::spawn(call::<E>(request, respond, routes.clone(), (options.deadline_max, options.services), observed)));
+            drop(E::spawn(call::<E>(request, respond, routes.clone(), options.deadline_max, observed)));
         }
         Poll::Ready(())
     })
@@ -84,11 +83,11 @@ async fn call<E: Env>(
     request: http::Request<RecvStream>,
     mut respond: SendResponse<Bytes>,
     routes: Routes,
-    (deadline_max, services): (Option<Duration>, &'static [&'static str]),
+    deadline_max: Option<Duration>,
     observed: Option<Call>,
 ) {
     let answered = {
-        let mut answer = pin!(answer::<E>(routes, request.map(Incoming::request), deadline_max, services));
+        let mut answer = pin!(answer::<E>(routes, request.map(Incoming::request), deadline_max));
         poll_fn(|cx| match answer.as_mut().poll(cx) {
             Poll::Ready(answer) => Poll::Ready(Some(answer)),
             Poll::Pending => respond.poll_reset(cx).map(|_| None),
@@ -113,19 +112,13 @@ async fn call<E: Env>(
 }
 
 /// What is answered to a request, under its deadline.
-async fn answer<E: Env>(
-    mut routes: Routes,
-    request: http::Request<Incoming>,
-    deadline_max: Option<Duration>,
-    services: &[&str],
-) -> http::Response<Body> {
+async fn answer<E: Env>(routes: Routes, request: http::Request<Incoming>, deadline_max: Option<Duration>) -> http::Response<Body> {
     // A probe that asks for something else must not take an answer for a good one.
     if !request.headers().get(http::header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
         let mut refused = http::Response::new(Body::empty());
         *refused.status_mut() = http::StatusCode::UNSUPPORTED_MEDIA_TYPE;
         return refused;
     }
-    let path = request.uri().path().to_string();
     let asked = match request.headers().get(&deadline::HEADER) {
         None => None,
         Some(value) => match value.to_str().ok().and_then(parse_timeout) {
@@ -137,29 +130,8 @@ async fn answer<E: Env>(
         (Some(asked), Some(max)) => Some(asked.min(max)),
         (asked, max) => asked.or(max),
     };
-    let answered = match limit {
-        None => routes.call(request).await,
-        Some(limit) => match timeout::<E, _>(limit, routes.call(request)).await {
-            Ok(answered) => answered,
-            Err(_) => return Status::deadline_exceeded("the server's deadline passed").into_http(),
-        },
-    };
-    let answered = answered.unwrap_or_else(|never: Infallible| match never {});
-    // What nobody serves is told without a word by the router.
-    let is_unknown = answered.body().is_end_stream()
-        && Status::from_header_map(answered.headers()).is_some_and(|s| s.code() == Code::Unimplemented && s.message().is_empty());
-    if is_unknown { unknown(&path, services).into_http() } else { answered }
-}
-
-/// What a Go server says of a method, or a service, that it has not.
-fn unknown(path: &str, services: &[&str]) -> Status {
-    let asked = path.strip_prefix('/').unwrap_or(path);
-    match asked.rsplit_once('/') {
-        Some((service, method)) if services.contains(&service) => {
-            Status::unimplemented(format!("unknown method {method} for service {service}"))
-        }
-        Some((service, _)) => Status::unimplemented(format!("unknown service {service}")),
-        // As newer ones of Go's libraries; older ones say ResourceExhausted.
-        None => Status::unimplemented(format!("malformed method name: \"{path}\"")),
-    }
+    let Some(limit) = limit else { return routes.call(request).await };
+    timeout::<E, _>(limit, routes.call(request))
+        .await
+        .unwrap_or_else(|_| Status::deadline_exceeded("the server's deadline passed").into_http())
 }

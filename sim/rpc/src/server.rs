@@ -1,9 +1,8 @@
 //! The serve loop.
 
-use crate::{options::ServerOptions, served};
+use crate::{options::ServerOptions, routes::Routes, served};
 use squall_env::{Env, Listener};
 use std::time::Duration;
-use tonic::service::Routes;
 
 /// How often accepting may fail in a row, with a pause after each failure.
 const ACCEPT_FAILURES_MAX: u32 = 100;
@@ -15,7 +14,6 @@ pub async fn serve<E: Env>(
     routes: Routes,
     options: ServerOptions,
 ) -> std::io::Result<()> {
-    let routes = routes.prepare();
     let mut failures = 0;
     loop {
         let stream = match listener.accept().await {

@@ -90,7 +90,7 @@ impl Door {
     pub(crate) fn new(inside: ServerNet, metrics: Arc<Metrics>) -> Door {
         Door {
             inside,
-            pool: DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("the build wrote it"),
+            pool: DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("they are generated"),
             metrics,
             room: Arc::new(Semaphore::new(asked::LARGE_BYTES)),
         }

@@ -38,7 +38,7 @@ fn kind(method: &MethodDescriptor) -> &'static str {
 
 impl Default for Counted {
     fn default() -> Self {
-        let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("the build wrote it");
+        let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("they are generated");
         // Members speak with each other elsewhere.
         let of_clients = |name: &str| name.starts_with("etcdserverpb.") || name.starts_with("v3");
         let methods = pool.services().filter(|service| of_clients(service.full_name())).flat_map(|service| {

@@ -125,7 +125,7 @@ impl Pack for Etcd {
     fn schema(&self) -> Option<Schema> {
         const HELD: &[(&str, &str)] =
             &[("squall.raft.Entry.command", "squall.internal.Command"), ("squall.peer.ProposeRequest.command", "squall.internal.Command")];
-        Some(Schema::new(squall_cluster::DESCRIPTORS, HELD).expect("the build wrote it"))
+        Some(Schema::new(squall_cluster::DESCRIPTORS, HELD).expect("they are generated"))
     }
 
     fn events(&self) -> &'static [EventInfo] {

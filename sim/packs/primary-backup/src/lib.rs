@@ -15,7 +15,7 @@ use asked::{DIALECT, WORKLOADS};
 use squall_client::{Nodes, Retrying, Stub, within};
 use squall_env::{Env, LocalInstant, Net};
 use squall_history::{Answer, Dialect, NodeId, Observation, Op};
-use squall_rpc::{Channel, ChannelOptions, Refusals, ServerOptions, serve};
+use squall_rpc::{Channel, ChannelOptions, Refusals, Routes, ServerOptions, serve};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv};
 use squall_scenario::workloads::WorkloadKind;
 use std::{
@@ -23,11 +23,11 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
-use tonic::{Code, Request, Response, Status, service::Routes};
+use tonic::{Code, Request, Response, Status};
 
 mod pb {
-    #![allow(missing_docs, clippy::all)]
-    tonic::include_proto!("squall.primary_backup");
+    #![allow(dead_code, missing_docs, clippy::all)]
+    include!("../proto/generated/squall.primary_backup.rs");
 }
 
 use pb::{office_client::OfficeClient, office_server};
@@ -154,7 +154,7 @@ impl Pack for PrimaryBackup {
             let seen = replica.clone();
             node.on_look(move || serde_json::json!({ "taken": seen.state().taken }));
             drop(SimEnv::spawn(replica.clone().ping()));
-            let routes = Routes::new(office_server::OfficeServer::new(replica));
+            let routes = Routes::default().add_methods(office_server::methods(replica));
             serve::<SimEnv>(listener, routes, ServerOptions::default()).await.map_err(|e| e.to_string())
         })
     }
