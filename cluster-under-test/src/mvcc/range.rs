@@ -50,13 +50,13 @@ fn sort(found: &mut [(&Bytes, &Version)], target: SortTarget, order: SortOrder) 
         (_, SortOrder::None) => SortOrder::Ascend,
         (_, order) => order,
     };
-    match target {
-        SortTarget::Key => found.sort_by_key(|(key, _)| *key),
-        SortTarget::Version => found.sort_by_key(|(_, v)| v.version),
-        SortTarget::Create => found.sort_by_key(|(_, v)| v.create_revision),
-        SortTarget::Mod => found.sort_by_key(|(_, v)| v.mod_revision),
-        SortTarget::Value => found.sort_by(|(_, a), (_, b)| a.value.cmp(&b.value)),
-    }
+    found.sort_by(|(key_a, a), (key_b, b)| match target {
+        SortTarget::Key => key_a.cmp(key_b),
+        SortTarget::Version => a.version.cmp(&b.version),
+        SortTarget::Create => a.create_revision.cmp(&b.create_revision),
+        SortTarget::Mod => a.mod_revision.cmp(&b.mod_revision),
+        SortTarget::Value => a.value.cmp(&b.value),
+    });
     if order == SortOrder::Descend {
         found.reverse();
     }

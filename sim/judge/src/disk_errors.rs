@@ -1,15 +1,14 @@
 //! Whose disk was damaged, and who was told errors by it since it was started: they may refuse to go on.
 
-use squall_history::{DiskHealth, NodeId, Observation};
-use std::collections::BTreeSet;
+use squall_history::{DiskHealth, LookupSet, NodeId, Observation};
 
 /// What is known of the disks, up to some line of a history.
 #[derive(Default)]
 pub(crate) struct DiskErrors {
-    damaged: BTreeSet<NodeId>,
+    damaged: LookupSet<NodeId>,
     /// Whose accesses fail now, and whose did at any time since the process started.
-    failing: BTreeSet<NodeId>,
-    failed: BTreeSet<NodeId>,
+    failing: LookupSet<NodeId>,
+    failed: LookupSet<NodeId>,
 }
 
 impl DiskErrors {

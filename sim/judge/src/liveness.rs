@@ -4,7 +4,7 @@
 //! It judges nothing before the heal.
 
 use crate::{Checker, Verdict, disk_errors::DiskErrors};
-use squall_history::{ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, SimTime, View, in_words};
+use squall_history::{ClientId, CompletedOp, DiskHealth, EntryKind, LookupSet, NodeId, Observation, OpEnd, SimTime, View, in_words};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -61,7 +61,7 @@ fn check(view: &View<'_>) -> Verdict {
     let members = view.members();
     let belongs = |node: &NodeId| members.is_none_or(|(voters, learners)| voters.contains(node) || learners.contains(node));
     // Whose disk was damaged may stay out for good; if it does not, it is as good as any other.
-    let damaged: BTreeSet<NodeId> = view
+    let damaged: LookupSet<NodeId> = view
         .observations()
         .filter_map(|(_, node, saw)| matches!(saw, Observation::Disk { disk: DiskHealth::Damaged }).then_some(node))
         .collect();

@@ -5,7 +5,7 @@
 //! or was refused; nor is one that waits by its own wish, or changes members, or was asked of a node that is down or no member any more.
 
 use crate::{Checker, Verdict, Witness};
-use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, in_words};
+use squall_history::{ClientId, Entry, EntryKind, Lookup, NodeId, Observation, OpId, SimTime, View, in_words};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -28,7 +28,7 @@ struct Calm {
     members: Option<(u64, BTreeSet<NodeId>, BTreeSet<NodeId>)>,
     clients: BTreeSet<ClientId>,
     /// Whom each client asks, where that is told.
-    asked: BTreeMap<ClientId, NodeId>,
+    asked: Lookup<ClientId, NodeId>,
     /// Who was not served yet since the last disturbance.
     unserved: BTreeSet<ClientId>,
     /// Who asks what, since the last disturbance.

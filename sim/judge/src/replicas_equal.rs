@@ -5,8 +5,7 @@
 //! an index that only one node ever applied, and a collision of hashes.
 
 use crate::{Checker, Verdict, by_index::ByIndex};
-use squall_history::{NodeId, Observation, SimTime, View};
-use std::collections::BTreeMap;
+use squall_history::{Lookup, NodeId, Observation, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "replicas-equal",
@@ -39,7 +38,7 @@ fn check(view: &View<'_>) -> Verdict {
 
 fn check_group(view: &View<'_>, group: u64) -> Verdict {
     let mut seen = Seen::default();
-    let mut finals: BTreeMap<u64, (u64, NodeId)> = BTreeMap::new();
+    let mut finals: Lookup<u64, (u64, NodeId)> = Lookup::default();
     for (at, node, saw) in view.observations_of(group) {
         let found = match saw {
             Observation::Apply { first, state } => {

@@ -9,6 +9,7 @@
 
 use crate::{Sweep, recovery::leaderless};
 use serde::{Deserialize, Serialize};
+use squall_history::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of a line's format.
@@ -149,7 +150,7 @@ impl Night {
             (s.scenario.clone(), Ran { runs: tally.len() as u64, cpu_s: tally.cpu_s(), caught })
         };
         let mut found: BTreeMap<(String, String), Found> = BTreeMap::new();
-        let mut cheapest: BTreeMap<(String, String), f64> = BTreeMap::new();
+        let mut cheapest: Lookup<(String, String), f64> = Lookup::default();
         for record in sweep.failures() {
             let fingerprint = record.fingerprint.clone().unwrap_or_else(|| record.verdict.word().to_string());
             let key = (record.scenario.clone(), fingerprint.clone());

@@ -1,6 +1,6 @@
 //! Nodes and clients over time: who led, who ran, who was down; who was answered.
 
-use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
+use squall_history::{ClientId, Entry, EntryKind, Lookup, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
 
@@ -59,7 +59,7 @@ pub(crate) fn node_lanes(history: &[Entry], (first, last): (SimTime, SimTime), c
 pub(crate) fn client_lanes(history: &[Entry], last: SimTime, columns: usize) -> BTreeMap<ClientId, String> {
     let scale = Lanes::new(0, columns);
     let mut lanes: BTreeMap<ClientId, Vec<char>> = BTreeMap::new();
-    let ended: BTreeMap<_, SimTime> =
+    let ended: Lookup<_, SimTime> =
         history.iter().filter_map(|e| if let EntryKind::Info { op, .. } = &e.what { Some((*op, e.t)) } else { None }).collect();
     for op in View::new(history).ops() {
         let lane = lanes.entry(op.client).or_insert_with(|| vec![' '; columns]);

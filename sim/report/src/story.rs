@@ -1,15 +1,14 @@
 //! A small run, told: what clients asked and heard, message by message, and what happened to nodes meanwhile.
 
 use crate::{plain::one_line, trace};
-use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
+use squall_history::{EffectChange, Entry, EntryKind, Lookup, Observation, OpId, Party, SimTime};
 use squall_wire::{To, Told};
-use std::collections::BTreeMap;
 
 /// Of a text so much is told.
 const TEXT: usize = 90;
 
 /// What of an entry is told: who, and what.
-fn line(entry: &Entry, asked: &mut BTreeMap<OpId, String>) -> Option<(String, String)> {
+fn line(entry: &Entry, asked: &mut Lookup<OpId, String>) -> Option<(String, String)> {
     let node = |node, what: &str| Some((format!("{node}"), what.to_string()));
     Some(match &entry.what {
         EntryKind::Invoke { client, op, ask } => {
@@ -34,7 +33,7 @@ fn line(entry: &Entry, asked: &mut BTreeMap<OpId, String>) -> Option<(String, St
 
 /// A line for each thing that clients asked and heard, each message from and to them, and each thing that happened to a node.
 pub fn story(history: &[Entry], told: &[Told]) -> String {
-    let mut asked = BTreeMap::new();
+    let mut asked = Lookup::default();
     let mut lines: Vec<(SimTime, String)> = vec![];
     for entry in history {
         if let Some((who, what)) = line(entry, &mut asked) {

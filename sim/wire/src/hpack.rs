@@ -1,10 +1,11 @@
 //! Lists of headers, as HTTP/2 packs them (RFC 7541).
 
 use loona_hpack::{Decoder, huffman::HuffmanDecoder};
+use squall_history::Lookup;
 use std::{cell::RefCell, collections::BTreeMap, sync::Arc};
 
 /// Headers by their names.
-pub(crate) type Headers = BTreeMap<String, String>;
+pub(crate) type Headers = Lookup<String, String>;
 
 /// The lists of headers that one end sends.
 #[derive(Default)]

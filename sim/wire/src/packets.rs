@@ -14,12 +14,8 @@ use pcap_file::{
         },
     },
 };
-use squall_history::{Party, SimTime};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::Ipv4Addr,
-    time::Duration,
-};
+use squall_history::{Lookup, Party, SimTime};
+use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
 /// Where every server listens, as far as the capture knows: readers look for HTTP there.
 const SERVER_PORT: u16 = 8080;
@@ -53,7 +49,7 @@ struct Connection {
 /// A capture that grows.
 #[derive(Default)]
 pub struct Packets {
-    connections: BTreeMap<u64, Connection>,
+    connections: Lookup<u64, Connection>,
     hosts: BTreeSet<Party>,
     packets: Vec<(SimTime, Vec<u8>)>,
 }

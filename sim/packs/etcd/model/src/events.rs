@@ -1,9 +1,8 @@
 //! What may happen in an etcd-style service, beside what may happen in any.
 
 use crate::ops::{LEASE_NOT_FOUND, LeaseOutput, LineOp, LineOutput, Op, Output, StreamEvent};
-use squall_history::{ClientId, Event, EventKind, OpId, Subject};
+use squall_history::{ClientId, Event, EventKind, LookupSet, OpId, Subject};
 use squall_scenario::{EventInfo, Holder};
-use std::collections::BTreeSet;
 
 macro_rules! events {
     ($($name:ident = $word:literal, $subject:expr, $about:literal, $never:expr;)*) => {
@@ -56,7 +55,7 @@ pub const HOLDER: Holder =
 #[derive(Default)]
 pub struct ServiceEvents {
     /// Watches that begin in the past.
-    resumed: BTreeSet<OpId>,
+    resumed: LookupSet<OpId>,
     holder: Option<ClientId>,
 }
 

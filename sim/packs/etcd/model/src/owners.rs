@@ -4,7 +4,7 @@ use crate::{
     checks::{lease, shards},
     ops::{CompletedOp, LeaseId, LineOp, LineOutput, Op, OpEnd, Output, SimTime, Ticket, View},
 };
-use squall_history::Ownership;
+use squall_history::{Lookup, Ownership};
 use std::collections::BTreeMap;
 
 /// What there is to draw of a history.
@@ -24,7 +24,7 @@ pub fn owners(view: &squall_history::View<'_>) -> Vec<Ownership> {
 /// Of locks and elections: until the place is given up, or somebody else is told to hold, or its lease is over.
 fn places(ops: &[CompletedOp], leases: &BTreeMap<LeaseId, Ownership>, end: SimTime) -> Vec<Ownership> {
     let mut held: Vec<(&Ticket, Ownership)> = vec![];
-    let mut given_up: BTreeMap<&str, SimTime> = BTreeMap::new();
+    let mut given_up: Lookup<&str, SimTime> = Lookup::default();
     for op in ops {
         match (&op.ask, &op.end) {
             (Op::Line(ask), OpEnd::Ok(at, Output::Line(LineOutput::Held { place }))) => {

@@ -2,10 +2,10 @@
 
 use crate::plain::one_line;
 use maud::{Markup, html};
-use squall_history::{CompletedOp, OpEnd, OpId};
+use squall_history::{CompletedOp, LookupSet, OpEnd, OpId};
 use squall_judge::Witness;
 use squall_linear::Surviving;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// How wide a moment is, how high an operation, and how wide what is written beside them. In the picture's own units.
 const MOMENT: f64 = 46.0;
@@ -22,7 +22,7 @@ const OPS_MAX: usize = 24;
 pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
     // What an order needs may be of unknown outcome, and then it proves nothing by itself.
     let in_orders = witness.surviving.iter().flat_map(|left| &left.order).map(|id| OpId(id.0));
-    let wanted: BTreeSet<OpId> = witness.ops.iter().copied().chain(in_orders).collect();
+    let wanted: LookupSet<OpId> = witness.ops.iter().copied().chain(in_orders).collect();
     let ops: Vec<&CompletedOp> = ops.iter().filter(|op| wanted.contains(&op.id)).collect();
     if witness.surviving.is_empty() || ops.len() > OPS_MAX {
         return html! {};

@@ -7,7 +7,8 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, out_of_model::OutOfModel, verdict_of_shards};
 use crate::ops::{Changes as _, CompletedOp, EntryKind, OpEnd, Output, SimTime, View};
-use std::collections::{BTreeMap, BTreeSet};
+use squall_history::Lookup;
+use std::collections::BTreeSet;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "durable",
@@ -32,7 +33,7 @@ fn check(view: &View<'_>) -> Verdict {
         return Verdict::Unknown("the history has no final reads".to_string());
     };
     let ops = view.ops();
-    let mut writes: BTreeMap<&str, Vec<Write<'_>>> = BTreeMap::new();
+    let mut writes: Lookup<&str, Vec<Write<'_>>> = Lookup::default();
     for op in ops {
         let certain = matches!(op.end, OpEnd::Ok(..));
         for change in op.changes() {

@@ -27,11 +27,8 @@ use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpEnd, OpId, Output, Role,
     SimTime, StreamEvent, View, in_words,
 };
-use squall_history::Ownership;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use squall_history::{Lookup, LookupSet, Ownership};
+use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "lease",
@@ -93,7 +90,7 @@ fn sign(op: &CompletedOp) -> Option<Sign> {
 /// Everything that is known of each lease.
 fn lives(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Life> {
     let is_gone = |e: &Entry| if let EntryKind::Fail { op, code, .. } = &e.what { (code == LEASE_NOT_FOUND).then_some(*op) } else { None };
-    let not_found: BTreeSet<OpId> = view.entries().filter_map(|(_, e)| is_gone(e)).collect();
+    let not_found: LookupSet<OpId> = view.entries().filter_map(|(_, e)| is_gone(e)).collect();
     let mut lives: BTreeMap<LeaseId, Life> = BTreeMap::new();
     for op in ops {
         if let (Op::Lease(LeaseOp::Grant { keep, .. }), Some(Output::Lease(LeaseOutput::Granted { lease, ttl }))) = (&op.ask, op.output()) {
@@ -103,7 +100,7 @@ fn lives(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Life> {
             life.renewable_until = life.renewable_until.max(sign(op).map_or(op.invoked, |s| s.told));
         }
     }
-    let mut owners: BTreeMap<&str, (LeaseId, usize)> = BTreeMap::new();
+    let mut owners: Lookup<&str, (LeaseId, usize)> = Lookup::default();
     for op in ops {
         let Op::Lease(ask) = &op.ask else { continue };
         let Some(life) = ask.lease().and_then(|lease| lives.get_mut(&lease)) else { continue };
@@ -147,7 +144,7 @@ fn lives(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Life> {
 
 /// Until when each lease is there, as clients were told: until it is gone, or until what was promised last is over.
 pub(crate) fn promised(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Ownership> {
-    let clients: BTreeMap<OpId, _> = view.ops().iter().map(|op| (op.id, op.client)).collect();
+    let clients: Lookup<OpId, _> = view.ops().iter().map(|op| (op.id, op.client)).collect();
     let of = |(id, life): (LeaseId, Life)| {
         let granted = life.renewed.first()?;
         let gone = life.gone.iter().map(|sign| sign.told).chain(life.end_asked).min();
@@ -161,9 +158,9 @@ pub(crate) fn promised(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Owner
 
 /// What is told of a lease's keys. (Each key is hung on one lease, once.)
 fn told_keys(ops: &[CompletedOp]) -> Option<Witness> {
-    let mut hung: BTreeMap<LeaseId, Vec<(&str, &CompletedOp)>> = BTreeMap::new();
+    let mut hung: Lookup<LeaseId, Vec<(&str, &CompletedOp)>> = Lookup::default();
     // A place in line hangs on a lease, too.
-    let mut in_line: BTreeSet<LeaseId> = BTreeSet::new();
+    let mut in_line: LookupSet<LeaseId> = LookupSet::default();
     for op in ops.iter().filter(|op| !matches!(op.end, OpEnd::Fail(_))) {
         match &op.ask {
             Op::Lease(LeaseOp::Attach { lease, key, .. }) => hung.entry(*lease).or_default().push((key, op)),
@@ -196,7 +193,7 @@ fn told_keys(ops: &[CompletedOp]) -> Option<Witness> {
 
 /// What reads and watches tell of keys that hang on a lease. Each such key is written once, so that its
 /// going is the lease's end.
-fn keys(view: &View<'_>, ops: &[CompletedOp], owners: &BTreeMap<&str, (LeaseId, usize)>, lives: &mut BTreeMap<LeaseId, Life>) {
+fn keys(view: &View<'_>, ops: &[CompletedOp], owners: &Lookup<&str, (LeaseId, usize)>, lives: &mut BTreeMap<LeaseId, Life>) {
     for op in ops {
         let (Op::Get { key }, Some(Output::Got { value })) = (&op.ask, op.output()) else { continue };
         let Some((lease, attached)) = owners.get(key.as_str()) else { continue };

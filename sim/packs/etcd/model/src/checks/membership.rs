@@ -6,6 +6,7 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View};
+use squall_history::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -68,7 +69,7 @@ fn check(view: &View<'_>) -> Verdict {
         }
     }
     // For each member, the first answer that showed it to vote.
-    let mut votes: BTreeMap<MemberId, (usize, OpId)> = BTreeMap::new();
+    let mut votes: Lookup<MemberId, (usize, OpId)> = Lookup::default();
     for op in ops {
         let mut promoted = Vec::new();
         match (&op.ask, op.output()) {

@@ -7,6 +7,7 @@
 //! not before the first was asked for. That makes this checker see less there, never too much.
 
 use crate::ops::{CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, View, work_key};
+use squall_history::LookupSet;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
@@ -35,7 +36,7 @@ impl OutOfModel {
 
     pub(crate) fn of(ops: &[CompletedOp]) -> OutOfModel {
         let mut out_of_model = OutOfModel { from: usize::MAX, ..OutOfModel::default() };
-        let mut used: BTreeSet<LeaseId> = BTreeSet::new();
+        let mut used: LookupSet<LeaseId> = LookupSet::default();
         for (at, op) in ops.iter().enumerate() {
             match &op.ask {
                 Op::Lease(LeaseOp::Attach { key, .. }) => _ = out_of_model.keys.insert(key.clone()),

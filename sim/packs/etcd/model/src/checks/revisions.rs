@@ -19,6 +19,7 @@ use crate::ops::{
     COMPACTED, CompletedOp, EntryKind, LeaseOutput, LineOutput, Made, Observation, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View,
     brief,
 };
+use squall_history::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -86,7 +87,7 @@ fn kept(view: &View<'_>) -> Option<Verdict> {
 }
 
 fn one_request_a_revision(ops: &[CompletedOp]) -> Option<Verdict> {
-    let mut made: BTreeMap<u64, OpId> = BTreeMap::new();
+    let mut made: Lookup<u64, OpId> = Lookup::default();
     for op in ops {
         let Some(revision) = op.position.filter(|_| !writes::certain(op).is_empty()) else { continue };
         if let Some(other) = made.insert(revision, op.id) {
@@ -98,7 +99,7 @@ fn one_request_a_revision(ops: &[CompletedOp]) -> Option<Verdict> {
 }
 
 fn never_back(ops: &[CompletedOp]) -> Option<Verdict> {
-    let mut told = BTreeMap::new();
+    let mut told = Lookup::default();
     for op in ops.iter().filter(|op| is_linearizable(op)) {
         let Some(revision) = op.position else { continue };
         let (before, by) = *told.get(&op.client).unwrap_or(&(0, op.id));
@@ -114,7 +115,7 @@ fn never_back(ops: &[CompletedOp]) -> Option<Verdict> {
 
 fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
     // A value that was written once was written at the revision that its writer was told.
-    let mut writers: BTreeMap<(String, String), Vec<&CompletedOp>> = BTreeMap::new();
+    let mut writers: Lookup<(String, String), Vec<&CompletedOp>> = Lookup::default();
     for op in ops {
         for write in writes::possible(op) {
             writers.entry(write).or_default().push(op);

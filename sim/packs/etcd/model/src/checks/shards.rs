@@ -11,7 +11,7 @@ use crate::{
     checks::{Checker, Verdict, Witness},
     ops,
 };
-use squall_history::{EntryKind, Observation, OpId, Ownership, SimTime, View};
+use squall_history::{EntryKind, LookupSet, Observation, OpId, Ownership, SimTime, View};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -53,7 +53,7 @@ fn moves<'h>(view: &View<'h>) -> impl Iterator<Item = Told> + use<'h> {
 pub(crate) fn owners(view: &View<'_>, end: SimTime) -> Vec<Ownership> {
     let mut all: Vec<(u64, Ownership)> = vec![];
     // Every replica tells of it; the first one counts.
-    let mut told_of = BTreeSet::new();
+    let mut told_of = LookupSet::default();
     for Told { at, group, shard, epoch, here, .. } in moves(view) {
         if !told_of.insert((shard, epoch, here)) {
             continue;

@@ -21,6 +21,7 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict_of_shards, writes};
 use crate::ops::{ClientId, EntryKind, Kind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent, brief};
+use squall_history::LookupSet;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -47,7 +48,7 @@ struct Session<'h> {
     told: u64,
     vouched: u64,
     /// Whatever it told.
-    changes: BTreeSet<(u64, &'h str)>,
+    changes: LookupSet<(u64, &'h str)>,
 }
 
 impl Session<'_> {
@@ -119,7 +120,7 @@ impl<'h> Watches<'h> {
                         is_over: false,
                         told: 0,
                         vouched: 0,
-                        changes: BTreeSet::new(),
+                        changes: LookupSet::default(),
                     };
                     watches.sessions.insert(*op, session);
                 }

@@ -1,12 +1,12 @@
 //! `register`: gets, puts and compare-and-swaps on a few keys, with values that are all different.
 
 use crate::ops::{Answer, Op, Output, stream};
+use squall_history::Lookup;
 use squall_scenario::{
     language::arguments,
     values::{Number, Seed},
     workloads::{Asks, Clients, Keys, Kind, Loop, Mix, Mixed, OpSource, Pace, asks, source},
 };
-use std::collections::BTreeMap;
 
 arguments! {
     /// Gets, puts and compare-and-swaps on a few keys; every value written is unique.
@@ -52,7 +52,7 @@ impl Kind for Register {
 
 impl Asks for Registering {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source { workload: self.clone(), name: name.to_string(), client, ordinal: 0, seen: BTreeMap::new() })
+        source(Source { workload: self.clone(), name: name.to_string(), client, ordinal: 0, seen: Lookup::default() })
     }
 }
 
@@ -62,7 +62,7 @@ struct Source {
     client: u32,
     ordinal: u64,
     /// What this client last saw in each key: what its compare-and-swaps expect.
-    seen: BTreeMap<String, Option<String>>,
+    seen: Lookup<String, Option<String>>,
 }
 
 impl squall_scenario::workloads::Source for Source {

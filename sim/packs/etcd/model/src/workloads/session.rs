@@ -3,12 +3,12 @@
 
 use super::kv::PREFIX;
 use crate::ops::{Act, Answer, Compare, Op, Output, SeededStream, stream};
+use squall_history::Lookup;
 use squall_scenario::{
     language::arguments,
     values::{Each, Number, Seed, Span},
     workloads::{Asks, Clients, Keys, Kind, OpSource, Pace, asks, source},
 };
-use std::collections::BTreeMap;
 
 arguments! {
     /// Writes in sessions: sent again until they are answered, and done once all the same.
@@ -56,12 +56,12 @@ pub(super) struct Source {
     client: u32,
     ordinal: u64,
     /// What this client last saw in each key: what its compares expect.
-    seen: BTreeMap<String, Option<String>>,
+    seen: Lookup<String, Option<String>>,
 }
 
 impl Source {
     pub(super) fn new(workload: Insisting, (client, name): (u32, &str), prefix: &str) -> Source {
-        Source { prefix: prefix.to_string(), workload, name: name.to_string(), client, ordinal: 0, seen: BTreeMap::new() }
+        Source { prefix: prefix.to_string(), workload, name: name.to_string(), client, ordinal: 0, seen: Lookup::default() }
     }
 
     fn key(&self, draws: &mut SeededStream) -> String {

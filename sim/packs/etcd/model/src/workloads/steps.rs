@@ -3,13 +3,13 @@
 use crate::ops::Act;
 use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
+use squall_history::LookupSet;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
     values::{AnyKey as Key, Number},
     yaml::Node,
 };
-use std::collections::BTreeSet;
 
 /// A revision that is asked for.
 pub(super) type Revision = Number<1, { u64::MAX >> 1 }>;
@@ -162,7 +162,7 @@ arguments! {
     }
     check |it, check| {
         for branch in [&it.then.0, &it.otherwise.0] {
-            let mut written = BTreeSet::new();
+            let mut written = LookupSet::default();
             let twice = branch.iter().map(|step| &step.0).find(|act| act.leaves().is_some() && !written.insert(act.key().to_string()));
             if let Some(act) = twice {
                 check.wrong("", format!("{} is written twice in one branch", act.key()));

@@ -10,6 +10,7 @@
 
 use super::store::{State, modified};
 use crate::ops::{Act, Changes as _, CompletedOp, Op, Output};
+use squall_history::{Lookup, LookupSet};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
@@ -29,7 +30,7 @@ pub(super) struct Lookahead<'o> {
     /// The store after a revision, as somebody saw it.
     seen: BTreeMap<&'o str, BTreeMap<u64, Seen<'o>>>,
     /// The revisions at which an answered operation may have written the key.
-    written: BTreeMap<&'o str, BTreeSet<u64>>,
+    written: Lookup<&'o str, BTreeSet<u64>>,
     /// The revisions that no answered operation claims.
     pub(super) holes: BTreeSet<u64>,
 }
@@ -62,14 +63,14 @@ impl<'o> Lookahead<'o> {
                 for kv in kvs {
                     self.saw(&kv.key, at, Seen::Holds { value: &kv.value, written: kv.revision });
                 }
-                let shown: BTreeSet<&str> = kvs.iter().map(|kv| kv.key.as_str()).collect();
+                let shown: LookupSet<&str> = kvs.iter().map(|kv| kv.key.as_str()).collect();
                 keys.iter().filter(|k| k.starts_with(prefix.as_str()) && !shown.contains(*k)).for_each(|k| self.saw(k, at, Seen::Absent));
             }
             (Op::Txn { compare, then, otherwise }, Output::Txn { succeeded, results }) => {
                 if *succeeded {
                     compare.iter().for_each(|c| self.holds(&c.key, at, c.holds.as_deref()));
                 }
-                let mut touched = BTreeSet::new();
+                let mut touched = LookupSet::default();
                 for (act, result) in if *succeeded { then } else { otherwise }.iter().zip(results) {
                     // Of a key that it touched before, a transaction tells its own doing.
                     if !touched.insert(act.key()) {

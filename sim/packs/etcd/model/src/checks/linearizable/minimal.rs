@@ -12,6 +12,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
+use squall_history::LookupSet;
 use squall_linear::{CallId, Progress, Surviving, frontier::Watchdog};
 use std::collections::BTreeSet;
 
@@ -62,7 +63,7 @@ pub(super) fn minimal(ops: &[CompletedOp], out_of_model: &OutOfModel, clash: &[O
         }
     }
     let mut parts = Parts { ops, out_of_model, left: effort, go_on };
-    let clash: BTreeSet<OpId> = clash.iter().copied().collect();
+    let clash: LookupSet<OpId> = clash.iter().copied().collect();
     let answered = |i: &usize| matches!(ops[*i].end, OpEnd::Ok(..));
     let all: Vec<usize> = (0..ops.len()).filter(answered).collect();
     let mut kept: Vec<usize> = all.iter().copied().filter(|i| clash.contains(&ops[*i].id)).collect();
@@ -114,7 +115,7 @@ struct Projected {
 impl Projected {
     /// `None` where these operations are about too much of it.
     fn of(ops: &[CompletedOp], out_of_model: &OutOfModel, about: &[OpId]) -> Option<Projected> {
-        let about: BTreeSet<OpId> = about.iter().copied().collect();
+        let about: LookupSet<OpId> = about.iter().copied().collect();
         let mut keys: BTreeSet<&str> = BTreeSet::new();
         for op in ops.iter().filter(|op| about.contains(&op.id)) {
             match &op.ask {
@@ -177,7 +178,7 @@ impl Parts<'_, '_> {
     /// difference.
     fn relaxed(&self, kept: &[usize]) -> Vec<CompletedOp> {
         let end = kept.iter().map(|i| self.ops[*i].ended_at).max().unwrap_or(0);
-        let kept: BTreeSet<usize> = kept.iter().copied().collect();
+        let kept: LookupSet<usize> = kept.iter().copied().collect();
         let relaxed = |(i, op): (usize, &CompletedOp)| match op.end {
             OpEnd::Ok(..) if kept.contains(&i) => Some(op.clone()),
             OpEnd::Ok(..) | OpEnd::Open if op.ask.may_write() && op.invoked_at < end => {

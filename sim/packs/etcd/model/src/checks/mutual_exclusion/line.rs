@@ -4,6 +4,7 @@ use crate::{
     checks::Witness,
     ops::{OpId, SimTime},
 };
+use squall_history::Lookup;
 use std::collections::BTreeMap;
 
 /// Somebody was shown something of a line, at a place of the history.
@@ -21,11 +22,11 @@ pub(super) struct LockQueue {
     /// Who was told to hold it: the token, the revision of the answer.
     pub(super) held: Vec<(Shown, Option<u64>, String)>,
     /// Fenced work that was refused, by token: the place was gone.
-    pub(super) refused: BTreeMap<u64, Shown>,
+    pub(super) refused: Lookup<u64, Shown>,
     /// Work that was done, and what was proclaimed, by revision.
     pub(super) work: BTreeMap<u64, Shown>,
     /// Places that were given up, by token.
-    pub(super) released: BTreeMap<u64, Shown>,
+    pub(super) released: Lookup<u64, Shown>,
     /// Who was said to lead.
     pub(super) leaders: Vec<Shown>,
 }
@@ -70,7 +71,7 @@ impl LockQueue {
             let text = format!("{} was told to hold {name}{when}, and its place {key} was not there then", shown.op);
             return broken("held-without-place", shown.at, &[shown.op], text);
         }
-        let mut keys: BTreeMap<u64, (&str, OpId)> = BTreeMap::new();
+        let mut keys: Lookup<u64, (&str, OpId)> = Lookup::default();
         for (shown, _, key) in &self.held {
             let (other, by) = *keys.entry(shown.token).or_insert((key, shown.op));
             if other != key {

@@ -5,12 +5,12 @@ use crate::{
     checks::Witness,
     ops::{CompletedOp, EntryKind, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, View, work_key},
 };
-use std::collections::BTreeMap;
+use squall_history::Lookup;
 
 /// What is read at the end of what somebody worked on.
 pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness> {
     let (finals_at, _) = view.entries().find(|(_, e)| e.what == EntryKind::FinalReads)?;
-    let mut works: BTreeMap<String, Vec<(&CompletedOp, &str)>> = BTreeMap::new();
+    let mut works: Lookup<String, Vec<(&CompletedOp, &str)>> = Lookup::default();
     for op in ops {
         let Op::Line(LineOp::Work { name, value, .. }) = &op.ask else { continue };
         if !matches!(op.end, OpEnd::Fail(_) | OpEnd::Ok(_, Output::Line(LineOutput::Worked { yes: false }))) {
@@ -39,9 +39,9 @@ pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness>
 
 /// Somebody was refused because their place was gone, whose lease lives on, and who did nothing to give it up.
 pub(super) fn lost_place(ops: &[CompletedOp]) -> Option<Witness> {
-    let mut alive: BTreeMap<LeaseId, &CompletedOp> = BTreeMap::new();
+    let mut alive: Lookup<LeaseId, &CompletedOp> = Lookup::default();
     // Places that somebody gave up, or stood for without being told how that ended: then the server may have given them up.
-    let mut doubtful: BTreeMap<(&str, LeaseId), usize> = BTreeMap::new();
+    let mut doubtful: Lookup<(&str, LeaseId), usize> = Lookup::default();
     for op in ops {
         match (&op.ask, op.output()) {
             (Op::Lease(LeaseOp::KeepAlive { lease }), Some(Output::Lease(LeaseOutput::Renewed { ttl }))) if *ttl > 0 => {

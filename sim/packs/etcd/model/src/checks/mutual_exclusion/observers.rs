@@ -5,6 +5,7 @@ use crate::{
     checks::Witness,
     ops::{CompletedOp, Led, LineOp, LineOutput, Observation, Op, OpId, Output, SimTime, View},
 };
+use squall_history::{Lookup, LookupSet};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -27,7 +28,7 @@ pub(super) fn in_order(
         }
     }
     // Nobody leads who never stood.
-    let stood: BTreeSet<(&str, &str)> = ops
+    let stood: LookupSet<(&str, &str)> = ops
         .iter()
         .filter_map(|op| match &op.ask {
             Op::Line(LineOp::Acquire { name, value, .. } | LineOp::Proclaim { name, value, .. }) => Some((name.as_str(), value.as_str())),
@@ -65,9 +66,9 @@ pub(super) fn skipped(
         revision: Option<u64>,
         value: &'o str,
     }
-    let mut said: BTreeMap<&str, Vec<Said<'_>>> = BTreeMap::new();
+    let mut said: Lookup<&str, Vec<Said<'_>>> = Lookup::default();
     // When each token was last known to lead: asked then, and acknowledged.
-    let mut led: BTreeMap<(&str, u64), SimTime> = BTreeMap::new();
+    let mut led: Lookup<(&str, u64), SimTime> = Lookup::default();
     for op in ops {
         let (Op::Line(ask), Some(Output::Line(output))) = (&op.ask, op.output()) else { continue };
         let (token, revision, value) = match (ask, output) {

@@ -24,7 +24,7 @@ mod node;
 
 use crate::checks::{Checker, Verdict};
 use node::{Log, NodeState, Removed};
-use squall_history::{BootData, DiskHealth, EntryKind, LogMark, NodeId, Observation, Role, SimTime, View};
+use squall_history::{BootData, DiskHealth, EntryKind, LogMark, Lookup, NodeId, Observation, Role, SimTime, View};
 use squall_judge::ByIndex;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -82,10 +82,10 @@ struct Known {
 
 #[derive(Default)]
 struct Raft {
-    leaders: BTreeMap<u64, NodeId>,
+    leaders: Lookup<u64, NodeId>,
     nodes: BTreeMap<NodeId, NodeState>,
     /// By term, then by index.
-    entries: BTreeMap<u64, ByIndex<Known>>,
+    entries: Lookup<u64, ByIndex<Known>>,
     /// The sets of voters, by (index, term).
     memberships: BTreeMap<(u64, u64), Vec<Vec<u64>>>,
     /// By index: the term and who said so first.

@@ -11,6 +11,7 @@ use super::{
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
 use rustc_hash::FxHashMap;
+use squall_history::Lookup;
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -26,9 +27,9 @@ pub(super) struct Engine<'o> {
     /// The answered write that claims a revision.
     pub(super) claims: BTreeMap<u64, usize>,
     /// Answered operations that changed nothing, by the revision that they saw.
-    pub(super) readers: BTreeMap<u64, Vec<usize>>,
+    pub(super) readers: Lookup<u64, Vec<usize>>,
     /// Reads of the past, by the revision that they asked for.
-    pub(super) past: BTreeMap<u64, Vec<usize>>,
+    pub(super) past: Lookup<u64, Vec<usize>>,
     /// Unanswered writes that a read saw, at the revision that it told.
     pub(super) pinned: BTreeMap<u64, usize>,
     /// The other unanswered writes, in classes that do the same, each in order of invocation.
@@ -37,9 +38,9 @@ pub(super) struct Engine<'o> {
     pub(super) seen_by: BTreeMap<u64, usize>,
     values_seen: BTreeSet<&'o str>,
     /// For each key: the revisions at which a range read saw it, and which one had written it last.
-    pub(super) last_written: BTreeMap<&'o str, BTreeMap<u64, u64>>,
+    pub(super) last_written: Lookup<&'o str, BTreeMap<u64, u64>>,
     /// For each key: the unanswered writes that may change it.
-    pub(super) may_change: BTreeMap<&'o str, Vec<MayChange<'o>>>,
+    pub(super) may_change: Lookup<&'o str, Vec<MayChange<'o>>>,
     /// No unanswered write changes more keys than this.
     pub(super) width: usize,
     /// What unanswered writes ask for, and who may bring that about.
@@ -78,14 +79,14 @@ impl<'o> Engine<'o> {
             ops,
             out_of_model,
             claims: BTreeMap::new(),
-            readers: BTreeMap::new(),
-            past: BTreeMap::new(),
+            readers: Lookup::default(),
+            past: Lookup::default(),
             pinned: BTreeMap::new(),
             classes: Vec::new(),
             seen_by: BTreeMap::new(),
             values_seen: BTreeSet::new(),
-            last_written: BTreeMap::new(),
-            may_change: BTreeMap::new(),
+            last_written: Lookup::default(),
+            may_change: Lookup::default(),
             width: 0,
             conditions: Conditions::default(),
             consistent: RefCell::default(),
@@ -171,7 +172,7 @@ impl<'o> Engine<'o> {
     fn file_unanswered(&mut self) -> Result<(), Refused> {
         let open: Vec<usize> = (0..self.ops.len()).filter(|i| self.ops[*i].end == OpEnd::Open && self.ops[*i].ask.may_write()).collect();
         // A value that several wrote pins none of them.
-        let mut writers: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();
+        let mut writers: Lookup<&str, BTreeSet<usize>> = Lookup::default();
         for (i, op) in self.ops.iter().enumerate() {
             op.changes().into_iter().filter_map(|c| c.value).for_each(|value| _ = writers.entry(value).or_default().insert(i));
         }
@@ -203,7 +204,7 @@ impl<'o> Engine<'o> {
                 self.pinned.insert(*revision, i);
             }
         }
-        let mut once: BTreeMap<usize, u64> = BTreeMap::new();
+        let mut once: Lookup<usize, u64> = Lookup::default();
         for (&revision, &i) in &self.pinned {
             if let Some(first) = once.insert(i, revision) {
                 let op = &self.ops[i];

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
+use squall_history::Lookup;
 use squall_linear::Model;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,14 +74,14 @@ pub(in super::super) fn explanation(ops: &[CompletedOp], out_of_model: &OutOfMod
 struct There<'o> {
     ops: &'o [CompletedOp],
     clash: &'o Contradiction,
-    claims: BTreeMap<u64, usize>,
+    claims: Lookup<u64, usize>,
     engine: Option<Engine<'o>>,
 }
 
 impl There<'_> {
     /// The store that a way leads to.
     fn store(&self, way: &[Step]) -> State {
-        let filled: BTreeMap<u64, usize> = way.iter().filter_map(|step| Some((step.revision, step.op?))).collect();
+        let filled: Lookup<u64, usize> = way.iter().filter_map(|step| Some((step.revision, step.op?))).collect();
         let mut state = State::default();
         for revision in 2..=self.clash.until {
             if let Some(i) = self.claims.get(&revision).or_else(|| filled.get(&revision)) {
@@ -126,7 +127,7 @@ impl There<'_> {
         let touches = |i: &&usize| any || self.ops[**i].changes().iter().any(|c| keys.contains(c.key));
         let relevant: Vec<usize> = open.iter().filter(touches).copied().collect();
         let others = open.len() - relevant.len();
-        let taken: BTreeMap<usize, u64> = way.iter().filter_map(|step| Some((step.op?, step.revision))).collect();
+        let taken: Lookup<usize, u64> = way.iter().filter_map(|step| Some((step.op?, step.revision))).collect();
         let (happened, relevant): (Vec<usize>, Vec<usize>) = relevant.into_iter().partition(|i| taken.contains_key(i));
         // Those that were asked for last are likelier to be what one looks for.
         let mut texts: Vec<String> = relevant.iter().rev().take(MAX).map(|i| self.cannot(*i, store)).collect();

@@ -14,6 +14,7 @@
 
 use super::{place::Place, possible::Possible};
 use crate::ops::{Act, Changes as _, CompletedOp, Op};
+use squall_history::Lookup;
 use std::{collections::BTreeMap, ops::Range};
 
 /// What never comes about.
@@ -94,7 +95,7 @@ impl<'o> Conditions<'o> {
         in_time: impl Fn(usize, u64) -> bool,
     ) -> (Conditions<'o>, BTreeMap<usize, usize>) {
         let mut conditional = BTreeMap::new();
-        let mut known: BTreeMap<(&'o str, Option<&'o str>), usize> = BTreeMap::new();
+        let mut known: Lookup<(&'o str, Option<&'o str>), usize> = Lookup::default();
         let mut facts: Vec<Fact<'o>> = Vec::new();
         for (key, value) in places.iter().flat_map(|(i, _)| compares(&ops[*i].ask)) {
             known.entry((key, value)).or_insert_with(|| {
@@ -102,7 +103,7 @@ impl<'o> Conditions<'o> {
                 facts.len() - 2
             });
         }
-        let mut of_key: BTreeMap<&'o str, Vec<usize>> = BTreeMap::new();
+        let mut of_key: Lookup<&'o str, Vec<usize>> = Lookup::default();
         facts.iter().enumerate().for_each(|(n, fact)| of_key.entry(fact.key).or_default().push(n));
         for (revision, claim) in claims {
             for change in ops[*claim].changes() {
