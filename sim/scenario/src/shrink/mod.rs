@@ -16,6 +16,7 @@
 //! fault's start and its stop are one thing here: they go together.
 
 mod edits;
+mod leaner;
 mod oracle;
 mod sketch;
 mod steadier;
@@ -32,7 +33,7 @@ pub use edits::with_faults;
 use edits::{PLAINER, optional_arguments, script_of, shorter_values, sound, usual_clients, with_clients, with_nodes, with_script};
 pub use oracle::{Oracle, Weight};
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 pub use times::cut_off;
 use times::{closer, cut, earlier, first_event, round_fault, rounder, up};
 
@@ -80,6 +81,8 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
     shrinker.drop_faults();
     shrinker.drop_ops();
     shrinker.merge_clients();
+    shrinker.oracle.persist(true);
+    shrinker.offer_first(leaner::alone(&shrinker.best));
     shrinker.best
 }
 
@@ -147,7 +150,9 @@ impl Shrinker<'_> {
                 _ => {}
             }
         }
-        Some(with_script(&self.best, self.best.clients(), ops))
+        // The history may be from before some clients went.
+        let clients = ops.iter().map(|line| line.client).fold(self.best.clients(), u32::max);
+        Some(with_script(&self.best, clients, ops))
     }
 
     fn write_down(&mut self, history: &[Entry]) {
@@ -281,6 +286,7 @@ impl Shrinker<'_> {
     }
 
     fn drop_ops(&mut self) {
+        self.offer_first(leaner::sooner_snapshots(&self.best));
         let Some(script) = script_of(&self.best) else { return };
         let clients = script.count();
         let size = |best: &Plan| (best.faults.len(), Weight::of(best).ops, best.nodes());
@@ -309,19 +315,7 @@ impl Shrinker<'_> {
 
     /// The same operations by fewer clients.
     fn merge_clients(&mut self) {
-        let Some(script) = script_of(&self.best) else { return };
-        for few in 1..script.count() {
-            let mut names: BTreeMap<u32, u32> = BTreeMap::new();
-            let mut merged = script.ops.all.clone();
-            for line in &mut merged {
-                let next = names.len() as u32;
-                line.client = *names.entry(line.client).or_insert(next % few + 1);
-            }
-            let candidate = with_script(&self.best, few, merged);
-            if self.offer(candidate) {
-                return;
-            }
-        }
+        self.offer_first(leaner::merged(&self.best));
     }
 
     /// A smaller cluster; faults forget the nodes that are gone.

@@ -71,7 +71,7 @@ fn with_target(plan: &Scenario, i: usize, role: &Target) -> Option<Scenario> {
     })
 }
 
-fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
+pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let alternatives = plan.faults[i].fault.alternatives().into_iter().filter_map(|fault| with_fault(plan, i, fault));
     ROLES.iter().filter_map(|role| with_target(plan, i, role)).chain(alternatives).collect()
 }
@@ -156,7 +156,7 @@ fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
     all
 }
 
-fn moments(plan: &Scenario, i: usize) -> Vec<Scenario> {
+pub(super) fn moments(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let crate::When::At(at) = plan.faults[i].when else { return vec![] };
     let mut all = Vec::new();
     for by in [20, 60, 150, 400] {

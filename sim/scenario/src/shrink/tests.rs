@@ -235,3 +235,33 @@ fn what_the_system_does_not_heed_is_not_varied() {
     parse(&small);
     assert!(small.contains("latency: 10ms"), "{small}");
 }
+
+#[test]
+fn a_client_that_must_ask_the_third_node_needs_no_more_than_two_others() {
+    let whole = plan(&parse("big", &SCENARIO.replace("nodes: 5", "nodes: 3")).unwrap(), 3);
+    let line = |client| Line { client, at: Duration::ZERO, op: Op::new(Note::Get("k".into())) };
+    let merged = leaner::merged(&with_script(&whole, 8, vec![line(6), line(4)]));
+    let clients = |plan: &Scenario| (plan.clients(), script_of(plan).unwrap().ops.all.iter().map(|line| line.client).sum::<u32>());
+    assert_eq!(merged.iter().map(clients).take(4).collect::<Vec<_>>(), [(1, 1 + 1), (2, 1 + 2), (3, 1 + 2), (3, 3 + 1)]);
+}
+
+#[test]
+fn operations_that_only_fill_the_log_go_with_sooner_snapshots() {
+    let is_filled = |plan: &Plan| script_of(plan).is_none_or(|s| 2 * s.ops.all.len() as u64 >= plan.cluster.snapshot_every.0);
+    let needs = |plan: &Plan| is_filled(plan) && kinds(plan).contains(&"kill") && plan.duration >= Duration::from_secs(15);
+    let (small, _) = shrunk(needs, 10_000);
+    assert_eq!((Weight::of(&small).ops, small.cluster.snapshot_every.0), (Some(1), 2), "{}", small.to_yaml_text());
+}
+
+#[test]
+fn one_client_does_where_the_fault_hits_another_node() {
+    let needs = |plan: &Plan| {
+        let hits_a_follower = plan.to_yaml_text().contains("follower: 1");
+        plan.nodes() >= 3
+            && kinds(plan).contains(&"partition")
+            && Weight::of(plan).ops != Some(0)
+            && (plan.clients() > 1 || hits_a_follower)
+    };
+    let (small, _) = shrunk(needs, 10_000);
+    assert_eq!(small.clients(), 1, "{}", small.to_yaml_text());
+}

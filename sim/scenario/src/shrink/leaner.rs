@@ -1,0 +1,70 @@
+//! Scripts with fewer clients or operations, where something else changes to make up for what goes.
+
+use super::{
+    edits::{script_of, sound, with_script},
+    steadier::{moments, roles},
+};
+use crate::{Cluster, model::Scenario, values::Number, workloads::Line};
+use std::{collections::BTreeMap, time::Duration};
+
+/// A script of so many operations is short, and so many faults are few.
+const FEW: usize = 3;
+
+/// The same operations by fewer clients, the fewest first.
+pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
+    let Some(script) = script_of(plan) else { return vec![] };
+    let mut all: Vec<Scenario> = (1..script.count()).map(|few| by_so_many(plan, &script.ops.all, few)).collect();
+    // A client's number says which node it asks first: here each operation goes where it went.
+    let mut ops = script.ops.all.clone();
+    ops.iter_mut().for_each(|line| line.client = (line.client - 1) % plan.cluster.smallest() + 1);
+    let clients = ops.iter().map(|line| line.client).max().unwrap_or(1);
+    if clients < script.count() {
+        all.insert(clients as usize, with_script(plan, clients, ops));
+    }
+    all
+}
+
+/// Clients get their numbers as they come, in a circle.
+fn by_so_many(plan: &Scenario, ops: &[Line], clients: u32) -> Scenario {
+    let (mut ops, mut names) = (ops.to_vec(), BTreeMap::new());
+    for line in &mut ops {
+        let next = names.len() as u32;
+        line.client = *names.entry(line.client).or_insert(next % clients + 1);
+    }
+    with_script(plan, clients, ops)
+}
+
+/// Many operations may be there only to fill the log up to a snapshot: the first of them, with snapshots that come sooner.
+pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
+    let Some(script) = script_of(plan) else { return vec![] };
+    let is_filled = 2 * script.ops.all.len() as u64 >= plan.cluster.snapshot_every.0;
+    let sooner = |(every, ops): (u64, usize)| {
+        let cluster = Cluster { snapshot_every: Number(every), ..plan.cluster.clone() };
+        sound(Scenario { cluster, ..with_script(plan, script.count(), script.ops.all[..ops].to_vec()) })
+    };
+    let is_less = |(every, ops): &(u64, usize)| is_filled && *every < plan.cluster.snapshot_every.0 && *ops < script.ops.all.len();
+    [(2, 4), (5, 8), (10, 16)].into_iter().filter(is_less).filter_map(sooner).collect()
+}
+
+/// Of a short script of two clients: what one client can do of it, with its last operation later, or a fault on another node or at another moment.
+pub(super) fn alone(plan: &Scenario) -> Vec<Scenario> {
+    let Some(script) = script_of(plan).filter(|s| s.count() == 2 && s.ops.all.len() <= FEW && plan.faults.len() <= FEW) else {
+        return vec![];
+    };
+    let mut once = script.ops.all.clone();
+    // What was said twice, to make it steadier.
+    once.dedup_by(|a, b| a.op == b.op);
+    let mut all = Vec::new();
+    for later in [0, 100, 250].map(Duration::from_millis) {
+        let mut ops = once.clone();
+        let Some(last) = ops.last_mut().filter(|last| last.at + later < plan.duration) else { break };
+        last.at += later;
+        let less = by_so_many(plan, &ops, 1);
+        all.push(less.clone());
+        all.extend((0..less.faults.len()).flat_map(|i| roles(&less, i)));
+        if later.is_zero() {
+            all.extend((0..less.faults.len()).flat_map(|i| moments(&less, i)));
+        }
+    }
+    all
+}
