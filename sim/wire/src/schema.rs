@@ -2,13 +2,27 @@
 
 use crate::message::End;
 use prost_reflect::{DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value};
-use std::fmt;
+use squall_history::Lookup;
+use std::{
+    fmt,
+    sync::{Mutex, MutexGuard},
+};
 
 /// The services of a system, and what their messages consist of.
-#[derive(Clone, Debug)]
 pub struct Schema {
     pool: DescriptorPool,
     within: &'static [(&'static str, &'static str)],
+    /// What was decoded, by its type and its bytes: the same is mostly said to several peers, and by several.
+    known: Mutex<Known>,
+}
+
+type Known = Lookup<(String, Vec<u8>), String>;
+
+/// A clone is for another trace, and has decoded nothing yet.
+impl Clone for Schema {
+    fn clone(&self) -> Schema {
+        Schema { pool: self.pool.clone(), within: self.within, known: Mutex::default() }
+    }
 }
 
 /// What is said, in one line: `key "a" value "3" count 7`.
@@ -25,7 +39,7 @@ impl Schema {
     /// Where these bytes are none, or lack what they refer to.
     pub fn new(descriptors: &[u8], within: &'static [(&'static str, &'static str)]) -> Result<Schema, String> {
         let pool = DescriptorPool::decode(descriptors).map_err(|e| e.to_string())?;
-        Ok(Schema { pool, within })
+        Ok(Schema { pool, within, known: Mutex::default() })
     }
 
     /// What an end says in a call to `/package.Service/Method`. `None` of a method that is not known, and of bytes that are no such message.
@@ -36,8 +50,18 @@ impl Schema {
         self.decoded(kind, message)
     }
 
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().expect("no panic under this lock")
+    }
+
     fn decoded(&self, kind: MessageDescriptor, message: &[u8]) -> Option<String> {
-        DynamicMessage::decode(kind, message).ok().map(|message| show(self, &message))
+        let key = (kind.full_name().to_string(), message.to_vec());
+        if let Some(text) = self.known().get(&key) {
+            return Some(text.clone());
+        }
+        let text = show(self, &DynamicMessage::decode(kind, message).ok()?);
+        self.known().insert(key, text.clone());
+        Some(text)
     }
 
     fn value(&self, field: &FieldDescriptor, value: &Value) -> String {
