@@ -3,21 +3,28 @@
 //! It is mimalloc: with glibc's, a run takes more instructions (`squall bench world`). The crate that names an allocator has the code around each
 //! call of it. Here that code is optimised; in a binary's own crate it need not be.
 
-use libmimalloc_sys::{MI_SMALL_SIZE_MAX, mi_free, mi_malloc_aligned, mi_malloc_small, mi_realloc_aligned, mi_zalloc_aligned};
+use libmimalloc_sys::{MI_SMALL_SIZE_MAX, mi_free, mi_malloc, mi_malloc_aligned, mi_malloc_small, mi_realloc_aligned, mi_zalloc_aligned};
 use std::alloc::{GlobalAlloc, Layout};
 
-/// Unlike the crate `mimalloc`, it asks for no alignment of a small block that has it anyway: to ask doubles what an allocation costs.
+/// Unlike the crate `mimalloc`, it asks for no alignment of a block that has it anyway: to ask doubles what an allocation costs.
 struct Mimalloc;
+
+/// As with C's `malloc`, a block that is at least so long is aligned so.
+const NATURAL: usize = 16;
 
 #[global_allocator]
 static ALLOCATOR: Mimalloc = Mimalloc;
 
-#[allow(unsafe_code, reason = "each call is passed on as it is, and every block of mimalloc is aligned to a word")]
+#[allow(unsafe_code, reason = "each call is passed on as it is, and a block of mimalloc has its natural alignment")]
 unsafe impl GlobalAlloc for Mimalloc {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         let (size, align) = (layout.size(), layout.align());
-        let is_usual = size <= MI_SMALL_SIZE_MAX && align <= align_of::<usize>();
-        unsafe { if is_usual { mi_malloc_small(size) } else { mi_malloc_aligned(size, align) } }.cast()
+        let block = match align <= NATURAL && align <= size {
+            true if size <= MI_SMALL_SIZE_MAX => unsafe { mi_malloc_small(size) },
+            true => unsafe { mi_malloc(size) },
+            false => unsafe { mi_malloc_aligned(size, align) },
+        };
+        block.cast()
     }
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
@@ -40,7 +47,7 @@ mod tests {
     #[test]
     #[allow(unsafe_code, reason = "no layout is empty, and each block is freed once")]
     fn every_block_is_aligned() {
-        for (size, align) in (1..1100).flat_map(|size| (0..13).map(move |bits| (size, 1 << bits))) {
+        for (size, align) in (1..1100).chain((1100..300_000).step_by(4099)).flat_map(|size| (0..13).map(move |bits| (size, 1 << bits))) {
             let layout = Layout::from_size_align(size, align).unwrap();
             for block in [(); 8].map(|()| unsafe { ALLOCATOR.alloc(layout) }) {
                 assert!(!block.is_null() && block.addr().is_multiple_of(align), "{layout:?} at {block:?}");
