@@ -1,6 +1,6 @@
 //! Writes down what this binary was made of: a hash of the sources, one of Cargo.lock, the commit.
 
-use sha2::{Digest, Sha256};
+use hmac_sha256::Hash as Sha256;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -35,8 +35,8 @@ fn main() {
     }
     let lock = root.join("Cargo.lock");
     println!("cargo::rerun-if-changed={}", lock.display());
-    println!("cargo::rustc-env=SQUALL_SOURCE={}", hex(sha));
-    println!("cargo::rustc-env=SQUALL_LOCK={}", hex(Sha256::new_with_prefix(fs::read(lock).unwrap_or_default())));
+    println!("cargo::rustc-env=SQUALL_SOURCE={}", hex(sha.finalize()));
+    println!("cargo::rustc-env=SQUALL_LOCK={}", hex(Sha256::hash(&fs::read(lock).unwrap_or_default())));
     // Without git, or outside of a checkout, the sources' hash must do.
     let log = root.join(".git/logs/HEAD");
     if log.exists() {
@@ -71,6 +71,6 @@ fn collect(dir: &Path, into: &mut Vec<PathBuf>) {
     }
 }
 
-fn hex(sha: Sha256) -> String {
-    sha.finalize().iter().map(|b| format!("{b:02x}")).collect()
+fn hex(hash: [u8; 32]) -> String {
+    hash.iter().map(|b| format!("{b:02x}")).collect()
 }
