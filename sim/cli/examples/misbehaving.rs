@@ -5,7 +5,14 @@ use squall_history::{Answer, Dialect, Observation, Op, Outcome, Output};
 use squall_primary_backup::{PrimaryBackup, Ticket};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::workloads::WorkloadKind;
-use std::{io::Write as _, process::ExitCode, sync::Arc};
+use std::{
+    io::Write as _,
+    process::ExitCode,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
 
 #[derive(Clone, Copy)]
 enum How {
@@ -14,10 +21,13 @@ enum How {
     Eats,
     /// What it holds at the end depends on the process that it runs in.
     TossesCoins,
+    /// Says that its runs may share a process, but counts its boots there, and crashes at the fourth.
+    Remembers,
 }
 
 struct Misbehaving(How);
 
+/// Needs no node for its answers.
 struct Nobody;
 
 impl Pack for Misbehaving {
@@ -27,6 +37,7 @@ impl Pack for Misbehaving {
             How::Hangs => "hangs",
             How::Eats => "eats",
             How::TossesCoins => "tosses-coins",
+            How::Remembers => "remembers",
         }
     }
 
@@ -53,9 +64,23 @@ impl Pack for Misbehaving {
         }
     }
 
+    fn may_share_process(&self) -> bool {
+        matches!(self.0, How::Remembers)
+    }
+
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
+        static BOOTS: AtomicU64 = AtomicU64::new(0);
+        let before = BOOTS.fetch_add(1, Ordering::Relaxed);
+        if let Some(told) = std::env::var_os("TELLS_BOOTS_BEFORE") {
+            let mut told = std::fs::OpenOptions::new().append(true).create(true).open(told).expect("a file to tell it");
+            write!(told, "{before}").expect("a file to tell it");
+        }
         match self.0 {
-            How::Crashes => std::process::abort(),
+            How::Remembers if before < 3 => {
+                node.on_probe(move || vec![Observation::Final { applied: 1, hash: before }]);
+                Box::pin(std::future::pending())
+            }
+            How::Crashes | How::Remembers => std::process::abort(),
             How::Hangs => loop {
                 std::thread::park();
             },
@@ -88,7 +113,7 @@ fn main() -> ExitCode {
         std::thread::spawn(std::thread::park);
     }
     let mut systems: Vec<Arc<dyn Pack>> = vec![Arc::new(squall_etcd::Etcd), Arc::new(PrimaryBackup)];
-    for how in [How::Crashes, How::Hangs, How::Eats, How::TossesCoins] {
+    for how in [How::Crashes, How::Hangs, How::Eats, How::TossesCoins, How::Remembers] {
         systems.push(Arc::new(Misbehaving(how)));
     }
     squall::main(systems)

@@ -1,24 +1,35 @@
-//! A fork server, as fuzzers have them: a process that has set up what is the same in all runs of a sweep, and forks for each of them.
+//! A fork server, as fuzzers have them: a process that has set up what is the same in all runs of a sweep, and forks for them.
 //!
 //! A request is a line on the server's standard input: the arguments of `squall seed`, as JSON. What the run says goes through the server's
 //! own pipes; when it has ended, the server writes a [`MARK`] and how it ended to both. The first mark says that there is a server.
+//!
+//! A forked process may [`stay`] (the fuzzers' persistent mode): it writes the mark itself and reads the next request, or an empty line, at which it ends.
 
-use crate::supervise::{Ended, Limits, Output, STDERR_MAX, keep_limits};
-use rustix::process::{Pid, Signal, WaitOptions, kill_process_group, waitpid};
+use crate::supervise::{Ended, Limits, Output, STDERR_MAX, keep_limits, resident};
+use rustix::process::{Pid, Signal, WaitOptions, getpid, getppid, kill_process_group, waitpid};
 use std::{
     ffi::OsString,
     io::{self, Read, Write},
     os::unix::process::CommandExt,
-    process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, Stdio},
+    process::{Child, ChildStderr, ChildStdout, Command, Stdio},
     sync::atomic::{AtomicBool, AtomicU32, Ordering},
+    time::Duration,
 };
 
 /// Begins a line that no service writes.
 const MARK: &str = "\n\u{1}squall: ";
 
-/// To be called first: whatever the server does, it ends when the sweep does.
-pub(crate) fn end_with_sweep() {
-    // A thread that waits for the end of standard input would be one too many to fork. Each run has its own.
+/// The word of the mark of a process that stays.
+const STAYS: &str = "stays";
+/// A process makes no more runs than so many, and none after it has grown to so many bytes.
+const RUNS_MAX: u32 = 50;
+const RESIDENT_MAX: u64 = 256 << 20;
+/// How long it may take to end.
+const ENDS_WITHIN: Duration = Duration::from_secs(5);
+
+/// To be called first: whatever this process does, it ends when the one does that started it.
+pub(crate) fn end_with_parent() {
+    // A thread that waits for the end of standard input would be one too many to fork.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::set_parent_process_death_signal(Some(Signal::KILL));
 }
@@ -30,20 +41,16 @@ pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
     if std::fs::read_dir("/proc/self/task").map_or(0, Iterator::count) != 1 {
         return Ok(None);
     }
-    say(&mut io::stderr(), "ready")?;
-    say(&mut io::stdout(), "ready")?;
-    let mut line = String::new();
+    say("ready")?;
+    let server = getpid();
     loop {
-        line.clear();
-        if io::stdin().read_line(&mut line)? == 0 {
-            return Ok(None);
-        }
-        let arguments = serde_json::from_str(&line)?;
+        let Some(arguments) = request()? else { return Ok(None) };
         #[allow(unsafe_code, reason = "there is one thread, so all that the new process finds is whole")]
         let run = unsafe { libc::fork() };
         if run == 0 {
+            end_with_parent();
             println!("{}", std::process::id());
-            return Ok(Some(arguments));
+            return Ok(Some(arguments).filter(|_| getppid() == Some(server)));
         }
         let run = Pid::from_raw(run).filter(|_| run > 0).ok_or_else(io::Error::last_os_error)?;
         let status = loop {
@@ -54,27 +61,57 @@ pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
             }
         };
         let ended = status.exit_status().map_or("signal".to_string(), |code| code.to_string());
-        say(&mut io::stderr(), &ended)?;
-        say(&mut io::stdout(), &ended)?;
+        say(&ended)?;
     }
 }
 
-fn say(to: &mut impl Write, word: &str) -> io::Result<()> {
+/// In a forked process whose run has ended well: waits for the arguments of another one.
+pub(crate) fn stay() -> io::Result<Option<Vec<OsString>>> {
+    say(STAYS)?;
+    let Some(arguments) = request()? else { return Ok(None) };
+    // The peak of memory is counted from here on.
+    _ = std::fs::write("/proc/self/clear_refs", "5");
+    println!("{}", std::process::id());
+    Ok(Some(arguments))
+}
+
+/// No request is sent before the last one is answered, so nobody reads what is meant for another process.
+fn request() -> io::Result<Option<Vec<OsString>>> {
+    let mut line = String::new();
+    io::stdin().read_line(&mut line)?;
+    Ok(if line.trim().is_empty() { None } else { Some(serde_json::from_str(&line)?) })
+}
+
+fn say(word: &str) -> io::Result<()> {
     // In one piece.
-    to.write_all(format!("{MARK}{word}\n").as_bytes())?;
-    to.flush()
+    let mark = format!("{MARK}{word}\n");
+    io::stderr().write_all(mark.as_bytes())?;
+    io::stdout().write_all(mark.as_bytes())?;
+    io::stdout().flush()
 }
 
 /// The sweep's end. Ends the server when it goes.
 pub(crate) struct ForkServer {
     process: Child,
-    requests: ChildStdin,
+    requests: io::PipeWriter,
+    /// Their other end stays open here: else a request to a server that has died would end the sweep, by SIGPIPE.
+    _unread: io::PipeReader,
     out: ChildStdout,
     err: ChildStderr,
+    staying: Option<Staying>,
+}
+
+/// A forked process that waits for another run.
+#[derive(Clone, Copy)]
+struct Staying {
+    id: u32,
+    runs: u32,
 }
 
 /// What was written up to a mark, and the word of that mark; or why there will be none.
 struct Heard {
+    /// The process that was looked after.
+    id: Option<u32>,
     stdout: String,
     stderr: String,
     word: Option<String>,
@@ -85,31 +122,46 @@ impl ForkServer {
     /// Starts a program that calls [`serve`]; `None` if it cannot fork.
     pub(crate) fn start(command: &mut Command, limits: Limits, interrupted: &AtomicBool) -> io::Result<Option<ForkServer>> {
         // As in `supervise::run`: a Ctrl-C is for the sweep, and when the sweep is gone so is standard input.
-        command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let (_unread, requests) = io::pipe()?;
+        command.process_group(0).stdin(_unread.try_clone()?).stdout(Stdio::piped()).stderr(Stdio::piped());
+        // What one run frees, the next one needs: to give it back to the kernel in between costs a twentieth of a run.
+        command.env("MIMALLOC_PURGE_DELAY", "-1");
         let mut process = command.spawn()?;
-        let (Some(requests), Some(out), Some(err)) = (process.stdin.take(), process.stdout.take(), process.stderr.take()) else {
+        let (Some(out), Some(err)) = (process.stdout.take(), process.stderr.take()) else {
             return Ok(None);
         };
         let id = process.id();
-        let mut server = ForkServer { process, requests, out, err };
+        let mut server = ForkServer { process, requests, _unread, out, err, staying: None };
         let heard = server.hear(Some(id), limits, interrupted)?;
         Ok(heard.word.map(|_| server))
     }
 
-    /// Runs one process to its end, or to its limits; nothing is told if the server is gone without one. It is given back if it is still there.
+    /// Makes one run to its end, or to its limits; nothing is told if the server is gone without one. It is given back if it is still there.
+    /// `may_share`: whether its process may make other runs, before and after.
     pub(crate) fn run(
         mut self,
         arguments: &[OsString],
+        may_share: bool,
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> io::Result<(Option<Output>, Option<ForkServer>)> {
-        let mut request = serde_json::to_string(arguments)?;
+        // What earlier runs have left is not to count much against the limit of this one.
+        let is_small = |id| resident(id).is_some_and(|bytes| bytes < RESIDENT_MAX.min(limits.memory / 4));
+        let is_spent = |staying: Staying| !may_share || staying.runs >= RUNS_MAX || !is_small(staying.id);
+        if self.staying.is_some_and(is_spent) && !self.dismiss()? {
+            return Ok((None, None));
+        }
+        let mut request = serde_json::to_string(&[arguments, may_share.then(|| "--stays".into()).as_slice()].concat())?;
         request.push('\n');
         // A server that has died says so by its silence.
         _ = self.requests.write_all(request.as_bytes());
-        let Heard { stdout, stderr, word, killed } = self.hear(None, limits, interrupted)?;
+        let Heard { id, stdout, stderr, word, killed } = self.hear(None, limits, interrupted)?;
         let is_there = word.is_some() && killed.is_none();
-        let ended = match (word.as_deref().map(str::parse), killed) {
+        let (stays, runs) = (word.as_deref() == Some(STAYS), self.staying.map_or(0, |staying| staying.runs) + 1);
+        self.staying = id.filter(|_| stays && is_there).map(|id| Staying { id, runs });
+        // A mark that comes before the run has begun tells of the death of a process that waited.
+        let ended = match (word.as_deref().filter(|_| id.is_some()).map(str::parse), killed) {
+            (Some(_), _) if stays => Ended::Exit(0),
             (Some(Ok(code)), _) => Ended::Exit(code),
             (_, Some(why)) => why,
             // Whoever ends the sweep may end all of its processes.
@@ -118,6 +170,14 @@ impl ForkServer {
             (None, None) => return Ok((None, None)),
         };
         Ok((Some(Output { ended, stdout, stderr }), is_there.then_some(self)))
+    }
+
+    /// Lets the process end that stays, if one does. Says whether the server is ready then.
+    fn dismiss(&mut self) -> io::Result<bool> {
+        let Some(Staying { id, .. }) = self.staying.take() else { return Ok(true) };
+        _ = self.requests.write_all(b"\n");
+        let heard = self.hear(Some(id), Limits { timeout: ENDS_WITHIN, memory: u64::MAX }, &AtomicBool::new(false))?;
+        Ok(heard.word.as_deref() == Some("0") && heard.killed.is_none())
     }
 
     /// Listens until the next mark, and looks after the process that is to write it: this one, or the one whose number is told first.
@@ -141,13 +201,15 @@ impl ForkServer {
             keeper.thread().unpark();
             let killed = keeper.join().unwrap_or(None);
             let ((stdout, word), (stderr, _)) = (said?, stderr?);
-            Ok(Heard { stdout, stderr, word, killed })
+            Ok(Heard { id: id(), stdout, stderr, word, killed })
         })
     }
 }
 
 impl Drop for ForkServer {
     fn drop(&mut self) {
+        // The CPU time of a process counts for the sweep (`time`, a scheduler) only if its parent has waited for it.
+        _ = self.dismiss();
         _ = kill_process_group(Pid::from_child(&self.process), Signal::KILL);
         _ = self.process.wait();
     }

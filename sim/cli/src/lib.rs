@@ -30,7 +30,7 @@ struct Cli {
 enum Command {
     /// Run a scenario (or a plan) under one seed or many, and judge it
     Run(commands::run::Args),
-    /// Run many seeds of many scenarios, a process for each
+    /// Run many seeds of many scenarios, in processes with limits
     Sweep(commands::sweep::Args),
     /// Run a plan again, exactly
     Replay(commands::replay::Args),
@@ -77,7 +77,7 @@ enum Command {
     /// One run of a sweep
     #[command(hide = true)]
     Seed(commands::seed::Args),
-    /// One run of a sweep for each line of standard input, each in a process of its own
+    /// One run of a sweep for each line of standard input, in forked processes
     #[command(hide = true)]
     Seeds,
 }

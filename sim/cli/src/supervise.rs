@@ -145,7 +145,7 @@ pub(crate) fn keep_limits(
 }
 
 /// A process' resident memory, where the system says it.
-fn resident(id: u32) -> Option<u64> {
+pub(crate) fn resident(id: u32) -> Option<u64> {
     let statm = std::fs::read_to_string(format!("/proc/{id}/statm")).ok()?;
     let pages: u64 = statm.split_whitespace().nth(1)?.parse().ok()?;
     // Linux' page on every machine that we know of; a larger one only makes the limit wider.

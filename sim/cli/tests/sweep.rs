@@ -1,4 +1,4 @@
-//! Sweeps: a process for each seed; whatever happens to one of them, or to the sweep, what is done is kept.
+//! Sweeps: whatever happens to one seed, or to the sweep, what is done is kept.
 
 use crate::support::{binary, ends, misbehaving, quick, run, scenario, squall, text};
 use std::{
@@ -136,6 +136,29 @@ fn runs_are_forked_from_a_process_that_has_set_up_what_all_need() {
     command.args(["sweep", "quick.yaml", "--count", "6", "--jobs", "1", "--timeout", "2s", "--recheck", "0%", "--reports", "stuck"]);
     ends(&command.env("TELLS_WHO_PREPARES", never).current_dir(dir.path()).output().unwrap(), 0);
     assert_eq!(runs(&dir.path().join("stuck/latest")), parted);
+}
+
+#[test]
+fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found() {
+    let dir = tempfile::tempdir().unwrap();
+    for system in ["remembers", "tosses-coins"] {
+        let text = quick(system, "checkers: [no-panic]").replace("primary-backup", system).replace("nodes: 3", "nodes: 1");
+        write(dir.path(), &format!("{system}.yaml"), &text);
+    }
+    // For each run, how many its process has made before.
+    let sweep = |args: &str, exit: i32| {
+        write(dir.path(), "boots", "");
+        let mut command = Command::new(misbehaving());
+        command.args(["sweep", "--jobs", "1"]).args(args.split(' ')).env("TELLS_BOOTS_BEFORE", "boots");
+        ends(&command.current_dir(dir.path()).output().unwrap(), exit);
+        fs::read_to_string(dir.path().join("boots")).unwrap()
+    };
+    assert_eq!(sweep("remembers.yaml --count 6 --recheck 0%", 70), "012301");
+    let verdicts: Vec<_> = records(&dir.path().join("reports/latest")).iter().map(|record| record["verdict"].clone()).collect();
+    assert_eq!(verdicts, ["valid", "valid", "valid", "crashed", "valid", "valid"], "a crash is the result of one seed");
+    assert_eq!(sweep("remembers.yaml tosses-coins.yaml --count 2 --recheck 0%", 0), "0000", "they take turns");
+    assert_eq!(sweep("remembers.yaml --count 3 --recheck 0% --memory-limit 100MiB", 0), "000", "too near to its limit");
+    assert_eq!(sweep("remembers.yaml --count 2 --recheck 100%", 5), "0010");
 }
 
 #[test]

@@ -103,6 +103,12 @@ pub trait Pack: Send + Sync {
     /// what is not set up here, each run sets up for itself. It must start no threads: the runs are not forked then.
     fn prepare(&self) {}
 
+    /// Whether a run leaves nothing in its process that a later one can notice: no static that changes, no thread. A sweep then makes several
+    /// runs in one process, which saves about a tenth of their time. If that is not true, `--recheck` reports runs that differ.
+    fn may_share_process(&self) -> bool {
+        false
+    }
+
     /// The life of one process of a node, on that node. It ends when the node does; an error is the
     /// node's own refusal to go on.
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>>;

@@ -9,7 +9,7 @@ use crate::{
 };
 use clap::Parser as _;
 use squall_history::write_jsonl;
-use squall_report::{Meaning, Record};
+use squall_report::{Ending, Meaning, Record};
 use squall_scenario::plan;
 use std::{
     fs,
@@ -42,22 +42,36 @@ pub(crate) struct Args {
 struct Request {
     #[command(flatten)]
     args: Args,
+    /// Whether its process may make another run
+    #[arg(long)]
+    stays: bool,
 }
 
-/// `squall seeds`: a run for each line of standard input, each in a forked process.
+/// `squall seeds`: a run for each line of standard input, in forked processes.
 pub(crate) fn serve(systems: &Systems) -> Result<Exit, Failure> {
-    fork_server::end_with_sweep();
+    fork_server::end_with_parent();
     systems.0.iter().for_each(|pack| pack.prepare());
-    match fork_server::serve().map_err(Failure::io(Path::new("standard input")))? {
-        Some(arguments) => run(&Request::try_parse_from(arguments).map_err(|e| Failure::Usage(e.to_string()))?.args, systems),
-        None => Ok(Exit::Ok),
+    let mut asked = fork_server::serve();
+    while let Some(arguments) = asked.map_err(Failure::io(Path::new("standard input")))? {
+        let request = Request::try_parse_from(arguments).map_err(|e| Failure::Usage(e.to_string()))?;
+        // What has gone wrong may have left something behind.
+        if record(&request.args, systems)? != Ending::Valid || !request.stays {
+            break;
+        }
+        asked = fork_server::stay();
     }
+    Ok(Exit::Ok)
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     if args.ends_with_parent {
         crate::supervise::end_with_parent();
     }
+    record(args, systems).map(|_| Exit::Ok)
+}
+
+/// Makes the run, and prints its record.
+fn record(args: &Args, systems: &Systems) -> Result<Ending, Failure> {
     let Loaded { scenario, source } = load(&args.scenario, &args.bug, systems)?;
     let plan = plan(&scenario, args.seed.unwrap_or(0));
     let judged = run_once(&plan, systems)?;
@@ -78,5 +92,5 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     // On a line of its own: the service may have begun one.
     println!("\n{}", record.to_line());
-    Ok(Exit::Ok)
+    Ok(record.verdict)
 }

@@ -1,4 +1,4 @@
-//! `squall sweep`: many seeds of many scenarios, a process for each; what is done is kept.
+//! `squall sweep`: many seeds of many scenarios, in processes with limits; what is done is kept.
 
 mod args;
 pub(crate) mod item;
@@ -45,7 +45,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         None => (ask(args, systems)?, PathBuf::new()),
     };
     asked.ended = None;
-    asked.scenarios = Selection::new(&asked, systems)?.chosen();
+    asked.scenarios = Selection::new(&asked, systems)?.chosen(systems);
     if asked.seeds.1 - asked.seeds.0 > SEEDS_MAX {
         return Err(Failure::Usage(format!("a sweep has at most {SEEDS_MAX} seeds: give it parts")));
     }

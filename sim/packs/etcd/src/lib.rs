@@ -110,6 +110,10 @@ impl Pack for Etcd {
         drop(Histogram::<()>::new());
     }
 
+    fn may_share_process(&self) -> bool {
+        true
+    }
+
     fn workloads(&self) -> &'static [WorkloadKind] {
         model::workloads::ALL
     }
@@ -246,11 +250,14 @@ impl Pack for Etcd {
         Retrying::simulated(&client, &channels(client.op_timeout, PING_AFTER), User::new(client.op_timeout, client.sink.clone()))
     }
 
+    // These two wait for a real network. Inline, they are compiled with the command line, unoptimised, in a fraction of the time.
+    #[inline]
     fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
         let user = User::new(client.op_timeout, client.sink.clone());
         Some(Retrying::<TokioEnv, _>::real(&RealNet, &client, &channels(client.op_timeout, REAL_PING_AFTER), user))
     }
 
+    #[inline]
     fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             let nodes = Nodes::<TokioEnv>::new(&RealNet, endpoints.iter().copied(), 1, &channels(LOOK_TIMEOUT, REAL_PING_AFTER));

@@ -16,6 +16,9 @@ pub(crate) struct Chosen {
     pub(crate) within_seeds: Option<u64>,
     /// What is expected of it. (How many seeds it has depends on the part.)
     pub(crate) expected: Selected,
+    /// What its pack says: [`squall_run::Pack::may_share_process`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_share_process: bool,
 }
 
 /// One run. There may be millions of them.

@@ -1,4 +1,4 @@
-//! A sweep that is under way: its workers take one run after another, each in a process of its own.
+//! A sweep that is under way: its workers take one run after another, in child processes.
 
 use super::{item::Item, select::first_seed, state::State};
 use crate::{
@@ -189,14 +189,14 @@ impl Running<'_> {
     }
 
     /// Runs one seed's process to its end: forked from the server, or else started anew.
-    fn process(&self, arguments: &[OsString], server: Option<&mut Option<ForkServer>>) -> io::Result<Output> {
+    fn process(&self, arguments: &[OsString], may_share: bool, server: Option<&mut Option<ForkServer>>) -> io::Result<Output> {
         if let Some(server) = server.filter(|_| self.can_fork.load(Ordering::Relaxed)) {
             let ready = match server.take() {
                 Some(ready) => Some(ready),
                 None => ForkServer::start(&mut self.program("seeds"), self.limits, &self.interrupted)?,
             };
             if let Some(ready) = ready {
-                let (output, left) = ready.run(arguments, self.limits, &self.interrupted)?;
+                let (output, left) = ready.run(arguments, may_share, self.limits, &self.interrupted)?;
                 *server = left;
                 if let Some(output) = output {
                     return Ok(output);
@@ -204,7 +204,7 @@ impl Running<'_> {
             }
             self.can_fork.store(false, Ordering::Relaxed);
         }
-        supervise::run(self.program("seed").args(arguments), self.limits, &self.interrupted)
+        supervise::run(self.program("seed").arg("--ends-with-parent").args(arguments), self.limits, &self.interrupted)
     }
 
     fn child(
@@ -213,7 +213,7 @@ impl Running<'_> {
         history: Option<&PathBuf>,
         server: Option<&mut Option<ForkServer>>,
     ) -> Result<Option<Record>, Failure> {
-        let mut arguments: Vec<OsString> = vec![(&item.of.path).into(), "--ends-with-parent".into(), "--keep".into(), (&self.dir).into()];
+        let mut arguments: Vec<OsString> = vec![(&item.of.path).into(), "--keep".into(), (&self.dir).into()];
         if let Some(seed) = item.seed {
             arguments.extend(["--seed".into(), seed.to_string().into()]);
         }
@@ -221,7 +221,7 @@ impl Running<'_> {
         if let Some(history) = history {
             arguments.extend(["--history".into(), history.into()]);
         }
-        let output = self.process(&arguments, server).map_err(Failure::io(&item.of.path))?;
+        let output = self.process(&arguments, item.of.may_share_process, server).map_err(Failure::io(&item.of.path))?;
         let canary = item.of.expected.canary.clone().map(|checker| Canary { checker, caught: false });
         let none = |ending, why: String| {
             Some(Record { canary: canary.clone(), ..Record::of_no_run(item.scenario(), &item.seed_text(), ending, why) })

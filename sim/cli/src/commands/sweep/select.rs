@@ -93,12 +93,13 @@ impl Selection {
     }
 
     /// What is known of them without their texts.
-    pub(super) fn chosen(&self) -> Vec<Chosen> {
+    pub(super) fn chosen(&self, systems: &Systems) -> Vec<Chosen> {
         let chosen = |(path, s): &(PathBuf, Scenario)| Chosen {
             path: path.clone(),
             plan: is_plan(s).then(|| s.seed.clone().unwrap_or_default()),
             within_seeds: if let Expect::Violation { within_seeds, .. } = s.expect { Some(within_seeds) } else { None },
             expected: selected(s, path, 0),
+            may_share_process: systems.get(&s.system).is_ok_and(|pack| pack.may_share_process()),
         };
         self.scenarios.iter().map(chosen).collect()
     }
