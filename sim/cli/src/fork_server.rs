@@ -65,6 +65,21 @@ pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
     }
 }
 
+/// In a forked process that is to stay: asks for huge pages for its heap. To clear them costs more than one run gains.
+pub(crate) fn settle() {
+    #[cfg(target_os = "linux")]
+    {
+        let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
+        let range = |line: &str| {
+            let mut ends = line.split(['-', ' ']).map(|hex| usize::from_str_radix(hex, 16).ok());
+            Some(ends.next()??..ends.next()??)
+        };
+        let Some(heap) = maps.lines().filter_map(range).find(|range| range.contains(&maps.as_ptr().addr())) else { return };
+        #[allow(unsafe_code, reason = "this advice changes nothing that is in memory")]
+        let _may_be_refused = unsafe { libc::madvise(std::ptr::without_provenance_mut(heap.start), heap.len(), libc::MADV_HUGEPAGE) };
+    }
+}
+
 /// In a forked process whose run has ended well: waits for the arguments of another one.
 pub(crate) fn stay() -> io::Result<Option<Vec<OsString>>> {
     say(STAYS)?;

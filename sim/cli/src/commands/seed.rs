@@ -54,6 +54,9 @@ pub(crate) fn serve(systems: &Systems) -> Result<Exit, Failure> {
     let mut asked = fork_server::serve();
     while let Some(arguments) = asked.map_err(Failure::io(Path::new("standard input")))? {
         let request = Request::try_parse_from(arguments).map_err(|e| Failure::Usage(e.to_string()))?;
+        if request.stays {
+            fork_server::settle();
+        }
         // What has gone wrong may have left something behind.
         if record(&request.args, systems)? != Ending::Valid || !request.stays {
             break;
