@@ -53,7 +53,7 @@ async fn removed<E: Env>(replica: Replica<E>) -> u64 {
 
 /// The leader saw its own removal through, and some followers hear of theirs.
 async fn has_applied_it<E: Env>(replica: &Replica<E>) {
-    let mut progress = replica.machine.progress_at_leisure();
+    let mut progress = replica.machine.changes_of_members();
     let mut was_member = false;
     loop {
         let is_member = replica.machine.applying().membership.membership().get_node(&replica.id).is_some();

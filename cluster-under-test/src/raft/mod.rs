@@ -1,5 +1,6 @@
 //! Raft, by openraft, on the ports.
 
+mod applying;
 mod beats;
 mod committed_first;
 pub(crate) mod convert;

@@ -4,6 +4,7 @@
 //! anybody is told of it. After a restart the newest good one is loaded and the log re-applied.
 
 use super::{
+    applying::Applying,
     convert::{LogId, SnapshotMeta, meta_to},
     long::Long,
     progress::{Progress, Progressing},
@@ -41,31 +42,10 @@ const WAIT_FOR_SPACE: Duration = Duration::from_millis(200);
 /// So many values are looked up before others have their turn.
 const VALUES_AT_ONCE: usize = 1024;
 
-pub(crate) struct Applying<E: Env> {
-    pub(crate) store: Store,
-    pub(crate) recent: Recent,
-    pub(crate) last_applied: Option<LogId<E>>,
-    pub(crate) membership: StoredMembershipOf<Types<E>>,
-}
-
-impl<E: Env> Applying<E> {
-    fn at(store: Store, last_applied: Option<LogId<E>>, membership: StoredMembershipOf<Types<E>>) -> Self {
-        Applying { recent: Recent::after(&store), store, last_applied, membership }
-    }
-
-    /// The term of what was applied last.
-    pub(crate) fn term(&self) -> u64 {
-        self.last_applied.as_ref().map_or(0, |id| id.leader_id.term)
-    }
-
-    fn meta(&self) -> SnapshotMeta<E> {
-        SnapshotMeta::<E> { last_log_id: self.last_applied, last_membership: self.membership.clone() }
-    }
-}
-
 struct Shared<E: Env> {
     applying: Mutex<Applying<E>>,
     progress: Progressing,
+    members: Progressing,
     current: Mutex<Option<CurrentSnapshot<E>>>,
     /// The file that most values are in, if they are in one.
     mapped: Mutex<Option<Mapped>>,
@@ -110,6 +90,7 @@ impl<E: Env> StateMachine<E> {
         let shared = Shared {
             applying: Mutex::new(applying),
             progress: Progressing::default(),
+            members: Progressing::default(),
             current: Mutex::new(current),
             mapped: Mutex::new(mapped),
             writing: tokio::sync::Mutex::new(()),
@@ -142,6 +123,11 @@ impl<E: Env> StateMachine<E> {
     /// The same, for whoever may be told a little later.
     pub(crate) fn progress_at_leisure(&self) -> Progress {
         self.shared.progress.at_leisure()
+    }
+
+    /// The same, of who is a member.
+    pub(crate) fn changes_of_members(&self) -> Progress {
+        self.shared.members.at_leisure()
     }
 
     /// Whether somebody waits for what is applied here.
@@ -305,6 +291,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                     EntryPayload::Membership(membership) => {
                         applying.membership = StoredMembership::new(Some(entry.log_id), membership);
                         tell_members::<E>(&*self.shared.observer, &applying.membership);
+                        self.shared.members.tell();
                         CommandReply(None)
                     }
                     EntryPayload::Normal(command) => {
@@ -372,6 +359,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             *applying = Applying::at(store, meta.last_log_id, meta.last_membership.clone());
         }
         self.shared.progress.tell();
+        self.shared.members.tell();
         if let Some(id) = &meta.last_log_id {
             self.shared.observer.snapshot_installed(id.index, id.leader_id.term, chain);
         }

@@ -75,8 +75,8 @@ pub(super) async fn open_wire<E: Env>(
 pub(super) fn failed<E: Env>(status: Status) -> RPCError<Types<E>> {
     let text = format!("{:?}: {}", status.code(), status.message());
     match status.code() {
-        // Nothing to talk to: openraft backs off.
-        Code::Unavailable => RPCError::Unreachable(Unreachable::from_string(text)),
+        // Nothing to talk to, or its disk is full: openraft backs off. Else it sends all that the peer lacks again at once.
+        Code::Unavailable | Code::ResourceExhausted => RPCError::Unreachable(Unreachable::from_string(text)),
         _ => RPCError::Network(NetworkError::from_string(text)),
     }
 }
@@ -86,4 +86,16 @@ pub(super) fn decoded<E: Env>(
     requests: tonic::Streaming<pb::AppendRequest>,
 ) -> impl Stream<Item = AppendEntriesRequest<Types<E>>> + Send + 'static {
     requests.map(|r| r.and_then(append_from::<E>)).take_while(|r| std::future::ready(r.is_ok())).filter_map(|r| std::future::ready(r.ok()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_env::real::TokioEnv;
+
+    #[test]
+    fn a_peer_whose_disk_is_full_is_given_a_pause() {
+        assert!(matches!(failed::<TokioEnv>(Status::resource_exhausted("")), RPCError::Unreachable(_)));
+        assert!(matches!(failed::<TokioEnv>(Status::deadline_exceeded("")), RPCError::Network(_)));
+    }
 }

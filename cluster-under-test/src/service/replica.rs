@@ -40,7 +40,7 @@ use tonic::Status;
 /// etcd: `--max-request-bytes`, 1.5 MiB.
 pub(crate) const REQUEST_BYTES_MAX: usize = 3 << 19;
 
-/// The pause before a leader is looked for again.
+/// The pause before a leader is asked again. It doubles up to eight times that, and ends when another one is known.
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
 
 /// The connections to other members, by address. The groups of a node share them.
@@ -256,7 +256,9 @@ impl<E: Env> Replica<E> {
     {
         let began = E::now();
         let (deadline, until) = (began + self.patience, began + self.looks_for_leader);
+        let mut pause = LOOK_AGAIN;
         loop {
+            let known = self.leader();
             let refused = match timeout_at::<E, _>(deadline, here()).await.map_err(|_| timed_out())? {
                 Ok(done) => return Ok(done),
                 Err(Refused::Status(status)) => return Err(status),
@@ -276,7 +278,16 @@ impl<E: Env> Replica<E> {
             if E::now() + LOOK_AGAIN >= until {
                 return Err(no_leader());
             }
-            E::sleep(LOOK_AGAIN).await;
+            _ = timeout_at::<E, _>((E::now() + pause).min(until - LOOK_AGAIN), self.other_leader(known)).await;
+            pause = (2 * pause).min(8 * LOOK_AGAIN);
+        }
+    }
+
+    async fn other_leader(&self, known: Option<u64>) {
+        let mut metrics = self.raft.server_metrics();
+        while self.leader() == known {
+            // Raft has ended, and its node is about to.
+            let Ok(()) = metrics.changed().await else { return std::future::pending().await };
         }
     }
 
