@@ -170,10 +170,13 @@ impl ForkServer {
         request.push('\n');
         // A server that has died says so by its silence.
         _ = self.requests.write_all(request.as_bytes());
-        let Heard { id, stdout, stderr, word, killed } = self.hear(None, limits, interrupted)?;
+        let Heard { id, stdout, mut stderr, word, killed } = self.hear(None, limits, interrupted)?;
         let is_there = word.is_some() && killed.is_none();
         let (stays, runs) = (word.as_deref() == Some(STAYS), self.staying.map_or(0, |staying| staying.runs) + 1);
         self.staying = id.filter(|_| stays && is_there).map(|id| Staying { id, runs });
+        if runs > 1 {
+            stderr += &format!("(it was run {runs} of that process)");
+        }
         // A mark that comes before the run has begun tells of the death of a process that waited.
         let ended = match (word.as_deref().filter(|_| id.is_some()).map(str::parse), killed) {
             (Some(_), _) if stays => Ended::Exit(0),
@@ -243,7 +246,7 @@ fn until_mark(from: &mut impl Read, most: usize, mut hear: impl FnMut(&[u8])) ->
         };
         said.extend_from_slice(&piece[..n]);
         hear(&said);
-        // Nothing follows a mark before the next request.
+        // Nothing follows a mark before the next request, unless a process is killed while it waits.
         let tail = said.len().saturating_sub(MARK.len() + 16);
         if let Some(at) = said[tail..].windows(MARK.len()).position(|bytes| bytes == MARK.as_bytes()).filter(|_| said.ends_with(b"\n")) {
             word = Some(String::from_utf8_lossy(&said[tail + at + MARK.len()..said.len() - 1]).into_owned());

@@ -156,6 +156,7 @@ fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found(
     assert_eq!(sweep("remembers.yaml --count 6 --recheck 0%", 70), "012301");
     let verdicts: Vec<_> = records(&dir.path().join("reports/latest")).iter().map(|record| record["verdict"].clone()).collect();
     assert_eq!(verdicts, ["valid", "valid", "valid", "crashed", "valid", "valid"], "a crash is the result of one seed");
+    assert!(records(&dir.path().join("reports/latest"))[3].to_string().contains("it was run 4 of that process"));
     assert_eq!(sweep("remembers.yaml tosses-coins.yaml --count 2 --recheck 0%", 0), "0000", "they take turns");
     assert_eq!(sweep("remembers.yaml --count 3 --recheck 0% --memory-limit 100MiB", 0), "000", "too near to its limit");
     assert_eq!(sweep("remembers.yaml --count 2 --recheck 100%", 5), "0010");

@@ -198,11 +198,13 @@ impl Running<'_> {
             if let Some(ready) = ready {
                 let (output, left) = ready.run(arguments, may_share, self.limits, &self.interrupted)?;
                 *server = left;
-                if let Some(output) = output {
+                // A forked process keeps what was freed, by earlier runs too: only a new one tells whether a run takes too much.
+                if let Some(output) = output.filter(|output| !matches!(output.ended, Ended::OutOfMemory)) {
                     return Ok(output);
                 }
+            } else {
+                self.can_fork.store(false, Ordering::Relaxed);
             }
-            self.can_fork.store(false, Ordering::Relaxed);
         }
         supervise::run(self.program("seed").arg("--ends-with-parent").args(arguments), self.limits, &self.interrupted)
     }
