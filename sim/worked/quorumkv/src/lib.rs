@@ -14,7 +14,7 @@ use log::{Log, Versions};
 use pb::{GetAnswer, GetRequest, PutAnswer, PutRequest, Version, kv_server, replica_client::ReplicaClient, replica_server};
 use rand_chacha::rand_core::Rng;
 use squall_env::{Bug, Env, Net};
-use squall_rpc::{Routes, Channel, ChannelOptions, ServerOptions, serve};
+use squall_rpc::{Channel, ChannelOptions, Routes, ServerOptions, serve};
 use std::{
     collections::BTreeMap,
     io,
