@@ -4,7 +4,13 @@ use super::{
     edits::{script_of, sound, with_script},
     steadier::{moments, roles},
 };
-use crate::{Cluster, model::Scenario, values::Number, workloads::Line};
+use crate::{
+    Cluster,
+    model::{Scenario, Sticky},
+    values::Number,
+    workloads::{Line, Script},
+};
+use squall_history::NodeId;
 use std::{collections::BTreeMap, time::Duration};
 
 /// A script of so many operations is short, and so many faults are few.
@@ -46,25 +52,25 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
     [(2, 4), (5, 8), (10, 16)].into_iter().filter(is_less).filter_map(sooner).collect()
 }
 
-/// Of a short script of two clients: what one client can do of it, with its last operation later, or a fault on another node or at another moment.
-pub(super) fn alone(plan: &Scenario) -> Vec<Scenario> {
-    let Some(script) = script_of(plan).filter(|s| s.count() == 2 && s.ops.all.len() <= FEW && plan.faults.len() <= FEW) else {
-        return vec![];
+/// Of a short script: what so many clients can do of it. With its last operation later, all at one node, or with a fault at another
+/// moment or on another node.
+pub(super) fn by_fewer(plan: &Scenario, clients: u32) -> Vec<Scenario> {
+    let is_short = |script: &Script| script.count() > clients && script.ops.all.len() <= FEW && plan.faults.len() <= FEW;
+    let Some(Script { ops, .. }) = script_of(plan).filter(is_short) else { return vec![] };
+    let less = by_so_many(plan, &ops.all, clients);
+    let later = |by: u64| {
+        let mut ops = ops.all.clone();
+        let last = ops.last_mut()?;
+        last.at += Duration::from_millis(by);
+        (last.at < plan.duration).then(|| by_so_many(plan, &ops, clients))
     };
-    let mut once = script.ops.all.clone();
-    // What was said twice, to make it steadier.
-    once.dedup_by(|a, b| a.op == b.op);
-    let mut all = Vec::new();
-    for later in [0, 100, 250].map(Duration::from_millis) {
-        let mut ops = once.clone();
-        let Some(last) = ops.last_mut().filter(|last| last.at + later < plan.duration) else { break };
-        last.at += later;
-        let less = by_so_many(plan, &ops, 1);
-        all.push(less.clone());
-        all.extend((0..less.faults.len()).flat_map(|i| roles(&less, i)));
-        if later.is_zero() {
-            all.extend((0..less.faults.len()).flat_map(|i| moments(&less, i)));
-        }
-    }
-    all
+    // Else it takes idle clients between them for two to ask the same node.
+    let together = ops.all.first().filter(|_| plan.client_options.sticky.is_none()).and_then(|line| {
+        let mut together = less.clone();
+        together.client_options.sticky = Some(Sticky::To(NodeId(line.client % plan.cluster.smallest() + 1)));
+        sound(together)
+    });
+    let faults = 0..less.faults.len();
+    let varied = faults.clone().flat_map(|i| moments(&less, i)).chain(faults.flat_map(|i| roles(&less, i)));
+    [0, 100, 250].into_iter().filter_map(later).chain(together).chain(varied).collect()
 }

@@ -18,6 +18,7 @@
 mod edits;
 mod leaner;
 mod oracle;
+mod simpler;
 mod sketch;
 mod steadier;
 mod times;
@@ -30,12 +31,12 @@ use crate::{
     workloads::Line,
 };
 pub use edits::with_faults;
-use edits::{PLAINER, optional_arguments, script_of, shorter_values, sound, usual_clients, with_clients, with_nodes, with_script};
+use edits::{script_of, sound, with_clients, with_nodes, with_script};
 pub use oracle::{Oracle, Weight};
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
 use std::time::Duration;
 pub use times::cut_off;
-use times::{closer, cut, earlier, first_event, round_fault, rounder, up};
+use times::{closer, cut, earlier, first_event, up};
 
 /// The smallest plan that the oracle takes, from a plan that it would take. `history` is the plan's run,
 /// `violated` when it became certain that it fails.
@@ -81,8 +82,7 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
     shrinker.drop_faults();
     shrinker.drop_ops();
     shrinker.merge_clients();
-    shrinker.oracle.persist(true);
-    shrinker.offer_first(leaner::alone(&shrinker.best));
+    shrinker.fewest_clients();
     shrinker.best
 }
 
@@ -318,6 +318,35 @@ impl Shrinker<'_> {
         self.offer_first(leaner::merged(&self.best));
     }
 
+    /// Two clients or one, if that fails in at least two thirds as many worlds. Other clients have other luck: to ask for all of them would
+    /// refuse every other plan that is just as good.
+    fn fewest_clients(&mut self) {
+        let (score, before) = (self.oracle.score(&self.best), self.best.clients());
+        let least = (2 * score / 3).max(2);
+        if score < least {
+            return;
+        }
+        // Most fail nowhere, which a glance tells.
+        self.oracle.demand(1);
+        for clients in [2, 1] {
+            let mut left: Vec<Plan> = leaner::by_fewer(&self.best, clients).into_iter().filter_map(|c| Plan::try_from(c).ok()).collect();
+            while let Some(found) = self.oracle.first(&left).and_then(|at| left.drain(..=at).next_back()) {
+                if self.oracle.score(&found) >= least {
+                    self.best = found;
+                    break;
+                }
+            }
+            if self.best.clients() > clients {
+                break;
+            }
+        }
+        self.oracle.demand(least);
+        if self.best.clients() < before {
+            self.leanest = None;
+            self.drop_ops();
+        }
+    }
+
     /// A smaller cluster; faults forget the nodes that are gone.
     fn fewer_nodes(&mut self) {
         for few in [1, 2, 3, 5] {
@@ -329,53 +358,6 @@ impl Shrinker<'_> {
                 && self.offer(candidate)
             {
                 return;
-            }
-        }
-    }
-
-    /// Values that say less.
-    fn simpler(&mut self) {
-        self.defaults();
-        for edit in [usual_clients, shorter_values] {
-            edit(&self.best).map(|candidate| self.offer(candidate));
-        }
-        for step in [Duration::from_secs(1), Duration::from_millis(100), Duration::from_millis(10), Duration::from_millis(1)] {
-            let candidate = rounder(&self.best, step);
-            if self.offer(candidate) {
-                break;
-            }
-        }
-        for i in 0..self.best.faults.len() {
-            // Once one is gone the others are tried without it.
-            let mut needed = 0;
-            while let Some(candidate) = optional_arguments(&self.best, i).into_iter().nth(needed) {
-                needed += usize::from(!self.offer(candidate));
-            }
-        }
-        for i in 0..self.best.faults.len() {
-            for step in [Duration::from_secs(1), Duration::from_millis(500), Duration::from_millis(100), Duration::from_millis(10)] {
-                let mut candidate: Scenario = (*self.best).clone();
-                round_fault(&mut *candidate.faults[i].fault, step);
-                if candidate.faults == self.best.faults {
-                    break;
-                }
-                if let Some(candidate) = sound(candidate)
-                    && self.offer(candidate)
-                {
-                    break;
-                }
-            }
-        }
-    }
-
-    /// What is at its default need not be read.
-    fn defaults(&mut self) {
-        for edit in PLAINER {
-            let mut cluster = self.best.cluster.clone();
-            edit(&mut cluster);
-            if cluster != self.best.cluster {
-                let candidate = Scenario { cluster, ..self.best.clone().into_scenario() };
-                self.offer(candidate);
             }
         }
     }
