@@ -1,10 +1,13 @@
 //! Ctrl-C, SIGTERM and SIGHUP: what is done by then is kept and told. A second one ends the process at once.
 
 use signal_hook::{
-    consts::{SIGHUP, SIGINT, SIGTERM},
+    consts::{SIGHUP, SIGINT, SIGPIPE, SIGTERM},
     flag,
 };
-use std::sync::{Arc, OnceLock, atomic::AtomicBool};
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicBool, Ordering},
+};
 
 /// Becomes true when somebody wants the work to end.
 pub(crate) fn interrupted() -> &'static Arc<AtomicBool> {
@@ -18,6 +21,15 @@ pub(crate) fn interrupted() -> &'static Arc<AtomicBool> {
         }
         asked
     })
+}
+
+/// During this work, a write to a socket whose peer has died is an error. Else it ends the process, as one to a closed standard output is to.
+pub(crate) fn despite_broken_pipes<T>(work: impl FnOnce() -> T) -> T {
+    let is_over = Arc::new(AtomicBool::new(false));
+    let _ = flag::register_conditional_default(SIGPIPE, is_over.clone());
+    let done = work();
+    is_over.store(true, Ordering::Relaxed);
+    done
 }
 
 /// Whether the process was started so that a signal does nothing, as `nohup` does. Only where /proc tells.

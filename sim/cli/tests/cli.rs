@@ -317,3 +317,17 @@ fn the_gallery_shows_what_its_plans_do_now() {
         assert!(fresh == kept, "{file:?} is not what its plan does now: run reports/gallery/make, and look at it");
     }
 }
+
+#[test]
+fn a_broken_pipe_does_not_end_a_recording() {
+    let node = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
+    command.arg("record").arg(scenarios().join("smoke/first.yaml")).args(["--endpoints", &node.local_addr().unwrap().to_string()]);
+    let mut recording = command.spawn().unwrap();
+    let connection = node.accept().unwrap();
+    // What the kernel sends for a write to a node that has just died.
+    rustix::process::kill_process(rustix::process::Pid::from_child(&recording), rustix::process::Signal::PIPE).unwrap();
+    drop((connection, node));
+    let ended = recording.wait().unwrap();
+    assert!(ended.code().is_some(), "{ended}");
+}

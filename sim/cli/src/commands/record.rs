@@ -53,7 +53,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let runtime = runtime.map_err(|e| Failure::Usage(format!("cannot start: {e}")))?;
     let system = systems.get(&plan.system)?;
     let own = system.checkers();
-    let history = runtime.block_on(record(&plan, system, &args.endpoints))?;
+    let history = crate::interrupt::despite_broken_pipes(|| runtime.block_on(record(&plan, system, &args.endpoints)))?;
     if let Some(path) = &args.history {
         let mut file = BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
         write_jsonl(&history, &mut file).and_then(|()| file.flush()).map_err(Failure::io(path))?;
