@@ -1,6 +1,6 @@
 //! The four kinds of calls, as a client makes them. A `path` is `/package.Service/Method`.
 
-use super::codec::{Calling, RAW, Reading, decode, encode};
+use super::codec::{Calling, Messages, RAW, Reading, decode, encode};
 use crate::Channel;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, stream};
@@ -14,21 +14,8 @@ use std::{
 };
 use tonic::{Request, Response, Status, Streaming, client::Grpc};
 
-/// Messages, each of them encoded.
-struct Encoded(stream::BoxStream<'static, Vec<u8>>);
-
-impl Encoded {
-    fn of(messages: impl Stream<Item: Message + 'static> + Send + 'static) -> Encoded {
-        Encoded(messages.map(encode).boxed())
-    }
-}
-
-impl Stream for Encoded {
-    type Item = Vec<u8>;
-
-    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Vec<u8>>> {
-        self.0.as_mut().poll_next(cx)
-    }
+fn encoded(messages: impl Stream<Item: Message + 'static> + Send + 'static) -> Messages<Vec<u8>> {
+    Messages(messages.map(encode).boxed())
 }
 
 /// The one message that will answer a call.
@@ -59,7 +46,7 @@ pub fn client_streaming<'a, E: Env, A>(
     path: &'static str,
     request: Request<impl Stream<Item: Message + 'static> + Send + 'static>,
 ) -> Answer<'a, A> {
-    Answer(Box::pin(grpc.client_streaming(request.map(Encoded::of), PathAndQuery::from_static(path), RAW)), PhantomData)
+    Answer(Box::pin(grpc.client_streaming(request.map(encoded), PathAndQuery::from_static(path), RAW)), PhantomData)
 }
 
 /// One message, answered by many.
@@ -77,5 +64,5 @@ pub fn streaming<'a, E: Env, A: Message + Default + 'static>(
     path: &'static str,
     request: Request<impl Stream<Item: Message + 'static> + Send + 'static>,
 ) -> Calling<'a, Streaming<A>> {
-    Box::pin(grpc.streaming(request.map(Encoded::of), PathAndQuery::from_static(path), Reading(decode)))
+    Box::pin(grpc.streaming(request.map(encoded), PathAndQuery::from_static(path), Reading(decode)))
 }

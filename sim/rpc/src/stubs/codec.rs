@@ -3,8 +3,12 @@
 //! tonic's codec reads a message where it arrives, byte by byte through two buffers. This one cuts it out first, which costs no copy either.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
-use futures_util::future::BoxFuture;
+use futures_util::{Stream, future::BoxFuture, stream::BoxStream};
 use prost::Message;
+use std::{
+    pin::Pin,
+    task::{Context, Poll},
+};
 use tonic::{
     Response, Status,
     codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
@@ -12,11 +16,22 @@ use tonic::{
 
 /// Room for a usual message; a larger one makes its own.
 const ROOM: usize = 1 << 10;
-/// No more than so many bytes of small messages are sent as one, as usual.
+/// Small messages are sent together, up to this number of bytes. It is tonic's default.
 const AT_ONCE: usize = 32 << 10;
 
 /// A call under way.
 pub type Calling<'a, A> = BoxFuture<'a, Result<Response<A>, Status>>;
+
+/// A stream of any type. With a bare `BoxStream`, rustc cannot prove that tonic's futures are `Send`.
+pub(super) struct Messages<T>(pub(super) BoxStream<'static, T>);
+
+impl<T> Stream for Messages<T> {
+    type Item = T;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<T>> {
+        self.0.as_mut().poll_next(cx)
+    }
+}
 
 #[inline(never)]
 pub(super) fn encode<M: Message>(message: M) -> Vec<u8> {

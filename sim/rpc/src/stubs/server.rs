@@ -1,15 +1,14 @@
 //! The four kinds of calls, as a server answers them. A `path` is `/package.Service/Method`.
 
-use super::codec::{Calling, RAW, Reading, decode, encode};
+use super::codec::{Calling, Messages, RAW, Reading, decode, encode};
 use crate::{
     body::Incoming,
     routes::{Answering, Routes, refused, unknown_method},
 };
 use bytes::Bytes;
-use futures_util::{Stream, StreamExt as _, stream::BoxStream};
+use futures_util::{Stream, StreamExt as _};
 use prost::Message;
 use std::{
-    pin::Pin,
     sync::Arc,
     task::{Context, Poll},
 };
@@ -20,7 +19,7 @@ const MESSAGE_BYTES_MAX: usize = 4 << 20;
 
 /// A method as its service has it.
 type Method<S, Q, A> = for<'s> fn(&'s S, Request<Q>) -> Calling<'s, A>;
-/// Answers a request whose messages may have so many bytes.
+/// Answers a request. The second argument limits the bytes of each message.
 type Endpoint = Box<dyn Fn(http::Request<Incoming>, usize) -> Answering + Send + Sync>;
 type Guard = Box<dyn Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync>;
 
@@ -98,7 +97,7 @@ impl Methods {
         A: Stream<Item = Result<M, Status>> + Send + 'static,
         M: Message + 'static,
     {
-        self.add_server_streaming(path, Handler::new(service, decode, method, Encoded::of));
+        self.add_server_streaming(path, Handler::new(service, decode, method, encoded));
     }
 
     fn add_server_streaming(&mut self, path: &'static str, handler: Handler<Bytes, Encoded>) {
@@ -127,7 +126,7 @@ impl Methods {
         A: Stream<Item = Result<M, Status>> + Send + 'static,
         M: Message + 'static,
     {
-        self.add(path, Handler::new(service, Ok, method, Encoded::of), |handler, request, limit| {
+        self.add(path, Handler::new(service, Ok, method, encoded), |handler, request, limit| {
             Box::pin(async move { grpc(Reading(decode), limit).streaming(handler, request).await })
         });
     }
@@ -177,18 +176,8 @@ impl<Q, A> tower::Service<Request<Q>> for Handler<Q, A> {
 }
 
 /// Answers, each of them encoded.
-struct Encoded(BoxStream<'static, Result<Vec<u8>, Status>>);
+type Encoded = Messages<Result<Vec<u8>, Status>>;
 
-impl Encoded {
-    fn of<M: Message>(answers: impl Stream<Item = Result<M, Status>> + Send + 'static) -> Encoded {
-        Encoded(answers.map(|answer| answer.map(encode)).boxed())
-    }
-}
-
-impl Stream for Encoded {
-    type Item = Result<Vec<u8>, Status>;
-
-    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        self.0.as_mut().poll_next(cx)
-    }
+fn encoded<M: Message>(answers: impl Stream<Item = Result<M, Status>> + Send + 'static) -> Encoded {
+    Messages(answers.map(|answer| answer.map(encode)).boxed())
 }
