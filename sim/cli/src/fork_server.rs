@@ -21,8 +21,9 @@ const MARK: &str = "\n\u{1}squall: ";
 
 /// The word of the mark of a process that stays.
 const STAYS: &str = "stays";
-/// A process makes no more runs than so many, and none after it has grown to so many bytes.
+/// The most runs that one process makes.
 const RUNS_MAX: u32 = 50;
+/// A process with more resident bytes makes no further run.
 const RESIDENT_MAX: u64 = 256 << 20;
 /// How long it may take to end.
 const ENDS_WITHIN: Duration = Duration::from_secs(5);

@@ -13,13 +13,13 @@ use crate::{
 use squall_history::NodeId;
 use std::{collections::BTreeMap, time::Duration};
 
-/// A script of so many operations is short, and so many faults are few.
+/// The most operations, and the most faults, of a short script.
 const FEW: usize = 3;
 
 /// The same operations by fewer clients, the fewest first.
 pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else { return vec![] };
-    let mut all: Vec<Scenario> = (1..script.count()).map(|few| by_so_many(plan, &script.ops.all, few)).collect();
+    let mut all: Vec<Scenario> = (1..script.count()).map(|few| renumbered(plan, &script.ops.all, few)).collect();
     // A client's number says which node it asks first: here each operation goes where it went.
     let mut ops = script.ops.all.clone();
     ops.iter_mut().for_each(|line| line.client = (line.client - 1) % plan.cluster.smallest() + 1);
@@ -31,7 +31,7 @@ pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
 }
 
 /// Clients get their numbers as they come, in a circle.
-fn by_so_many(plan: &Scenario, ops: &[Line], clients: u32) -> Scenario {
+fn renumbered(plan: &Scenario, ops: &[Line], clients: u32) -> Scenario {
     let (mut ops, mut names) = (ops.to_vec(), BTreeMap::new());
     for line in &mut ops {
         let next = names.len() as u32;
@@ -52,17 +52,17 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
     [(2, 4), (5, 8), (10, 16)].into_iter().filter(is_less).filter_map(sooner).collect()
 }
 
-/// Of a short script: what so many clients can do of it. With its last operation later, all at one node, or with a fault at another
+/// Variations of a short script for `clients` clients: with its last operation later, all at one node, or with a fault at another
 /// moment or on another node.
 pub(super) fn by_fewer(plan: &Scenario, clients: u32) -> Vec<Scenario> {
     let is_short = |script: &Script| script.count() > clients && script.ops.all.len() <= FEW && plan.faults.len() <= FEW;
     let Some(Script { ops, .. }) = script_of(plan).filter(is_short) else { return vec![] };
-    let less = by_so_many(plan, &ops.all, clients);
+    let less = renumbered(plan, &ops.all, clients);
     let later = |by: u64| {
         let mut ops = ops.all.clone();
         let last = ops.last_mut()?;
         last.at += Duration::from_millis(by);
-        (last.at < plan.duration).then(|| by_so_many(plan, &ops, clients))
+        (last.at < plan.duration).then(|| renumbered(plan, &ops, clients))
     };
     // Else it takes idle clients between them for two to ask the same node.
     let together = ops.all.first().filter(|_| plan.client_options.sticky.is_none()).and_then(|line| {
