@@ -159,11 +159,11 @@ mod tests {
     }
 
     fn entry(index: u64, sets: &[&[u64]]) -> Observation {
-        Observation::Membership { index, voters: sets.iter().map(|s| s.to_vec()).collect(), learners: vec![] }
+        Observation::Membership { index, voters: sets.iter().map(|s| s.to_vec()).collect(), learners: [].into() }
     }
 
     fn applied(index: u64, voters: &[u32]) -> Observation {
-        Observation::Members { index, voters: voters.iter().map(|id| NodeId(*id)).collect(), learners: vec![] }
+        Observation::Members { index, voters: voters.iter().map(|id| NodeId(*id)).collect(), learners: [].into() }
     }
 
     #[test]

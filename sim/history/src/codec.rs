@@ -176,7 +176,7 @@ mod tests {
         let dialect = Dialect::of::<Untyped, Untyped, Untyped>(&[("has been compacted", "compacted")]);
         let history = read_jsonl(text.as_bytes(), dialect).unwrap();
         let EntryKind::Fail { code, .. } = &history[0].what else { panic!() };
-        assert_eq!(code, "compacted");
+        assert_eq!(&**code, "compacted");
         let effects: Vec<String> = history[1..]
             .iter()
             .map(|entry| {

@@ -55,8 +55,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// Which operation.
         op: OpId,
         /// As a word that can be compared.
-        #[serde(default, skip_serializing_if = "String::is_empty")]
-        code: String,
+        #[serde(default, skip_serializing_if = "str::is_empty")]
+        code: Box<str>,
         /// In the words of whoever said so.
         why: String,
     },
@@ -164,3 +164,6 @@ impl Entry {
 
 /// One total order of entries.
 pub type History = Vec<Entry>;
+
+// A history is the largest thing that a run keeps, and each line has the size of the largest kind. Box what is large and rare.
+const _: () = assert!(size_of::<Entry>() <= 64);

@@ -32,7 +32,7 @@ pub(crate) fn upgraded(mut entry: Entry, failures: &[(&str, &'static str)]) -> E
     match &mut entry.what {
         EntryKind::Fail { code, why, .. } => {
             if let Some((_, known)) = failures.iter().find(|(sentence, _)| why.contains(sentence)) {
-                *code = known.to_string();
+                *code = (*known).into();
             }
         }
         EntryKind::Effect(effect) => {

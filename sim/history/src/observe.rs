@@ -126,9 +126,9 @@ pub enum Observation {
         /// The index in the log.
         index: u64,
         /// Who votes, set by set.
-        voters: Vec<Vec<u64>>,
+        voters: Box<[Vec<u64>]>,
         /// Who only learns.
-        learners: Vec<u64>,
+        learners: Box<[u64]>,
     },
     /// Everything after this index was removed from the log; `None`: everything.
     Truncate {
@@ -213,9 +213,9 @@ pub enum Observation {
         /// The index in the log.
         index: u64,
         /// Who votes.
-        voters: Vec<NodeId>,
+        voters: Box<[NodeId]>,
         /// Who only learns.
-        learners: Vec<NodeId>,
+        learners: Box<[NodeId]>,
     },
     /// A place in its code, to which its author gave a name.
     Reached {

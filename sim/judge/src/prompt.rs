@@ -196,9 +196,9 @@ mod tests {
                 // Client 1 asks this node.
                 "at" => EntryKind::Asks { client: ClientId(1), node: NodeId(of) },
                 "boot" => node(Observation::Booted { incarnation: 2, data: BootData::Kept }),
-                "members" => node(Observation::Members { index: *t, voters: (1..=of).map(NodeId).collect(), learners: vec![] }),
+                "members" => node(Observation::Members { index: *t, voters: (1..=of).map(NodeId).collect(), learners: [].into() }),
                 "ok" => EntryKind::Ok { op: asked[&of], output: Untyped("done".into()).into(), position: None },
-                "fail" => EntryKind::Fail { op: asked[&of], code: String::new(), why: String::new() },
+                "fail" => EntryKind::Fail { op: asked[&of], code: "".into(), why: String::new() },
                 ask => {
                     let op = OpId(history.len() as u64);
                     asked.insert(of, op);

@@ -51,8 +51,8 @@ pub(crate) fn tell(saw: &Observation) -> String {
         Observation::Forgot { before } => format!("has forgotten what was before {before}"),
         Observation::Synced { index } => format!("has its log durable up to {index}"),
         Observation::Membership { index, voters, learners } => {
-            let set = |ids: &Vec<u64>| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
-            let sets = voters.iter().map(set).collect::<Vec<_>>().join(" and ");
+            let set = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
+            let sets = voters.iter().map(|ids| set(ids)).collect::<Vec<_>>().join(" and ");
             let learning = if learners.is_empty() { String::new() } else { format!(", learning: {}", set(learners)) };
             format!("has a membership at {index}: {sets}{learning}")
         }

@@ -381,7 +381,7 @@ impl<E: Env> Session<E> {
         let outcome = called.unwrap_or_else(|_| Outcome::Info("the client never said how it ended".to_string()));
         let (what, answer) = match outcome {
             Outcome::Ok(answer) => (EntryKind::Ok { op: id, output: answer.output.clone(), position: answer.position }, Some(answer)),
-            Outcome::Fail(Failure { code, why }) => (EntryKind::Fail { op: id, code: code.to_string(), why }, None),
+            Outcome::Fail(Failure { code, why }) => (EntryKind::Fail { op: id, code: code.into(), why }, None),
             Outcome::Info(why) => (EntryKind::Info { op: id, why }, None),
         };
         pen.write(what);

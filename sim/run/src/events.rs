@@ -146,7 +146,7 @@ impl EventDeriver {
             EntryKind::Heard { .. } => None,
             EntryKind::Fail { op, code, .. } => {
                 let wrote = self.open_writes.remove(op);
-                (wrote && code == Failure::NO_SPACE).then_some((Event::SpaceExceeded, None))
+                (wrote && &**code == Failure::NO_SPACE).then_some((Event::SpaceExceeded, None))
             }
             EntryKind::Info { .. } => Some((Event::OutcomeUnknown, None)),
             EntryKind::Node { saw: Observation::Members { index, voters, learners }, .. } => self.of_members(*index, voters, learners),
@@ -275,7 +275,7 @@ mod tests {
         let mut deriver = EventDeriver::new(Box::new(Nothing));
         let members = |index, learners: &[u32]| EntryKind::Node {
             node: NodeId(1),
-            saw: Observation::Members { index, voters: vec![NodeId(1)], learners: learners.iter().copied().map(NodeId).collect() },
+            saw: Observation::Members { index, voters: [NodeId(1)].into(), learners: learners.iter().copied().map(NodeId).collect() },
         };
         deriver.derive(&members(1, &[]), false);
         deriver.derive(&EntryKind::FinalReads, false);

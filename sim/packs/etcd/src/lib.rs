@@ -345,7 +345,7 @@ impl Observer for HistoryObserver {
     }
 
     fn membership(&self, index: u64, voters: &[Vec<u64>], learners: &[u64]) {
-        self.saw(Observation::Membership { index, voters: voters.to_vec(), learners: learners.to_vec() });
+        self.saw(Observation::Membership { index, voters: voters.into(), learners: learners.into() });
     }
 
     fn truncated(&self, after: Option<u64>) {

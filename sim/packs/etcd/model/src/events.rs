@@ -85,7 +85,7 @@ impl ServiceEvents {
                 StreamEvent::Canceled { compacted, .. } => (*compacted > 0).then_some(WATCH_COMPACTED),
                 StreamEvent::Progress { .. } | StreamEvent::Observing | StreamEvent::Leader { .. } => None,
             },
-            Plain::Fail { code, .. } => (code == LEASE_NOT_FOUND).then_some(LEASE_EXPIRED),
+            Plain::Fail { code, .. } => (&**code == LEASE_NOT_FOUND).then_some(LEASE_EXPIRED),
             _ => None,
         }
     }

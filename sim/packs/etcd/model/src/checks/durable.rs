@@ -105,7 +105,7 @@ mod tests {
                 }
                 ["ok", op] => vec![EntryKind::Ok { op: OpId(op.parse().unwrap()), output: Output::Done, position: None }],
                 ["info", op] => vec![EntryKind::Info { op: OpId(op.parse().unwrap()), why: String::new() }],
-                ["fail", op] => vec![EntryKind::Fail { op: OpId(op.parse().unwrap()), code: String::new(), why: String::new() }],
+                ["fail", op] => vec![EntryKind::Fail { op: OpId(op.parse().unwrap()), code: "".into(), why: String::new() }],
                 ["final", value] => {
                     let read = EntryKind::Invoke { client: ClientId(1), op: OpId(99), ask: Op::Get { key: "k".into() } };
                     let value = (value != "-").then(|| value.to_string());

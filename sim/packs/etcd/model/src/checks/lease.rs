@@ -89,7 +89,8 @@ fn sign(op: &CompletedOp) -> Option<Sign> {
 
 /// Everything that is known of each lease.
 fn lives(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Life> {
-    let is_gone = |e: &Entry| if let EntryKind::Fail { op, code, .. } = &e.what { (code == LEASE_NOT_FOUND).then_some(*op) } else { None };
+    let is_gone =
+        |e: &Entry| if let EntryKind::Fail { op, code, .. } = &e.what { (&**code == LEASE_NOT_FOUND).then_some(*op) } else { None };
     let not_found: LookupSet<OpId> = view.entries().filter_map(|(_, e)| is_gone(e)).collect();
     let mut lives: BTreeMap<LeaseId, Life> = BTreeMap::new();
     for op in ops {

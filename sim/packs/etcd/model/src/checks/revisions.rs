@@ -72,7 +72,7 @@ fn kept(view: &View<'_>) -> Option<Verdict> {
         match &entry.what {
             EntryKind::Invoke { op, ask, .. } => asked.extend(ask.earliest().map(|at| (*op, at))),
             EntryKind::Node { saw: Observation::Forgot { before: revision }, .. } => floor = floor.max(Some(*revision)),
-            EntryKind::Fail { op, code, why } if code == COMPACTED => {
+            EntryKind::Fail { op, code, why } if &**code == COMPACTED => {
                 if let (Some(at), Some(floor)) = (asked.get(op), floor)
                     && *at >= floor
                 {

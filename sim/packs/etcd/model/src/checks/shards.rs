@@ -149,7 +149,7 @@ mod tests {
             }
         };
         let answer = || ops::EntryKind::Ok { op: OpId(1), output: ops::Output::Ranged { kvs: vec![] }, position: None };
-        let refusal = ops::EntryKind::Fail { op: OpId(1), code: String::new(), why: String::new() };
+        let refusal = ops::EntryKind::Fail { op: OpId(1), code: "".into(), why: String::new() };
         assert_eq!(judged("a", answer(), true), "not-refused");
         assert_eq!(judged("a/", answer(), true), "valid");
         assert_eq!(judged("a", answer(), false), "valid");

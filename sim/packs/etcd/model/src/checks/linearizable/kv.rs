@@ -29,7 +29,7 @@ pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
         return judged(found);
     }
     let answer = |op: &CompletedOp| op.output().map(|output| Answer { output: output.clone(), position: op.position });
-    let calls = calls(&own, |op| (op.ask.clone(), answer(op)));
+    let calls = calls(own.iter(), |op| (op.ask.clone(), answer(op)));
     judged(match decide(&Store, &calls, options.order, &mut *options.watchdog) {
         Decision::Linearizable(order) => Found::Linearizable(vec![(None, order)]),
         Decision::Stuck(stuck) => {

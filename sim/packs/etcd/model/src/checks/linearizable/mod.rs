@@ -64,7 +64,7 @@ fn check(view: &View<'_>) -> Verdict {
     }
     let spans_keys = |op: &CompletedOp| matches!(op.ask, Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. });
     match ops.iter().any(spans_keys) {
-        false => check_keys(ops.into_owned()),
+        false => check_keys(&ops),
         true if ops.iter().all(|op| op.output().is_none() || op.position.is_some()) => {
             match revision::judge(&ops, &out_of_model, &mut unlimited) {
                 Ok(_) => Verdict::Valid,
@@ -149,16 +149,16 @@ fn check_store(ops: &[CompletedOp]) -> Verdict {
 }
 
 /// Every operation is about one key: each key is decided by itself.
-fn check_keys(ops: Vec<CompletedOp>) -> Verdict {
-    let mut keys: BTreeMap<String, Vec<CompletedOp>> = BTreeMap::new();
+fn check_keys(ops: &[CompletedOp]) -> Verdict {
+    let mut keys: BTreeMap<&str, Vec<&CompletedOp>> = BTreeMap::new();
     for op in ops {
-        let key = op.ask.key().expect("each of these is about one key").to_string();
+        let key = op.ask.key().expect("each of these is about one key");
         keys.entry(key).or_default().push(op);
     }
     let mut unknown = None;
     let register = Register(Value::Nil);
-    for (key, ops) in &keys {
-        let calls = calls(ops, |op| (asked(&op.ask), op.output().map(|output| answered(&op.ask, output))));
+    for (key, of_key) in keys {
+        let calls = calls(of_key, |op| (asked(&op.ask), op.output().map(|output| answered(&op.ask, output))));
         match decide(&register, &calls, false, &mut in_bounds) {
             Decision::Linearizable(_) => {}
             Decision::Unknown { .. } => unknown = Some(format!("key {key}: more than {VISITS_MAX} configurations")),
@@ -206,7 +206,7 @@ fn misfit(ask: &Op) -> RegisterAnswer<Value> {
 }
 
 /// What the engine needs to know of each operation that may have happened.
-fn calls<I, O>(ops: &[CompletedOp], asked: impl Fn(&CompletedOp) -> (I, Option<O>)) -> Vec<Call<I, O>> {
+fn calls<'o, I, O>(ops: impl IntoIterator<Item = &'o CompletedOp>, asked: impl Fn(&CompletedOp) -> (I, Option<O>)) -> Vec<Call<I, O>> {
     let may_matter = |op: &&CompletedOp| match op.end {
         OpEnd::Ok(..) => true,
         OpEnd::Fail(_) => false,
@@ -217,7 +217,7 @@ fn calls<I, O>(ops: &[CompletedOp], asked: impl Fn(&CompletedOp) -> (I, Option<O
         let (input, output) = asked(op);
         Call { id: CallId(op.id.0), input, output, invoked: op.invoked_at, returned: op.ended_at }
     };
-    ops.iter().filter(may_matter).map(call).collect()
+    ops.into_iter().filter(may_matter).map(call).collect()
 }
 
 fn counterexample<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Counterexample {
@@ -262,7 +262,7 @@ mod tests {
         let ask = |op| EntryKind::Invoke { client: ClientId(1), op: OpId(op), ask: Op::Put { key: "k".into(), value: format!("v{op}") } };
         let lines = [
             ask(1),
-            EntryKind::Fail { op: OpId(1), code: String::new(), why: String::new() },
+            EntryKind::Fail { op: OpId(1), code: "".into(), why: String::new() },
             ask(2),
             EntryKind::Info { op: OpId(2), why: String::new() },
         ];

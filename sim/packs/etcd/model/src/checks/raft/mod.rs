@@ -113,7 +113,7 @@ impl Raft {
             }
             Observation::Membership { index, voters, .. } => {
                 if let Some(term) = node.log.term_at(*index) {
-                    self.memberships.insert((*index, term), voters.clone());
+                    self.memberships.insert((*index, term), voters.to_vec());
                 }
                 node.membership(id, *index, voters)
             }

@@ -49,7 +49,7 @@ fn verdict(story: &str) -> String {
             // `member 3 1,2,3+2,3,4`: at index 3, joint.
             ["member", index, sets] => {
                 let set = |text: &str| text.split(',').map(|n| n.parse().unwrap()).collect();
-                Observation::Membership { index: index.parse().unwrap(), voters: sets.split('+').map(set).collect(), learners: vec![] }
+                Observation::Membership { index: index.parse().unwrap(), voters: sets.split('+').map(set).collect(), learners: [].into() }
             }
             ["restored", at] => Observation::Restored { index: pair(at).0, term: pair(at).1, state: 0 },
             ["built", at] => Observation::SnapshotBuilt { index: pair(at).0, term: pair(at).1 },
