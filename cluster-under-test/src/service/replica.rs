@@ -279,7 +279,8 @@ impl<E: Env> Replica<E> {
                 return Err(no_leader());
             }
             _ = timeout_at::<E, _>((E::now() + pause).min(until - LOOK_AGAIN), self.other_leader(known)).await;
-            pause = (2 * pause).min(8 * LOOK_AGAIN);
+            // A new leader may refuse the first attempt, but not for long.
+            pause = if self.leader() == known { (2 * pause).min(8 * LOOK_AGAIN) } else { LOOK_AGAIN };
         }
     }
 
