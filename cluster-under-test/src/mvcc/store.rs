@@ -147,11 +147,10 @@ impl Store {
     }
 
     fn change<'s>(&'s self, revision: i64, sub: u32, key: &'s Bytes) -> Option<KeyChange<'s>> {
-        let versions = self.keys.get(key)?;
-        let at = versions.binary_search_by_key(&(revision, sub), |v| (v.mod_revision, v.sub)).ok()?;
+        let (version, older) = prefix(self.keys.get(key)?, |v| (v.mod_revision, v.sub) <= (revision, sub)).split_last()?;
         // As etcd: what makes a key has nothing before it.
-        let before = live(&versions[..at], revision - 1).filter(|_| versions[at].version != 1);
-        Some(KeyChange { key, version: &versions[at], before })
+        let before = live(older, revision - 1).filter(|_| version.version != 1);
+        ((version.mod_revision, version.sub) == (revision, sub)).then_some(KeyChange { key, version, before })
     }
 
     /// A hash over the versions of every key up to a revision: equal on replicas that have compacted
@@ -366,8 +365,12 @@ impl Version {
 }
 
 fn live(versions: &[Version], revision: i64) -> Option<&Version> {
-    let upto = versions.partition_point(|v| v.mod_revision <= revision);
-    versions[..upto].last().filter(|v| v.value.is_some())
+    prefix(versions, |v| v.mod_revision <= revision).last().filter(|v| v.value.is_some())
+}
+
+/// The versions that are old enough. Most requests ask for the present, so the newest is tried first.
+fn prefix(versions: &[Version], is_old_enough: impl Fn(&Version) -> bool) -> &[Version] {
+    if versions.last().is_some_and(&is_old_enough) { versions } else { &versions[..versions.partition_point(is_old_enough)] }
 }
 
 type KeyBounds<'k> = (Bound<&'k [u8]>, Bound<&'k [u8]>);

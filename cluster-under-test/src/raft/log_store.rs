@@ -3,6 +3,7 @@
 use super::{
     committed_first::CommittedFirst,
     convert::{Entry, LogId, Vote, entry_from, entry_to, log_id_from, log_id_to, mark, vote_from, vote_to},
+    log_reader::{Cache, LogReader, locked},
     state_machine::StateMachine,
     types::Types,
 };
@@ -20,33 +21,13 @@ use std::{
     collections::BTreeMap,
     fmt::Debug,
     io,
-    ops::{Bound, RangeBounds},
-    sync::{Arc, Mutex, MutexGuard},
+    ops::RangeBounds,
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
 /// The room on a node's disk.
 pub(crate) type LogSpace<E> = Space<<<E as Env>::Disk as Disk>::File>;
-
-/// The most bytes of entries that one append request carries.
-const APPEND_BYTES_MAX: usize = 1 << 20;
-
-struct Cache<E: Env> {
-    entries: BTreeMap<u64, Entry<E>>,
-    vote: Option<Vote<E>>,
-    purged: Option<LogId<E>>,
-}
-
-impl<E: Env> Cache<E> {
-    fn last(&self) -> Option<LogId<E>> {
-        self.entries.last_key_value().map(|(_, e)| e.log_id).or(self.purged)
-    }
-}
-
-/// Reads entries, as soon as they were appended.
-pub(crate) struct LogReader<E: Env> {
-    cache: Arc<Mutex<Cache<E>>>,
-}
 
 /// The one writer of a node's log. Vote and entries go through one sequence of records.
 pub(crate) struct LogStore<E: Env> {
@@ -65,10 +46,6 @@ pub(crate) struct LogStore<E: Env> {
 
 /// The pause before a snapshot is looked for again.
 const LOOK_AGAIN: Duration = Duration::from_millis(5);
-
-fn locked<E: Env>(cache: &Mutex<Cache<E>>) -> MutexGuard<'_, Cache<E>> {
-    cache.lock().expect("nothing panics under the log's lock")
-}
 
 /// The entries that are memberships.
 fn tell_memberships<'e, E: Env>(observer: &dyn Observer, entries: impl IntoIterator<Item = &'e Entry<E>>) {
@@ -184,71 +161,6 @@ impl<E: Env> LogStore<E> {
     pub(crate) fn is_pristine(&self) -> bool {
         let cache = locked(&self.cache);
         cache.vote.is_none() && cache.last().is_none()
-    }
-}
-
-impl<E: Env> Clone for LogReader<E> {
-    fn clone(&self) -> Self {
-        LogReader { cache: self.cache.clone() }
-    }
-}
-
-impl<E: Env> LogReader<E> {
-    /// The highest term for which this node has promised its vote. It is here before anybody is told.
-    pub(crate) fn promised(&self) -> u64 {
-        locked(&self.cache).vote.map_or(0, |vote| vote.leader_id.term)
-    }
-
-    /// The last log id.
-    pub(crate) fn last(&self) -> Option<LogId<E>> {
-        locked(&self.cache).last()
-    }
-
-    /// The entries of a range that are in the log, `most` at most.
-    pub(crate) fn some(&self, range: std::ops::RangeInclusive<u64>, most: usize) -> Vec<Entry<E>> {
-        locked(&self.cache).entries.range(range).take(most).map(|(_, e)| e.clone()).collect()
-    }
-}
-
-impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
-    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
-        &mut self,
-        range: RB,
-    ) -> Result<Vec<Entry<E>>, io::Error> {
-        let cache = locked(&self.cache);
-        let found: Vec<Entry<E>> = cache.entries.range(range.clone()).map(|(_, e)| e.clone()).collect();
-        let first = match range.start_bound() {
-            Bound::Included(first) => *first,
-            Bound::Excluded(before) => before + 1,
-            Bound::Unbounded => return Ok(found),
-        };
-        // A range whose head is gone must be an error: openraft would skip what is missing.
-        match found.first() {
-            Some(entry) if entry.log_id.index != first => {
-                Err(io::Error::other(format!("log entries from {first} are asked for, the first one here is {}", entry.log_id.index)))
-            }
-            _ => Ok(found),
-        }
-    }
-
-    async fn read_vote(&mut self) -> Result<Option<Vote<E>>, io::Error> {
-        Ok(locked(&self.cache).vote)
-    }
-
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry<E>>, io::Error> {
-        let mut entries = self.try_get_log_entries(start..end).await?;
-        let (mut bytes, mut keep) = (0, 0);
-        for entry in &entries {
-            if let EntryPayload::Normal(command) = &entry.payload {
-                bytes += command.0.len();
-            }
-            if bytes > APPEND_BYTES_MAX && keep > 0 {
-                break;
-            }
-            keep += 1;
-        }
-        entries.truncate(keep);
-        Ok(entries)
     }
 }
 

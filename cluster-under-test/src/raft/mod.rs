@@ -5,6 +5,7 @@ mod beats;
 mod committed_first;
 pub(crate) mod convert;
 mod handle;
+mod log_reader;
 mod log_store;
 mod long;
 mod mpsc;
@@ -24,7 +25,8 @@ mod wire;
 
 pub(crate) use convert::append_from;
 pub(crate) use handle::Raft;
-pub(crate) use log_store::{LogReader, LogSpace, LogStore};
+pub(crate) use log_reader::LogReader;
+pub(crate) use log_store::{LogSpace, LogStore};
 pub(crate) use network::{Peers, Wires};
 pub(crate) use progress::Progress;
 pub(crate) use server::{Heard, RaftService};

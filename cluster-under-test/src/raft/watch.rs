@@ -62,6 +62,11 @@ impl<T> Shared<T> {
             return;
         }
         self.wakings.fetch_add(1, Ordering::Release);
+        if let [(_, only)] = &mut turn.wakers[..] {
+            let waker = only.take();
+            drop(turn);
+            return waker.into_iter().for_each(Waker::wake);
+        }
         let wakers: Woken = turn.wakers.iter_mut().filter_map(|(_, waker)| waker.take()).collect();
         drop(turn);
         wakers.into_iter().for_each(Waker::wake);

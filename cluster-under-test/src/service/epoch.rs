@@ -11,6 +11,8 @@ use tonic::{
 
 /// The metadata's name, in requests and in answers.
 const HEADER: &str = "squall-epoch";
+/// The same, parsed once: a lookup by text parses it in each request.
+static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
 /// The metadata of a request about a shard that its client knows in this epoch, with its name.
 pub fn epoch_header(epoch: u64) -> (&'static str, MetadataValue<Ascii>) {
@@ -20,7 +22,7 @@ pub fn epoch_header(epoch: u64) -> (&'static str, MetadataValue<Ascii>) {
 /// In which epoch a shard was served, by the metadata of the answer; or in which it is now, by that of a refusal. `None`: data that is in one
 /// place has none.
 pub fn epoch_of(metadata: &MetadataMap) -> Option<u64> {
-    metadata.get(HEADER)?.to_str().ok()?.parse().ok()
+    metadata.as_ref().get(&NAME)?.to_str().ok()?.parse().ok()
 }
 
 /// What a request is about.
@@ -44,7 +46,7 @@ impl About {
     /// # Errors
     /// Where it names one that is no number, or where nothing has an epoch.
     pub(crate) fn of<T>(request: &Request<T>, slot: Option<Slot>) -> Result<About, Status> {
-        let Some(value) = request.metadata().get(HEADER) else { return Ok(slot.into()) };
+        let Some(value) = request.metadata().as_ref().get(&NAME) else { return Ok(slot.into()) };
         if slot.is_none() {
             return Err(Status::invalid_argument(format!(
                 "squall: this request is about no shard that could move: leave {HEADER} out of the metadata"

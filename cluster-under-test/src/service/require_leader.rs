@@ -15,7 +15,8 @@ pub(crate) fn asks(metadata: &MetadataMap) -> bool {
 }
 
 fn is_in(headers: &http::HeaderMap) -> bool {
-    headers.get("hasleader").is_some_and(|value| value == "true")
+    static HEADER: http::HeaderName = http::HeaderName::from_static("hasleader");
+    headers.get(&HEADER).is_some_and(|value| value == "true")
 }
 
 /// What every service looks at first.

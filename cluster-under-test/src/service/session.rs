@@ -13,6 +13,8 @@ use tonic::{
 
 /// The metadata's name.
 const HEADER: &str = "squall-session";
+/// The same, parsed once: a lookup by text parses it in each request.
+static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
 /// The metadata of a request that is sent in a session, with its name: `proto/session.proto` says what the numbers are.
 pub fn session_header(session: u64, sequence: u64, answered: u64) -> (&'static str, MetadataValue<Ascii>) {
@@ -21,7 +23,7 @@ pub fn session_header(session: u64, sequence: u64, answered: u64) -> (&'static s
 
 /// Which request of which session this is; `None`: of none.
 pub(super) fn mark(metadata: &MetadataMap) -> Result<Option<SessionMark>, Status> {
-    let Some(value) = metadata.get(HEADER) else { return Ok(None) };
+    let Some(value) = metadata.as_ref().get(&NAME) else { return Ok(None) };
     let numbers = value.to_str().unwrap_or_default().split(' ').map(str::parse::<u64>).collect::<Result<Vec<u64>, _>>();
     match numbers.as_deref() {
         Ok([session, sequence, answered]) if answered <= sequence => {

@@ -337,7 +337,7 @@ async fn flush_all<E: Env>(
 ) {
     // A failed sync may have marked the pages clean: no later one proves anything about them.
     let mut failed: Option<(io::ErrorKind, String)> = None;
-    let (mut next, mut obsolete) = (None, VecDeque::new());
+    let (mut next, mut batch, mut obsolete) = (None, Vec::new(), VecDeque::new());
     loop {
         let request = match next.take() {
             Some(request) => request,
@@ -357,7 +357,7 @@ async fn flush_all<E: Env>(
                 continue;
             }
         };
-        let mut batch = vec![first];
+        batch.push(first);
         // What is behind the beginning of another segment is in another file.
         while let Ok(more) = requests.try_recv() {
             match more {
@@ -377,7 +377,7 @@ async fn flush_all<E: Env>(
             Ok(()) => _ = batch[0].durable.fetch_max(upto, Ordering::Relaxed),
             Err(e) => _ = failed.get_or_insert((e.kind(), e.to_string())),
         }
-        for flush in batch {
+        for flush in batch.drain(..) {
             match (flush.done, &synced) {
                 (Done::Delete(sequences), Ok(())) => {
                     obsolete.extend(sequences);

@@ -74,7 +74,8 @@ impl Record {
     pub(super) fn encode(&self, sequence: u64, offset: u64, durable: u64) -> Vec<u8> {
         let payload = if let Record::Entry(entry) = self { entry.encoded_len() } else { 32 };
         let mut out = Vec::with_capacity(8 + BODY + payload + END.len());
-        out.extend_from_slice(&[0; 8]);
+        // The sequence stands in for length and sum at first, so one pass gives what `checksum` gives.
+        out.extend_from_slice(&sequence.to_le_bytes());
         out.extend_from_slice(&offset.to_le_bytes());
         out.extend_from_slice(&durable.to_le_bytes());
         out.push(self.kind());
@@ -82,13 +83,13 @@ impl Record {
         match self {
             Record::Head(head) => head.encode(&mut out).expect(infallible),
             Record::Vote(vote) => vote.encode(&mut out).expect(infallible),
-            Record::Entry(entry) => entry.encode(&mut out).expect(infallible),
+            Record::Entry(entry) => entry.encode_raw(&mut out),
             Record::Truncate { after: Some(after) } => out.extend_from_slice(&after.to_le_bytes()),
             Record::Truncate { after: None } => {}
             Record::Purge(id) | Record::Committed(id) => id.encode(&mut out).expect(infallible),
         }
         let length = (out.len() - 8) as u32;
-        let sum = checksum(sequence, &out[8..]);
+        let sum = crc32c::crc32c(&out);
         out[..4].copy_from_slice(&length.to_le_bytes());
         out[4..8].copy_from_slice(&sum.to_le_bytes());
         out.extend_from_slice(&END);

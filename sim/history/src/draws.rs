@@ -31,18 +31,21 @@ impl SeededStream {
     }
 
     /// 64 random bits.
+    #[inline]
     pub fn bits(&mut self) -> u64 {
         self.drawn += 1;
         self.rng.next_u64()
     }
 
     /// Uniform in `0..n`. `n` must not be zero. One draw, by multiplication: the bias is under n / 2^64.
+    #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
         assert!(n > 0, "nothing to choose from");
         ((u128::from(self.bits()) * u128::from(n)) >> 64) as u64
     }
 
     /// Uniform in a closed range.
+    #[inline]
     pub fn in_range(&mut self, range: RangeInclusive<u64>) -> u64 {
         let (low, high) = (*range.start(), *range.end());
         assert!(low <= high, "an empty range: {low}..={high}");
@@ -53,6 +56,7 @@ impl SeededStream {
     }
 
     /// A duration in a closed range, to the nanosecond.
+    #[inline]
     pub fn duration(&mut self, low: Duration, high: Duration) -> Duration {
         Duration::from_nanos(self.in_range(low.as_nanos() as u64..=high.as_nanos() as u64))
     }

@@ -1,7 +1,7 @@
 //! The facts of a run, folded once over its history: how operations ended and how long they took, what happened, what was done, how
 //! the cluster recovered.
 
-use crate::{ClientId, Entry, EntryKind, Event, FaultRef, NodeId, Observation, OpId, Role, SimTime};
+use crate::{ClientId, Entry, EntryKind, Event, FaultRef, Lookup, NodeId, Observation, OpId, Role, SimTime};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -86,7 +86,7 @@ struct Asked {
 struct Fold {
     facts: Facts,
     now: SimTime,
-    asked: BTreeMap<OpId, Asked>,
+    asked: Lookup<OpId, Asked>,
     took: Vec<Duration>,
     /// Whom each client asks.
     asks: BTreeMap<ClientId, NodeId>,

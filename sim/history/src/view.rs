@@ -1,10 +1,10 @@
 //! What a checker may see of a history: everything but the effects.
 
-use crate::{ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent};
+use crate::{ClientId, Entry, EntryKind, Lookup, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent};
 use std::{
     any::Any,
     cell::OnceCell,
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     fmt::{Debug, Formatter},
 };
 
@@ -140,7 +140,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
     /// The same, made anew: for a caller that changes them.
     pub fn to_ops(&self) -> Vec<CompletedOp<O, A>> {
         let mut ops: Vec<CompletedOp<O, A>> = Vec::with_capacity(self.asks().count());
-        let mut open: BTreeMap<OpId, usize> = BTreeMap::new();
+        let mut open: Lookup<OpId, usize> = Lookup::default();
         for (at, entry) in self.entries.iter().enumerate() {
             let (id, end, position) = match &entry.what {
                 EntryKind::Invoke { client, op, ask } => {

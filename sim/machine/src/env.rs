@@ -51,7 +51,7 @@ impl Env for SimEnv {
 
     #[inline]
     fn bug(bug: impl Into<Bug>) -> bool {
-        Process::has_bug(bug.into())
+        Process::has_bug(bug)
     }
 
     async fn failpoint(point: impl Into<Failpoint> + Send) -> io::Result<()> {

@@ -14,18 +14,25 @@ use squall_history::{BootData, Observation, stream};
 use std::{
     cell::RefCell,
     future::Future,
+    mem::ManuallyDrop,
     panic::AssertUnwindSafe,
     pin::Pin,
-    sync::{Arc, Once},
+    sync::{
+        Arc, Once,
+        atomic::{AtomicBool, Ordering},
+    },
     task::{Context, Poll},
 };
 
 thread_local! {
-    /// The process whose task is being polled or dropped right now.
-    static CURRENT: RefCell<Option<Arc<Process>>> = const { RefCell::new(None) };
+    /// The process whose task is being polled or dropped right now. It is `None` when a thread ends; a destructor would cost at each access.
+    static CURRENT: ManuallyDrop<RefCell<Option<Arc<Process>>>> = const { ManuallyDrop::new(RefCell::new(None)) };
     /// The message of the last panic inside a process, for the entry that records it.
     static LAST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
+
+/// Whether any machine of this program has had a planted bug. Most have none, and a service asks many times for each request.
+static ANY_BUG: AtomicBool = AtomicBool::new(false);
 
 /// One incarnation of a host's software.
 pub struct Process {
@@ -48,11 +55,11 @@ impl Process {
     /// The same, lent for a moment.
     #[inline]
     pub(crate) fn with_current<R>(ask: impl FnOnce(&Arc<Process>) -> R) -> R {
-        CURRENT.with_borrow(|current| ask(current.as_ref().expect("this runs outside of any simulated process: spawn it on a host")))
+        CURRENT.with(|current| ask(current.borrow().as_ref().expect("this runs outside of any simulated process: spawn it on a host")))
     }
 
     pub(crate) fn try_current() -> Option<Arc<Process>> {
-        CURRENT.with_borrow(Clone::clone)
+        CURRENT.with(|current| current.borrow().clone())
     }
 
     pub(crate) fn machine(&self) -> &Arc<Machine> {
@@ -75,13 +82,13 @@ impl Process {
 
     /// Whether a planted bug is on for the running task.
     #[inline]
-    pub(crate) fn has_bug(bug: Bug) -> bool {
-        Process::with_current(|process| !process.machine.config.bugs.is_empty() && process.is_planted(bug))
+    pub(crate) fn has_bug(bug: impl Into<Bug>) -> bool {
+        ANY_BUG.load(Ordering::Relaxed) && Process::is_planted(bug.into())
     }
 
     #[cold]
-    fn is_planted(&self, bug: Bug) -> bool {
-        self.machine.config.bugs.contains(bug.0)
+    fn is_planted(bug: Bug) -> bool {
+        Process::with_current(|process| process.machine.config.bugs.contains(bug.0))
     }
 
     /// The process of the running task comes to a place that has a name. Outside of any, nothing.
@@ -121,14 +128,14 @@ impl Process {
     }
 
     fn enter(self: &Arc<Self>) -> Entered {
-        Entered(CURRENT.replace(Some(self.clone())))
+        Entered(CURRENT.with(|current| current.replace(Some(self.clone()))))
     }
 }
 
 /// Swaps this with the current process.
 #[inline(always)]
 fn exchange(other: &mut Option<Arc<Process>>) {
-    CURRENT.with_borrow_mut(|current| std::mem::swap(current, other));
+    CURRENT.with(|current| std::mem::swap(&mut *current.borrow_mut(), other));
 }
 
 /// Restores the process that was current before, when dropped.
@@ -246,6 +253,7 @@ impl Machine {
     }
 
     fn begin(self: &Arc<Self>, host: HostId) -> Arc<Process> {
+        ANY_BUG.fetch_or(!self.config.bugs.is_empty(), Ordering::Relaxed);
         let (label, incarnation) = {
             let (now, mut state) = self.lock();
             state.net.nics[host.0].powered = true;

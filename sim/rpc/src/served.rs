@@ -73,9 +73,9 @@ pub(crate) async fn connection<E: Env>(stream: impl ByteStream, routes: Routes, 
 
 /// Ends when a connection is to take no new call: its server stops, or a fault drains it.
 async fn is_to_end(options: &ServerOptions, listed: Option<&Listed>) {
-    let Some(listed) = listed else { return options.stopping.said().await };
-    let mut said = pin!(options.stopping.said());
-    poll_fn(|cx| if listed.poll_over(cx).is_ready() { Poll::Ready(()) } else { said.as_mut().poll(cx) }).await;
+    let Some(listed) = listed else { return options.stopping.requested().await };
+    let mut requested = pin!(options.stopping.requested());
+    poll_fn(|cx| if listed.poll_over(cx).is_ready() { Poll::Ready(()) } else { requested.as_mut().poll(cx) }).await;
 }
 
 /// Answers one call, until it is answered or its client wants no answer any more.

@@ -3,10 +3,13 @@
 
 use squall_env::{Env, timeout};
 use std::{
+    future::poll_fn,
+    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
+    task::{Poll, Waker},
     time::Duration,
 };
 use tokio::sync::Notify;
@@ -19,8 +22,8 @@ pub struct Shutdown {
 
 #[derive(Debug, Default)]
 struct Inner {
-    said: AtomicBool,
-    word: Notify,
+    is_requested: AtomicBool,
+    notify: Notify,
     /// How many connections there are.
     connections: AtomicUsize,
 }
@@ -42,18 +45,27 @@ impl Shutdown {
         (before < connections_max).then_some(place)
     }
 
-    /// Ends once it was said.
-    pub(crate) async fn said(&self) {
-        let word = self.inner.word.notified();
-        if !self.inner.said.load(Ordering::Relaxed) {
-            word.await;
-        }
+    /// Ends once the server is to stop. A connection polls this at each message, so a poll without news takes no lock.
+    pub(crate) async fn requested(&self) {
+        let mut notified = pin!(self.inner.notify.notified());
+        let mut registered = Waker::noop().clone();
+        poll_fn(|cx| {
+            if self.inner.is_requested.load(Ordering::Relaxed) {
+                return Poll::Ready(());
+            }
+            if registered.will_wake(cx.waker()) {
+                return Poll::Pending;
+            }
+            registered.clone_from(cx.waker());
+            notified.as_mut().poll(cx)
+        })
+        .await;
     }
 
-    /// Says it, and waits for the connections to end, but no longer than this: streams that never end are cut.
+    /// Requests the stop, and waits for the connections to end, but no longer than this: streams that never end are cut.
     pub async fn stop<E: Env>(&self, patience: Duration) {
-        self.inner.said.store(true, Ordering::Relaxed);
-        self.inner.word.notify_waiters();
+        self.inner.is_requested.store(true, Ordering::Relaxed);
+        self.inner.notify.notify_waiters();
         let ended = async {
             while self.inner.connections.load(Ordering::Relaxed) > 0 {
                 E::sleep(Duration::from_millis(10)).await;

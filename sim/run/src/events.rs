@@ -2,7 +2,7 @@
 
 use crate::service_events::ServiceEvents;
 use squall_effect::{Party, budget::Configurations};
-use squall_history::{ClientId, DiskHealth, EntryKind, Event, Failure, NodeId, Observation, OpId, Role, Subject};
+use squall_history::{ClientId, DiskHealth, EntryKind, Event, Failure, Lookup, LookupSet, NodeId, Observation, OpId, Role, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct EventDeriver {
@@ -10,14 +10,14 @@ pub(crate) struct EventDeriver {
     own: Box<dyn ServiceEvents>,
     leader: Option<NodeId>,
     leaders: u64,
-    open_writes: BTreeSet<OpId>,
+    open_writes: LookupSet<OpId>,
     /// The last membership that was told, and its index.
     members: Option<(u64, BTreeSet<NodeId>)>,
     voters: BTreeSet<NodeId>,
     /// The last that was told of each further group of replicas.
     of_groups: BTreeMap<u64, (u64, BTreeSet<NodeId>)>,
     configurations: Configurations,
-    asking: BTreeMap<OpId, ClientId>,
+    asking: Lookup<OpId, ClientId>,
     was_acknowledged: bool,
     over: bool,
     /// Where in each node's log there are memberships.
@@ -46,12 +46,12 @@ impl EventDeriver {
             own,
             leader: None,
             leaders: 0,
-            open_writes: BTreeSet::new(),
+            open_writes: LookupSet::default(),
             members: None,
             voters: BTreeSet::new(),
             of_groups: BTreeMap::new(),
             configurations: Configurations::default(),
-            asking: BTreeMap::new(),
+            asking: Lookup::default(),
             was_acknowledged: false,
             over: false,
             in_logs: BTreeMap::new(),

@@ -95,7 +95,11 @@ impl Inode {
 
     /// That sync is done: its layer, and every older one, is durable.
     pub(crate) fn synced(&mut self, layer: u64) {
-        for sector in self.covered(layer).into_keys() {
+        let covered = self.covered(layer);
+        if self.is_clean() {
+            return;
+        }
+        for sector in covered.into_keys() {
             self.ghosts.before.remove(&sector);
             self.misplaced.before.remove(&sector);
             self.stray.remove(&sector);
@@ -167,8 +171,7 @@ impl Inode {
         lost
     }
 
-    /// Whether anything of it would not survive every power loss.
-    #[cfg(test)]
+    /// Whether no failed or misdirected sync has left anything behind.
     fn is_clean(&self) -> bool {
         self.ghosts.before.is_empty() && self.misplaced.before.is_empty() && self.stray.is_empty()
     }

@@ -99,7 +99,7 @@ pub(crate) struct DiskState {
     changes: u64,
     next_inode: u64,
     free_at: SimTime,
-    syncs: BTreeMap<u64, Sync>,
+    syncs: BTreeMap<u64, Box<Sync>>,
     next_ticket: u64,
 }
 
@@ -181,7 +181,7 @@ impl DiskState {
         let began = self.free_at.max(now);
         let sync = Sync { target, waker: None, done: false, fails, asked: now, began, took, longer, due: None };
         self.free_at = began + sync.max_duration();
-        self.syncs.insert(ticket, sync);
+        self.syncs.insert(ticket, Box::new(sync));
         (ticket, self.free_at)
     }
 

@@ -120,6 +120,9 @@ impl Link {
             self.free_at = depart;
         }
         let mut arrives = depart + latency;
+        if self.changes.is_empty() && self.profile.loss == Probability::NEVER {
+            return (arrives, None);
+        }
         for change in &self.changes {
             if let LinkChange::Delay(by) = change {
                 let span = (by.max - by.min).as_nanos() + 1;

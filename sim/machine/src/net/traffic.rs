@@ -199,14 +199,12 @@ impl Traffic<'_> {
     /// The receiver's acknowledgement goes back to `end`, if the way back is open.
     fn acknowledge(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else { return };
-        let cut = self.net.is_cut(to, from);
-        let rto = self.net.link(from, to).rto();
+        let rto_if_cut = self.net.is_cut(to, from).then(|| self.net.link(from, to).rto());
         let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
-        match (cut, &mut pipe.ack_stall) {
-            (false, None) => {}
-            (false, Some(_)) => self.ack_restored(id, end),
-            (true, Some(_)) => {}
-            (true, stall @ None) => {
+        match (rto_if_cut, &mut pipe.ack_stall) {
+            (None, None) | (Some(_), Some(_)) => {}
+            (None, Some(_)) => self.ack_restored(id, end),
+            (Some(rto), stall @ None) => {
                 let key = self.queue.push(now + rto, TimerEvent::AckProbe { conn: id, end });
                 *stall = Some(Stall { since: now, rto, retry: Some(key) });
             }

@@ -73,11 +73,11 @@ impl squall_scenario::workloads::Source for Source {
         self.ordinal += 1;
         let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
         let key = format!("k{}", draws.in_range(1..=self.workload.keys.0));
-        let value = format!("{}-{}", self.name, self.ordinal);
+        let value = || format!("{}-{}", self.name, self.ordinal);
         let op = match self.workload.mix.choose(&mut draws) {
             0 => Op::Get { key },
-            1 => Op::Put { key, value },
-            _ => Op::Cas { expect: self.seen.get(&key).cloned().flatten(), key, value },
+            1 => Op::Put { key, value: value() },
+            _ => Op::Cas { expect: self.seen.get(&key).cloned().flatten(), key, value: value() },
         };
         Some((self.workload.pace.pace(&mut draws, self.workload.clients.0), op))
     }

@@ -242,7 +242,7 @@ impl Raft {
                 return Err(("committed-lost", format!("{}; it started anew without it, and was sent it again", missing.text)));
             }
         }
-        let log = &mut self.nodes.entry(id).or_default().log;
+        let log = &mut node.log;
         for mark in entries {
             if let Some(&(term, by)) = self.committed.get(mark.0).filter(|(term, by)| *by == id && *term != mark.1) {
                 let text = format!("{by} committed an entry of term {term} at index {}, and puts one of term {} there", mark.0, mark.1);

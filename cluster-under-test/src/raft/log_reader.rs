@@ -1,0 +1,114 @@
+//! The part of the log that is in memory, and its readers.
+
+use super::{
+    convert::{Entry, LogId, Vote},
+    types::Types,
+};
+use openraft::{EntryPayload, OptionalSend, RaftLogReader};
+use squall_env::Env;
+use std::{
+    collections::BTreeMap,
+    fmt::Debug,
+    io,
+    ops::{Bound, RangeBounds},
+    sync::{Arc, Mutex, MutexGuard},
+};
+
+/// The most bytes of entries that one append request carries.
+const APPEND_BYTES_MAX: usize = 1 << 20;
+
+pub(super) struct Cache<E: Env> {
+    pub(super) entries: BTreeMap<u64, Entry<E>>,
+    pub(super) vote: Option<Vote<E>>,
+    pub(super) purged: Option<LogId<E>>,
+}
+
+impl<E: Env> Cache<E> {
+    pub(super) fn last(&self) -> Option<LogId<E>> {
+        self.entries.last_key_value().map(|(_, e)| e.log_id).or(self.purged)
+    }
+}
+
+/// Reads entries, as soon as they were appended.
+pub(crate) struct LogReader<E: Env> {
+    pub(super) cache: Arc<Mutex<Cache<E>>>,
+}
+
+pub(super) fn locked<E: Env>(cache: &Mutex<Cache<E>>) -> MutexGuard<'_, Cache<E>> {
+    cache.lock().expect("nothing panics under the log's lock")
+}
+
+impl<E: Env> Clone for LogReader<E> {
+    fn clone(&self) -> Self {
+        LogReader { cache: self.cache.clone() }
+    }
+}
+
+impl<E: Env> LogReader<E> {
+    /// The highest term for which this node has promised its vote. It is here before anybody is told.
+    pub(crate) fn promised(&self) -> u64 {
+        locked(&self.cache).vote.map_or(0, |vote| vote.leader_id.term)
+    }
+
+    /// The last log id.
+    pub(crate) fn last(&self) -> Option<LogId<E>> {
+        locked(&self.cache).last()
+    }
+
+    /// The entries of a range that are in the log, `most` at most.
+    pub(crate) fn some(&self, range: std::ops::RangeInclusive<u64>, most: usize) -> Vec<Entry<E>> {
+        locked(&self.cache).entries.range(range).take(most).map(|(_, e)| e.clone()).collect()
+    }
+}
+
+impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
+    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
+        &mut self,
+        range: RB,
+    ) -> Result<Vec<Entry<E>>, io::Error> {
+        let cache = locked(&self.cache);
+        let found: Vec<Entry<E>> = match (range.start_bound(), range.end_bound()) {
+            // Most ask for the newest entry alone.
+            (Bound::Included(first), Bound::Excluded(end))
+                if let Some((last, entry)) = cache.entries.last_key_value()
+                    && first == last
+                    && first < end =>
+            {
+                vec![entry.clone()]
+            }
+            _ => cache.entries.range(range.clone()).map(|(_, e)| e.clone()).collect(),
+        };
+        let first = match range.start_bound() {
+            Bound::Included(first) => *first,
+            Bound::Excluded(before) => before + 1,
+            Bound::Unbounded => return Ok(found),
+        };
+        // A range whose head is gone must be an error: openraft would skip what is missing.
+        match found.first() {
+            Some(entry) if entry.log_id.index != first => {
+                Err(io::Error::other(format!("log entries from {first} are asked for, the first one here is {}", entry.log_id.index)))
+            }
+            _ => Ok(found),
+        }
+    }
+
+    async fn read_vote(&mut self) -> Result<Option<Vote<E>>, io::Error> {
+        Ok(locked(&self.cache).vote)
+    }
+
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry<E>>, io::Error> {
+        let mut entries = self.try_get_log_entries(start..end).await?;
+        let (mut bytes, mut keep) = (0, 0);
+        for entry in &entries {
+            if let EntryPayload::Normal(command) = &entry.payload {
+                bytes += command.0.len();
+            }
+            if bytes > APPEND_BYTES_MAX && keep > 0 {
+                break;
+            }
+            keep += 1;
+        }
+        entries.truncate(keep);
+        Ok(entries)
+    }
+}
