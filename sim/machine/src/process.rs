@@ -80,7 +80,7 @@ impl Process {
         self.life.ends();
     }
 
-    /// Whether a planted bug is on for the running task.
+    /// Whether a planted bug is on for the running task. Outside of any process, none is.
     #[inline]
     pub(crate) fn has_bug(bug: impl Into<Bug>) -> bool {
         ANY_BUG.load(Ordering::Relaxed) && Process::is_planted(bug.into())
@@ -88,7 +88,7 @@ impl Process {
 
     #[cold]
     fn is_planted(bug: Bug) -> bool {
-        Process::with_current(|process| process.machine.config.bugs.contains(bug.0))
+        Process::try_current().is_some_and(|process| process.machine.config.bugs.contains(bug.0))
     }
 
     /// The process of the running task comes to a place that has a name. Outside of any, nothing.

@@ -2,7 +2,7 @@
 
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::ClockChange;
-use squall_env::{Disk, Env, File, OpenMode};
+use squall_env::{Bug, Disk, Env, File, OpenMode};
 use squall_history::{Observation, SimTime};
 use squall_machine::{HostId, Machine, MachineConfig, Process, Seen, SimDisk, SimEnv, SimFile, Watcher};
 use std::{
@@ -186,4 +186,13 @@ fn a_panic_of_the_machine_is_not_blamed_on_the_process_that_called_it() {
     });
     let panic = ended.expect_err("the run has no result");
     assert!(panic.downcast_ref::<String>().unwrap().contains("under the machine's lock: a bug of ours"));
+}
+
+#[test]
+fn a_planted_bug_is_on_only_in_the_processes_of_its_machine() {
+    let is_on = || SimEnv::bug(Bug("planted"));
+    let ask = move |machine: Arc<Machine>| async move { (run_on(&machine, 1, || async move { is_on() }).await, is_on()) };
+    let planted = MachineConfig { bugs: ["planted".to_string()].into(), ..MachineConfig::bare(1) };
+    assert_eq!(Machine::run(planted, ask).unwrap(), (true, false));
+    assert_eq!(on_machine(1, ask), (false, false));
 }
