@@ -29,7 +29,11 @@ pub(crate) fn in_short(told: &Told) -> String {
 ///   2.300000s n3             log   INFO           starts an election
 /// ```
 pub fn trace<'t>(all: impl IntoIterator<Item = &'t Told>) -> String {
-    let all: Vec<&Told> = all.into_iter().collect();
+    lines(&Vec::from_iter(all))
+}
+
+/// Not generic, so that it is compiled and optimised here (ADR 22).
+fn lines(all: &[&Told]) -> String {
     let width = all.iter().map(|told| told.about.chars().count()).max().unwrap_or(0);
     let mut out = String::new();
     for told in all {

@@ -52,7 +52,8 @@ pub struct Named {
 }
 
 /// Every model of this crate.
-pub const MODELS: &[Named] = &[
+// As a `const`, its closures would be compiled in the crate that uses it, which may not be optimised (ADR 22).
+pub static MODELS: &[Named] = &[
     Named {
         name: "register",
         about: "one value: read, write, cas; nil at first (--initial); decided key by key where there are keys",
