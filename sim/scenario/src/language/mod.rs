@@ -246,13 +246,19 @@ pub fn put<T: Value>(into: &mut Mapping, key: &'static str, value: &T, default: 
 /// Describes an argument. For what `arguments!` makes.
 pub fn describe<T: Value>(name: &'static str, lines: &[&str], default: Option<T>) -> Argument {
     let needed = default.is_none() && T::absent().is_none();
-    let text = |default: T| match default.write() {
+    let about = about(lines, default.as_ref().map(T::write));
+    Argument { name, form: T::form(), about, needed, offered: T::OFFERED, schema: T::schema }
+}
+
+/// The lines of a doc comment as one text, with the default, if that says anything.
+fn about(lines: &[&str], default: Option<Yaml>) -> String {
+    let text = |default| match default {
         Yaml::String(text) => text,
         other => flow(&other),
     };
     let default = default.map(text).filter(|text| !["", "{}", "[]"].contains(&text.as_str()));
     let default = default.map_or(String::new(), |text| format!(" (default {text})"));
-    Argument { name, form: T::form(), about: joined(lines) + &default, needed, offered: T::OFFERED, schema: T::schema }
+    joined(lines) + &default
 }
 
 /// The arguments with this one left out, if that says less. For what `arguments!` makes.

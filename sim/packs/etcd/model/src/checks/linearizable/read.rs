@@ -170,7 +170,9 @@ impl Columns {
 
     /// As the codec reads it.
     fn slowly(&mut self, line: &[u8]) -> Result<(), DoesNotFit> {
-        let entry: Entry = serde_json::from_slice(line).map_err(|_| DoesNotFit)?;
+        // From text, as there: for bytes, the whole reader would be compiled once more.
+        let line = std::str::from_utf8(line).map_err(|_| DoesNotFit)?;
+        let entry: Entry = serde_json::from_str(line).map_err(|_| DoesNotFit)?;
         match entry.what {
             EntryKind::Invoke { op, ask, .. } => {
                 match &ask {
@@ -250,9 +252,11 @@ fn dropped() -> Row {
 struct Cursor<'l>(&'l [u8]);
 
 impl<'l> Cursor<'l> {
+    /// Without `strip_prefix`, which is not always inlined: a call for each word makes reading a fifth slower.
+    #[inline]
     fn word(&mut self, word: &[u8]) -> Option<()> {
-        self.0 = self.0.strip_prefix(word)?;
-        Some(())
+        let (first, rest) = self.0.split_at_checked(word.len())?;
+        (first == word).then(|| self.0 = rest)
     }
 
     fn end(&mut self, word: &[u8]) -> Option<()> {
