@@ -12,6 +12,7 @@ use crate::{
 use bolt::{Entries, File};
 use bytes::Bytes;
 use prost::Message;
+use squall_collections::TinySort;
 
 /// etcd's `leasepb.Lease`, but for what is left of the time to live: whoever restores a lease renews it.
 #[derive(Clone, PartialEq, Message)]
@@ -91,10 +92,10 @@ impl Backup {
     /// All that etcd wants to find, in order of name.
     fn buckets(self) -> Vec<(&'static str, Box<dyn Entries>)> {
         let Backup { mut history, leases, compacted } = self;
-        history.sort_unstable_by_key(|(_, version)| (version.mod_revision, version.sub));
+        history.tiny_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let mut leases: Vec<_> = leases.iter().map(|lease| (lease.id.to_be_bytes().to_vec(), lease.encode_to_vec())).collect();
         // Ids below zero come last there.
-        leases.sort_unstable();
+        leases.tiny_sort();
         let mut meta = Vec::new();
         if compacted > 0 {
             // Begun, and done.

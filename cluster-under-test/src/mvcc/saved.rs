@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{pb::internal, slot::slot_of};
 use bytes::Bytes;
+use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Store {
@@ -58,7 +59,7 @@ impl Store {
             keys.entry(key).or_insert_with(|| Vec::with_capacity(1)).push(version);
         }
         let mut leases: BTreeMap<i64, Lease> =
-            snapshot.leases.into_iter().map(|l| (l.id, Lease { ttl: l.ttl, grant: l.grant, keys: BTreeSet::new() })).collect();
+            snapshot.leases.into_iter().map(|l| (l.id, Lease { ttl: l.ttl, grant: l.grant, keys: BTreeSet::new() })).collect_tree();
         for (key, versions) in &keys {
             if let Some(lease) = versions.last().and_then(|v| leases.get_mut(&v.lease)) {
                 lease.keys.insert(key.clone());
@@ -71,7 +72,7 @@ impl Store {
             leases,
             grants: snapshot.grants,
             written: written.into(),
-            members: snapshot.members.into_iter().map(|m| (m.id, m)).collect(),
+            members: snapshot.members.into_iter().map(|m| (m.id, m)).collect_tree(),
             size,
             chain: snapshot.chain,
             sessions,

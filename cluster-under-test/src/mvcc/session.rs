@@ -12,6 +12,7 @@ use crate::{
 };
 use bytes::Bytes;
 use prost::Message as _;
+use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 /// How many answers a session keeps. Whoever lets more stand open is refused.
@@ -141,10 +142,10 @@ impl Sessions {
     /// Those that a snapshot holds.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Sessions {
         let session = |session: internal::Session| {
-            let answers = session.answers.into_iter().map(from_wire).collect();
+            let answers = session.answers.into_iter().map(from_wire).collect_tree();
             (session.id, Session { used: session.used, answered: session.answered, answers })
         };
-        let open = std::mem::take(&mut snapshot.sessions).into_iter().map(session).collect();
+        let open = std::mem::take(&mut snapshot.sessions).into_iter().map(session).collect_tree();
         Sessions { open, opened: snapshot.sessions_opened, uses: snapshot.sessions_used }
     }
 

@@ -25,6 +25,7 @@ use crate::{
     },
     slot::{Slot, slot_of},
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeSet;
 
 /// How many bytes of keys and values a piece has, roughly: it must fit into a command.
@@ -82,7 +83,7 @@ impl Store {
     /// The slots that are here and have keys.
     pub fn used_slots(&self) -> BTreeSet<Slot> {
         let live = self.keys.iter().filter(|(_, versions)| versions.last().is_some_and(|v| v.value.is_some()));
-        live.map(|(key, _)| slot_of(key)).filter(|slot| self.holding(*slot).1).collect()
+        live.map(|(key, _)| slot_of(key)).filter(|slot| self.holding(*slot).1).collect_tree()
     }
 
     /// Grows whenever a slot comes or goes.
@@ -125,10 +126,10 @@ impl Store {
         let versions = of_slot.flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)));
         let mut versions: Vec<_> = versions.collect();
         // As they were made, so that who watches hears of them in that order.
-        versions.sort_by_key(|(_, version)| (version.mod_revision, version.sub));
+        versions.tiny_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let lease = |id: &i64| self.leases.get(id).map(|lease| internal::Lease { id: *id, ttl: lease.ttl, grant: lease.grant });
         let mut on: Vec<i64> = versions.iter().map(|(_, version)| version.lease).collect();
-        on.sort_unstable();
+        on.tiny_sort();
         on.dedup();
         let leases = on.iter().filter_map(lease).collect();
         let mut pieces =

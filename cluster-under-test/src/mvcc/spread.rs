@@ -9,6 +9,7 @@
 //! grant behind: an attachment that comes late is refused, and so is a put, whose lease is not there.
 
 use crate::pb::internal;
+use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a store knows of leases that reach beyond it.
@@ -70,9 +71,9 @@ impl Spread {
 
     /// What a snapshot holds.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Spread {
-        let mut known = Spread { over: std::mem::take(&mut snapshot.over).into_iter().collect(), ..Spread::default() };
+        let mut known = Spread { over: std::mem::take(&mut snapshot.over).into_iter().collect_tree(), ..Spread::default() };
         for internal::LeaseSpread { id, grant, groups, over } in std::mem::take(&mut snapshot.spread) {
-            let groups = groups.into_iter().collect();
+            let groups = groups.into_iter().collect_tree();
             if over {
                 known.ending.insert(grant, (id, groups));
             } else {

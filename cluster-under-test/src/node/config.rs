@@ -6,6 +6,7 @@ use crate::{
     service::{LEASES_CHECKED_EVERY, PROGRESS_EVERY},
 };
 use openraft::{Config, SnapshotPolicy};
+use squall_collections::CollectTree;
 use squall_env::Env;
 use std::{collections::BTreeMap, net::SocketAddr, ops::Range, sync::Arc, time::Duration};
 
@@ -75,7 +76,7 @@ impl NodeConfig {
             id,
             name: String::new(),
             cluster_id: CLUSTER_ID,
-            members: members.into_iter().map(|(id, addr)| (id, format!("http://{addr}"))).collect(),
+            members: members.into_iter().map(|(id, addr)| (id, format!("http://{addr}"))).collect_tree(),
             founding: true,
             listen_peers: listen,
             listen_clients: listen,

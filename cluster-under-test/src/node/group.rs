@@ -13,6 +13,7 @@ use crate::{
 };
 use openraft::errors::{InitializeError, RaftError};
 use openraft_rt::WatchReceiver as _;
+use squall_collections::CollectTree;
 use squall_env::{Disk as _, Env};
 use std::{
     collections::BTreeMap,
@@ -65,7 +66,7 @@ impl<E: Env> Group<E> {
             .await
             .map_err(|e| StartError::Raft(e.to_string()))?;
         if pristine && config.founding {
-            let members: BTreeMap<u64, PeerUrls> = config.members.iter().map(|(id, urls)| (*id, PeerUrls::new(urls))).collect();
+            let members: BTreeMap<u64, PeerUrls> = config.members.iter().map(|(id, urls)| (*id, PeerUrls::new(urls))).collect_tree();
             match raft.initialize(members).await {
                 // A peer was quicker, and its leader has reached us already.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}

@@ -34,6 +34,7 @@ use openraft::{
 use openraft_rt::{Instant as _, WatchReceiver as _};
 use prost::Message as _;
 use rand::Rng as _;
+use squall_collections::CollectTree;
 use squall_env::{Env, timeout, timeout_at};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -109,7 +110,7 @@ impl<E: Env> Members<E> {
     pub(crate) fn list(&self) -> Vec<Member> {
         let applying = self.replica.machine.applying();
         let membership = applying.membership.membership();
-        let voters: BTreeSet<u64> = membership.voter_ids().collect();
+        let voters: BTreeSet<u64> = membership.voter_ids().collect_tree();
         let members = membership.nodes().map(|(id, node)| {
             let info = applying.store.members().get(id).cloned().unwrap_or_default();
             Member {
@@ -232,7 +233,7 @@ impl<E: Env> Members<E> {
     fn voters(&self, id: u64) -> (BTreeSet<u64>, bool) {
         let applying = self.replica.machine.applying();
         let membership = applying.membership.membership();
-        (membership.voter_ids().collect(), membership.get_node(&id).is_some())
+        (membership.voter_ids().collect_tree(), membership.get_node(&id).is_some())
     }
 
     /// Whether a member answered the leader not long ago. The leader itself is there.

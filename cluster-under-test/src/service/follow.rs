@@ -5,6 +5,7 @@ use crate::{
     mvcc::Store,
     pb::peer::change_members_request::{Add, Change, Update},
 };
+use squall_collections::CollectTree;
 use squall_env::{Env, LocalInstant, timeout, timeout_at};
 use std::{collections::BTreeMap, time::Duration};
 use tonic::Status;
@@ -22,7 +23,7 @@ fn known<E: Env>(replica: &Replica<E>) -> Option<Known> {
     let is_wanted = |store: &Store, id: &u64| store.members().get(id).is_some_and(|info| info.vote_wanted);
     let votes = |id: &u64| membership.voter_ids().any(|voter| voter == *id) || is_wanted(&applying.store, id);
     (membership.get_joint_config().len() == 1)
-        .then(|| membership.nodes().map(|(id, node)| (*id, (node.urls().to_string(), votes(id)))).collect())
+        .then(|| membership.nodes().map(|(id, node)| (*id, (node.urls().to_string(), votes(id)))).collect_tree())
 }
 
 /// The next change that brings one closer to the other.

@@ -39,6 +39,7 @@ use crate::{
 use futures_util::{Stream, StreamExt};
 use prost::Message as _;
 use rand::Rng as _;
+use squall_collections::TinySort;
 use squall_env::{Env, LocalInstant, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -259,7 +260,7 @@ impl<E: Env> Lessor<E> {
             if self.catch_up(&mut reign, term).is_ok() {
                 // Those that were found at the same moment were granted one after the other.
                 let mut ends: Vec<(LocalInstant, u64, i64)> = reign.ends.iter().map(|((id, grant), end)| (*end, *grant, *id)).collect();
-                ends.sort_unstable();
+                ends.tiny_sort();
                 return ends.into_iter().map(|(_, _, id)| id).collect();
             }
         }

@@ -12,6 +12,7 @@ use crate::{
     },
     slot::{SLOTS, Slot},
 };
+use squall_collections::CollectTree;
 use squall_env::{Env, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -70,7 +71,7 @@ impl<E: Env> Shards<E> {
         }
         self.first().read_barrier().await?;
         let applying = self.first().machine.applying();
-        let moves: BTreeMap<Slot, u64> = applying.store.moves().map(|m| (m.slot, m.to)).collect();
+        let moves: BTreeMap<Slot, u64> = applying.store.moves().map(|m| (m.slot, m.to)).collect_tree();
         let shard = |slot: Slot| {
             let (group, epoch) = applying.store.owner(slot).unwrap_or((self.first_owner(slot), FIRST_EPOCH));
             // What is left of a move that is installed is to tidy up.

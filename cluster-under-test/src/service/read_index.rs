@@ -15,6 +15,7 @@ use openraft::{
     errors::{LinearizableReadError, RaftError},
 };
 use openraft_rt::WatchReceiver as _;
+use squall_collections::TinySort;
 use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
 use tonic::Status;
@@ -78,7 +79,7 @@ impl<E: Env> Replica<E> {
         }
         let silent = || self.silent.lock().expect("no panic under this lock");
         // Whoever was silent comes last.
-        left.sort_by_key(|(id, _)| (silent().contains(id), *id));
+        left.tiny_sort_by_key(|(id, _)| (silent().contains(id), *id));
         let ask = |(id, addr)| async move { (id, addr, self.wires.follows(addr, self.group, term).await) };
         let (mut asked, mut waits, mut failed) = (FuturesUnordered::new(), BTreeSet::new(), vec![]);
         let mut more = majority.missing();

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::pb::{internal::SegmentHead, raft as pb};
 use crate::{Bug, Failpoint};
+use squall_collections::TinySort;
 use squall_env::{Disk, Env, File, OpenMode};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -121,7 +122,7 @@ impl<E: Env> Wal<E> {
             disk.remove(&format!("{DIR}/{left}")).await?;
         }
         let mut sequences: Vec<u64> = disk.list(DIR).await?.iter().filter_map(|name| sequence_of(name)).collect();
-        sequences.sort_unstable();
+        sequences.tiny_sort();
         let mut recovered = Recovered::default();
         let mut segments = VecDeque::new();
         let mut end = 0;

@@ -11,7 +11,7 @@ use std::{
 };
 
 /// The floors: an arrow may only point down.
-const FLOORS: &[(&str, u32)] = &[
+const FLOORS: &[(&str, i32)] = &[
     ("squall-harness", 7),
     ("squall", 6),
     ("squall-etcd", 5),
@@ -35,6 +35,7 @@ const FLOORS: &[(&str, u32)] = &[
     ("squall-linear", 0),
     ("squall-protogen", 0),
     ("squall-env", 0),
+    ("squall-collections", -1),
 ];
 
 fn root() -> PathBuf {
@@ -82,7 +83,7 @@ fn reachable(edges: &BTreeMap<String, Vec<String>>, names: &BTreeMap<String, Str
 fn arrows_point_down() {
     let metadata = metadata();
     let (edges, names) = graph(&metadata);
-    let floor: BTreeMap<&str, u32> = FLOORS.iter().copied().collect();
+    let floor: BTreeMap<&str, i32> = FLOORS.iter().copied().collect();
     for (id, deps) in &edges {
         let Some(from) = floor.get(names[id].as_str()) else { continue };
         for dep in deps {

@@ -12,6 +12,7 @@
 //!
 //! **Architecture Invariant:** pure. It sees what nodes tell and what was done to them, and draws nothing.
 
+use squall_collections::CollectTree;
 use squall_history::{BootData, NodeId, Observation};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,7 +52,7 @@ impl Configurations {
 
     /// Those that are in force, or may come to be. Without any: the founders alone.
     pub fn now(&self, founders: &Voters) -> BTreeSet<Configuration> {
-        let all: BTreeSet<Configuration> = self.0.values().flat_map(|group| group.now(founders)).collect();
+        let all: BTreeSet<Configuration> = self.0.values().flat_map(|group| group.now(founders)).collect_tree();
         if all.is_empty() { [vec![founders.clone()]].into() } else { all }
     }
 }
@@ -60,7 +61,7 @@ impl OfGroup {
     fn observe(&mut self, node: NodeId, saw: &Observation) {
         match saw {
             Observation::Membership { index, voters, .. } => {
-                let sets = voters.iter().map(|set| set.iter().copied().collect()).collect();
+                let sets = voters.iter().map(|set| set.iter().copied().collect_tree()).collect();
                 self.logs.entry(node).or_default().insert(*index, sets);
             }
             Observation::Truncate { after } => {
@@ -74,7 +75,7 @@ impl OfGroup {
                 self.logs.entry(node).or_default().retain(|index, _| *index <= applied);
             }
             Observation::Members { index, voters, .. } if self.applied.as_ref().is_none_or(|(known, _)| index > known) => {
-                self.applied = Some((*index, voters.iter().map(|id| u64::from(id.0)).collect()));
+                self.applied = Some((*index, voters.iter().map(|id| u64::from(id.0)).collect_tree()));
                 for log in self.logs.values_mut() {
                     log.retain(|i, _| i >= index);
                 }
@@ -91,7 +92,7 @@ impl OfGroup {
                 0
             }
             Some((index, voters)) => {
-                let known = self.logs.values().filter_map(|log| log.get(index)).cloned().collect::<BTreeSet<_>>();
+                let known = self.logs.values().filter_map(|log| log.get(index)).cloned().collect_tree::<BTreeSet<_>>();
                 // A log that begins behind it tells no more than who votes in any of its sets.
                 all.extend(if known.is_empty() { BTreeSet::from([vec![voters.clone()]]) } else { known });
                 index + 1

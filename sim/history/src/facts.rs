@@ -1,8 +1,9 @@
 //! The facts of a run, folded once over its history: how operations ended and how long they took, what happened, what was done, how
 //! the cluster recovered.
 
-use crate::{ClientId, Entry, EntryKind, Event, FaultRef, Lookup, NodeId, Observation, OpId, Role, SimTime};
+use crate::{ClientId, Entry, EntryKind, Event, FaultRef, NodeId, Observation, OpId, Role, SimTime};
 use serde::{Deserialize, Serialize};
+use squall_collections::Lookup;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

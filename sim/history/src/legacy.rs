@@ -1,6 +1,7 @@
 //! What older histories said in sentences, as today's words.
 
 use crate::{ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, NodeId, Party};
+use squall_collections::TinySort;
 
 /// The first version in which failures have codes and effects are data.
 pub(crate) const DATA_SINCE: u32 = 6;
@@ -22,7 +23,7 @@ fn named(text: &str) -> Vec<Party> {
         _ => None,
     };
     let mut all: Vec<Party> = text.split(|c: char| !c.is_ascii_alphanumeric()).filter_map(party).collect();
-    all.sort_unstable();
+    all.tiny_sort();
     all.dedup();
     all
 }

@@ -1,6 +1,7 @@
 //! What a checker may see of a history: everything but the effects.
 
-use crate::{ClientId, Entry, EntryKind, Lookup, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent};
+use crate::{ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent};
+use squall_collections::{CollectTree, Lookup};
 use std::{
     any::Any,
     cell::OnceCell,
@@ -95,7 +96,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
     pub fn groups(&self) -> BTreeSet<u64> {
         let told =
             self.observations().filter_map(|(_, _, saw)| if let Observation::Group { group, .. } = saw { Some(*group) } else { None });
-        told.chain([0]).collect()
+        told.chain([0]).collect_tree()
     }
 
     /// What a group of replicas was seen to do on each node, and what befell the nodes, in order.

@@ -1,6 +1,7 @@
 //! Whose disk was damaged, and who was told errors by it since it was started: they may refuse to go on.
 
-use squall_history::{DiskHealth, LookupSet, NodeId, Observation};
+use squall_collections::LookupSet;
+use squall_history::{DiskHealth, NodeId, Observation};
 
 /// What is known of the disks, up to some line of a history.
 #[derive(Default)]

@@ -4,7 +4,8 @@
 //! It judges nothing before the heal.
 
 use crate::{Checker, Verdict, disk_errors::DiskErrors};
-use squall_history::{ClientId, CompletedOp, DiskHealth, EntryKind, LookupSet, NodeId, Observation, OpEnd, SimTime, View, in_words};
+use squall_collections::{CollectTree, LookupSet};
+use squall_history::{ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, SimTime, View, in_words};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -29,7 +30,7 @@ fn check(view: &View<'_>) -> Verdict {
     let last = last_disturbance(view, healed);
     let deadline = last + within;
     let ops = view.ops();
-    let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect();
+    let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect_tree();
     if clients.is_empty() {
         return Verdict::Unknown("nobody asked for anything".to_string());
     }
@@ -123,7 +124,7 @@ fn last_disturbance(view: &View<'_>, healed: SimTime) -> SimTime {
 fn finals_of(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)> {
     let told = view.observations_of(group);
     told.filter_map(|(at, node, saw)| if let Observation::Final { applied, .. } = saw { Some((node, (at, *applied))) } else { None })
-        .collect()
+        .collect_tree()
 }
 
 #[cfg(test)]

@@ -5,7 +5,8 @@
 //! or was refused; nor is one that waits by its own wish, or changes members, or was asked of a node that is down or no member any more.
 
 use crate::{Checker, Verdict, Witness};
-use squall_history::{ClientId, Entry, EntryKind, Lookup, NodeId, Observation, OpId, SimTime, View, in_words};
+use squall_collections::{CollectTree, Lookup};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, in_words};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -99,8 +100,8 @@ impl Calm {
             Observation::Stopped | Observation::Refused { .. } | Observation::Panicked { .. } => _ = self.up.remove(&node),
             // Each member tells them, some of them late.
             Observation::Members { index, voters, learners } if self.members.as_ref().is_none_or(|(last, ..)| index >= last) => {
-                let all = voters.iter().chain(learners).copied().collect();
-                let voters: BTreeSet<NodeId> = voters.iter().copied().collect();
+                let all = voters.iter().chain(learners).copied().collect_tree();
+                let voters: BTreeSet<NodeId> = voters.iter().copied().collect_tree();
                 let is_known = self.members.as_ref().is_some_and(|(_, known, _)| *known == voters);
                 self.members = Some((*index, voters, all));
                 return !is_known;

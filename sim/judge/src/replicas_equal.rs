@@ -5,7 +5,8 @@
 //! an index that only one node ever applied, and a collision of hashes.
 
 use crate::{Checker, Verdict, by_index::ByIndex};
-use squall_history::{Lookup, NodeId, Observation, SimTime, View};
+use squall_collections::Lookup;
+use squall_history::{NodeId, Observation, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "replicas-equal",

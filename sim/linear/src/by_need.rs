@@ -20,6 +20,7 @@ use crate::{
     states::States,
 };
 use rustc_hash::FxHashMap;
+use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeSet, VecDeque};
 
 /// How many events the search goes back at first where it fails, and at the most.
@@ -93,7 +94,7 @@ pub(crate) fn by_need<M: Model>(model: &M, calls: &[CallOf<M>], width: usize, wa
     for (at, call) in calls.iter().enumerate().filter(|(_, call)| call.returned != NEVER) {
         events.extend([(call.invoked, false, at as u32), (call.returned, true, at as u32)]);
     }
-    events.sort_unstable();
+    events.tiny_sort();
     let mut search = Search::new(Context { model, calls }, &events, width);
     let beginning = Config { state: search.states.id(model.init()), done: Bits::default(), used: 0, last: u32::MAX };
     let (mut configs, mut open, mut checkpoints) = (vec![beginning], vec![], vec![]);
@@ -123,8 +124,8 @@ pub(crate) fn by_need<M: Model>(model: &M, calls: &[CallOf<M>], width: usize, wa
         // Whose answer could not be had; the longer it takes, the more of them.
         let before = &events[event.saturating_sub(if back > 2 * FIRST_STEP_BACK { back / 8 } else { 0 })..event];
         let also = if back > FIRST_STEP_BACK { &open[..] } else { &[] };
-        let asking: BTreeSet<u32> = before.iter().map(|event| event.2).chain(also.iter().copied()).chain([call]).collect();
-        let classes = if back > 512 { (0..search.classes.len()).collect() } else { search.classes_that_help(&asking, place) };
+        let asking: BTreeSet<u32> = before.iter().map(|event| event.2).chain(also.iter().copied()).chain([call]).collect_tree();
+        let classes = if back > 512 { (0..search.classes.len()).collect_tree() } else { search.classes_that_help(&asking, place) };
         let from = event.saturating_sub(back);
         search.allowed.retain(|allowed| allowed.until + 2 * LAST_STEP_BACK > event);
         search.allowed.push(Allowed { from, until: event, classes });
@@ -173,7 +174,7 @@ impl<'c, M: Model> Search<'c, M> {
         }
         let mut lost: Vec<u32> = (0..context.calls.len() as u32).filter(|call| context.calls[*call as usize].returned == NEVER).collect();
         lost.retain(|call| context.model.nature(&context.calls[*call as usize].input, None) != Nature::Observes);
-        lost.sort_by_key(|call| context.calls[*call as usize].invoked);
+        lost.tiny_sort_by_key(|call| context.calls[*call as usize].invoked);
         let mut classes: Vec<Vec<u32>> = vec![];
         let mut class_of: FxHashMap<&M::Input, usize> = FxHashMap::default();
         for call in lost {
@@ -266,7 +267,7 @@ impl<'c, M: Model> Search<'c, M> {
             return Some(configs.into_iter().map(without).collect());
         }
         let allowed = self.allowed.iter().filter(|allowed| (allowed.from..=allowed.until).contains(&event));
-        let classes: BTreeSet<usize> = allowed.flat_map(|allowed| allowed.classes.iter().copied()).collect();
+        let classes: BTreeSet<usize> = allowed.flat_map(|allowed| allowed.classes.iter().copied()).collect_tree();
         // By state and by who is done: the fewest calls of unknown outcome. Those that used fewest are looked at first.
         let mut seen: FxHashMap<(u32, Bits), u32> = FxHashMap::default();
         let mut turns: Vec<VecDeque<Config>> = vec![];
@@ -354,7 +355,7 @@ impl<'c, M: Model> Search<'c, M> {
             let of = |asking: &u32| (&calls[*asking as usize].input, calls[*asking as usize].output.as_ref());
             lost.invoked < place && asking.iter().any(|asking| self.context.model.goes_with((&lost.input, None), of(asking)))
         };
-        (0..self.classes.len()).filter(helps).collect()
+        (0..self.classes.len()).filter(helps).collect_tree()
     }
 
     fn progress(&self, events: usize) -> Progress {

@@ -14,6 +14,7 @@ use crate::{
     settle::with_pairs,
     some_order_exists, unlimited,
 };
+use squall_collections::TinySort;
 use std::sync::Arc;
 
 /// An endless search may go on for ever, as of a queue into which values come again and again.
@@ -321,7 +322,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     let mut stream = Stream::new(model.clone());
     let mut events: Vec<(usize, bool, &OpaqueCall)> = calls.iter().map(|c| (c.invoked, false, c)).collect();
     events.extend(calls.iter().filter(|c| c.returned != NEVER).map(|c| (c.returned, true, c)));
-    events.sort_by_key(|(at, ..)| *at);
+    events.tiny_sort_by_key(|(at, ..)| *at);
     let mut stuck = false;
     for (_, returns, call) in events {
         match returns {

@@ -15,6 +15,7 @@ use crate::{
     settle::with_pairs,
 };
 use rustc_hash::FxHashMap;
+use squall_collections::TinySort;
 
 /// How to judge. `Options::default()` takes as much time as it needs, and tells of nothing before its end.
 pub struct Options<'w> {
@@ -206,7 +207,7 @@ fn judge_erased<'m>(
         }
         keys[place].1.push(call);
     }
-    keys.sort_by_key(|(key, _)| *key);
+    keys.tiny_sort_by_key(|(key, _)| *key);
     let what = "reads of nil passed over, as Knossos does: with --nil-is-seen they saw that nothing is there".to_string();
     let remarks = if nil > 0 { vec![Remark { what, count: nil, line: None }] } else { vec![] };
     let number = keys.len().max(1);
@@ -217,7 +218,7 @@ fn judge_erased<'m>(
         Key { key: key.cloned(), calls, settled, models, by_need_first: false }
     };
     let mut left: Vec<Key<'m>> = keys.into_iter().map(of).collect();
-    left.sort_by_key(|key| key.calls.len());
+    left.tiny_sort_by_key(|key| key.calls.len());
     let (mut orders, mut decided, mut turn) = (Vec::new(), 0, if left.len() > 1 { FIRST_TURN } else { ONLY_TURN });
     let (mut width, mut pairs_were_tried) = (FIRST_WIDTH, false);
     let mut unknown = None;
@@ -336,7 +337,7 @@ fn judge_erased<'m>(
         turn = turn.saturating_mul(8);
         width = width.saturating_mul(4);
     }
-    orders.sort_by(|(a, _), (b, _)| a.cmp(b));
+    orders.tiny_sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(judged(match unknown {
         None => Found::Linearizable(orders),
         Some(so_far) => Found::Unknown(format!("{decided} of {number} keys are decided; {so_far}")),

@@ -4,6 +4,7 @@ use crate::{
     call::{CallId, NEVER},
     raw::{RawCall, RawHistory},
 };
+use squall_collections::CollectTree;
 use std::{collections::BTreeSet, fmt::Write};
 
 /// A picture of lanes, a line each: a name, what was when, and a note behind it.
@@ -105,7 +106,7 @@ pub fn lanes(history: &RawHistory, ids: &[CallId], said: impl Fn(&RawCall) -> St
     let mut calls: Vec<(CallId, &RawCall)> = ids.iter().filter_map(|id| Some((*id, history.call(*id)?))).collect();
     let earlier = calls.len().saturating_sub(CALLS_MAX);
     calls.drain(..earlier);
-    let places: BTreeSet<usize> = calls.iter().flat_map(|(_, c)| [c.invoked, c.returned]).filter(|place| *place != NEVER).collect();
+    let places: BTreeSet<usize> = calls.iter().flat_map(|(_, c)| [c.invoked, c.returned]).filter(|place| *place != NEVER).collect_tree();
     let step = (72 / places.len().max(1)).clamp(2, 6);
     let column = |place: usize| places.range(..place).count() * step;
     let names: Vec<String> = calls.iter().map(|(id, call)| format!("{id}  {} by {}", said(call), call.process)).collect();

@@ -3,6 +3,7 @@
 use crate::call::{CallId, NEVER};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
+use squall_collections::CollectTree;
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 /// A value of an input or an output.
@@ -35,7 +36,7 @@ impl Value {
 
     /// Values by key: of a key that is there twice the last one counts.
     pub fn map(entries: impl IntoIterator<Item = (Value, Value)>) -> Value {
-        Value::Map(entries.into_iter().collect::<BTreeMap<_, _>>().into_iter().collect())
+        Value::Map(entries.into_iter().collect_tree::<BTreeMap<_, _>>().into_iter().collect())
     }
 }
 

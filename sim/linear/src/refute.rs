@@ -9,6 +9,7 @@ use crate::{
     raw::Value,
 };
 use rustc_hash::FxHashMap;
+use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeSet;
 
 /// Smaller histories are decided whole.
@@ -105,7 +106,7 @@ fn by_some<M: Model>(model: &M, calls: &[CallOf<M>], which: Which, watchdog: Wat
     let (mut looked_at, mut stopped) = (0, false);
     for kept in groups {
         let mut some: Vec<usize> = kept.iter().filter_map(|part| about.get(part)).flatten().chain(&always).copied().collect();
-        some.sort_unstable();
+        some.tiny_sort();
         some.dedup();
         looked_at += some.len();
         // Each of these searches may be too short to ask.
@@ -113,7 +114,7 @@ fn by_some<M: Model>(model: &M, calls: &[CallOf<M>], which: Which, watchdog: Wat
         if looked_at > CALLS_MAX || stopped {
             return None;
         }
-        let set: BTreeSet<Value> = kept.iter().cloned().collect();
+        let set: BTreeSet<Value> = kept.iter().cloned().collect_tree();
         let left = some.into_iter().filter_map(|at| {
             let call = &calls[at];
             let (input, output) = model.restrict(&call.input, seen(at), &set)?;
@@ -174,6 +175,6 @@ pub(crate) fn stays<'c, M: Model>(
     let taken_unseen = calls.iter().any(|call| (call.returned == NEVER || call.output.is_none()) && comes(call).is_none());
     let once = |(stay, times): (Option<Stay<'c>>, u8)| stay.filter(|_| times == 17 || (times == 1 && !taken_unseen));
     let mut stays: Vec<Stay<'c>> = all.into_values().filter_map(once).collect();
-    stays.sort_unstable_by_key(|stay| stay.comes);
+    stays.tiny_sort_by_key(|stay| stay.comes);
     stays
 }

@@ -8,6 +8,7 @@ use crate::{
     raw::Value,
 };
 use rustc_hash::FxHashMap;
+use squall_collections::{CollectTree, TinySort};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -97,7 +98,7 @@ pub(crate) fn settled<'c, M: Model>(
         }
     }
     let bounds = if goes == Goes::Oldest { bounds::<M>(calls, &all) } else { FxHashMap::default() };
-    let inside: BTreeSet<usize> = with.values().copied().collect();
+    let inside: BTreeSet<usize> = with.values().copied().collect_tree();
     let (mut left, mut pairs) = (vec![], vec![]);
     for (at, call) in calls.iter().enumerate().filter(|(_, call)| kept(call)) {
         let mut call = call.clone();
@@ -128,7 +129,7 @@ pub(crate) fn settled<'c, M: Model>(
         }
         left.push(call);
     }
-    pairs.sort_by_key(|(_, taker)| taker.invoked);
+    pairs.tiny_sort_by_key(|(_, taker)| taker.invoked);
     Some(Settled { calls: left, pairs, scale: if at_will { SCALE } else { 1 } })
 }
 
@@ -137,12 +138,12 @@ fn bounds<M: Model>(calls: &[CallOf<M>], all: &FxHashMap<&Value, Known>) -> FxHa
     let once = all.values().filter(|known| (known.brought, known.taken) == (1, 1) && calls[known.taker].returned != NEVER);
     let mut by_going: Vec<(&CallOf<M>, &CallOf<M>, usize)> = once.map(|known| (&calls[known.by], &calls[known.taker], known.by)).collect();
     // Of all that goes before, the one that comes last begins; of all that goes after, the one that comes first ends.
-    by_going.sort_unstable_by_key(|(_, taker, _)| taker.returned);
+    by_going.tiny_sort_by_key(|(_, taker, _)| taker.returned);
     let before: Vec<usize> = by_going.iter().map(|(_, taker, _)| taker.returned).collect();
     let mut begins: Vec<usize> = vec![0];
     by_going.iter().for_each(|(brings, ..)| begins.push(begins[begins.len() - 1].max(brings.invoked)));
     let mut by_start = by_going.clone();
-    by_start.sort_unstable_by_key(|(_, taker, _)| taker.invoked);
+    by_start.tiny_sort_by_key(|(_, taker, _)| taker.invoked);
     let after: Vec<usize> = by_start.iter().map(|(_, taker, _)| taker.invoked).collect();
     let mut ends: Vec<usize> = vec![NEVER];
     by_start.iter().rev().for_each(|(brings, ..)| ends.push(ends[ends.len() - 1].min(brings.returned)));
@@ -264,7 +265,7 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
     }
     // What nobody saw go, and did not come for certain, did not come.
     let mut items: Vec<Item> = items.into_values().filter(|item| item.taker.is_some() || item.comes.1 != NEVER).collect();
-    items.sort_unstable_by_key(|item| item.comes.0);
+    items.tiny_sort_by_key(|item| item.comes.0);
     // What nobody saw go, before something that goes, was taken unseen: the one that is needed first by whoever asked first.
     let mut needed: Vec<(usize, usize)> = vec![];
     let mut first_going = vec![NEVER; items.len() + 1];
@@ -277,8 +278,8 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
             needed.push((until, at));
         }
     }
-    needed.sort_unstable();
-    lost.sort_unstable_by_key(|call| call.invoked);
+    needed.tiny_sort();
+    lost.tiny_sort_by_key(|call| call.invoked);
     for (n, (_, at)) in needed.into_iter().enumerate() {
         let taker = lost.get(n)?;
         (items[at].goes.0, items[at].taker) = (taker.invoked.max(items[at].comes.0), Some(taker.id));
@@ -295,7 +296,7 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
         next = next.min(until).min(goes.get(at).copied().unwrap_or(NEVER));
         comes[at] = next;
     }
-    empty.sort_unstable_by_key(|call| call.returned);
+    empty.tiny_sort_by_key(|call| call.returned);
     let (mut order, mut came, mut gone, mut last) = (Vec::with_capacity(calls.len()), 0, 0, 0);
     loop {
         let next = comes.get(came).copied();
@@ -329,7 +330,7 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
 
 /// Values in an order in which they may come and go: none before one that comes, or goes, before it does.
 fn in_turn(items: Vec<Item>) -> Option<Vec<Item>> {
-    let ends = |of: fn(&Item) -> usize| items.iter().enumerate().map(|(at, item)| (of(item), at)).collect::<BTreeSet<_>>();
+    let ends = |of: fn(&Item) -> usize| items.iter().enumerate().map(|(at, item)| (of(item), at)).collect_tree::<BTreeSet<_>>();
     let (mut coming, mut going) = (ends(|item| item.comes.1), ends(|item| item.goes.1));
     let mut left: Vec<usize> = (0..items.len()).collect();
     let mut turns = vec![];

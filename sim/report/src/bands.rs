@@ -1,6 +1,7 @@
 //! Faults over time: when each was in force.
 
 use crate::plain::one_line;
+use squall_collections::TinySort;
 use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
@@ -56,7 +57,7 @@ pub(crate) fn bands(history: &[Entry], first: SimTime, last: SimTime) -> Vec<(St
     }
     bands.extend(open.into_iter().map(|(fault, band)| (fault.to_string(), band.texts.join("; "), band.from, last)));
     bands.retain(|(_, _, from, to)| *from <= last && *to >= first);
-    bands.sort_by_key(|(_, _, from, _)| *from);
+    bands.tiny_sort_by_key(|(_, _, from, _)| *from);
     bands
 }
 

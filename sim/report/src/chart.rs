@@ -2,6 +2,7 @@
 
 use crate::{RunReport, bands::bands, node_log::tell, plain::one_line, states::changes, trace::in_short};
 use serde::Serialize;
+use squall_collections::TinySort;
 use squall_history::{ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, SimTime, View, asked_nodes};
 use squall_judge::{Verdict, Witness};
 use squall_wire::{To, Told};
@@ -55,7 +56,7 @@ pub(crate) fn broken(report: &RunReport) -> Vec<(&'static str, &Witness)> {
         Verdict::Valid | Verdict::Unknown(_) => None,
     });
     let mut broken: Vec<_> = broken.collect();
-    broken.sort_by_key(|(_, witness)| witness.at);
+    broken.tiny_sort_by_key(|(_, witness)| witness.at);
     broken
 }
 

@@ -7,6 +7,7 @@ use crate::{
     trace::in_short,
 };
 use serde_json::{Map, Value, json};
+use squall_collections::{CollectTree, TinySort};
 use squall_history::{Entry, EntryKind, Holdings, NodeId, Observation, OpId, Role, SimTime};
 use squall_wire::Told;
 use std::{collections::BTreeMap, fmt::Write as _};
@@ -114,7 +115,7 @@ impl Moment<'_> {
             });
             (id.to_string(), is)
         };
-        let nodes: Map<String, Value> = nodes_at(self.history, self.at).into_iter().map(node).collect();
+        let nodes: Map<String, Value> = nodes_at(self.history, self.at).into_iter().map(node).collect_tree();
         let faults = bands(self.history, self.at, self.at);
         let faults: Vec<Value> =
             faults.iter().map(|(id, what, from, _)| json!({ "fault": id, "what": what, "since_ns": from.0 })).collect();
@@ -195,7 +196,7 @@ fn holdings(services: &BTreeMap<NodeId, Value>, out: &mut String) {
         }
     }
     // Of as many nodes, those that come first.
-    alike.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
+    alike.tiny_sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
     let Some((most, _)) = alike.first().cloned() else { return };
     for (i, (lines, nodes)) in alike.iter().enumerate() {
         let (who, verb) = (nodes.join(", "), if nodes.len() == 1 { "holds" } else { "hold" });

@@ -9,7 +9,7 @@
 
 use crate::{Sweep, recovery::leaderless};
 use serde::{Deserialize, Serialize};
-use squall_history::Lookup;
+use squall_collections::{CollectTree, Lookup, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of a line's format.
@@ -178,7 +178,7 @@ impl Night {
             at,
             commit,
             digest: sweep.records_digest(),
-            scenarios: sweep.selected.iter().map(ran).collect(),
+            scenarios: sweep.selected.iter().map(ran).collect_tree(),
             found: found.into_values().chain(mute).collect(),
             coverage: sweep.coverage().iter().map(|(_, all)| all.len()).sum(),
             leaderless_s: leaderless(sweep.tallies().map(|tally| &tally.times)),
@@ -195,9 +195,9 @@ pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Kn
             NightLine::Known(one) => known.push(one),
         }
     }
-    nights.sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
+    nights.tiny_sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
     nights.dedup_by(|a, b| (a.at, &a.digest) == (b.at, &b.digest));
-    known.sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
+    known.tiny_sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
     known.dedup();
     (nights, known)
 }
@@ -205,9 +205,9 @@ pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Kn
 /// What is to be said of every finding after the last night; what is news comes first. `now`: in milliseconds since 1970.
 pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Finding<'n>> {
     let all: BTreeSet<(&str, &str)> =
-        nights.iter().flat_map(|night| &night.found).map(|found| (found.scenario.as_str(), found.fingerprint.as_str())).collect();
+        nights.iter().flat_map(|night| &night.found).map(|found| (found.scenario.as_str(), found.fingerprint.as_str())).collect_tree();
     let mut findings: Vec<Finding<'n>> = all.into_iter().filter_map(|which| finding(nights, known, now, which)).collect();
-    findings.sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
+    findings.tiny_sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
     findings
 }
 

@@ -2,6 +2,7 @@
 
 use crate::RunReport;
 use serde::{Deserialize, Serialize};
+use squall_collections::CollectTree;
 use squall_history::{Latency, OpCounts, Recovery};
 use squall_judge::{Judgement, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
@@ -260,15 +261,15 @@ impl Record {
             verdict,
             met: Meaning::of(verdict, canary.as_ref().map(|c| c.caught)) != Meaning::Failed,
             canary,
-            checkers: r.verdicts.iter().map(|(name, v)| ((*name).to_string(), v.word().to_string())).collect(),
-            reasons: r.verdicts.iter().filter_map(|(name, v)| Some(((*name).to_string(), reason(v)?))).collect(),
+            checkers: r.verdicts.iter().map(|(name, v)| ((*name).to_string(), v.word().to_string())).collect_tree(),
+            reasons: r.verdicts.iter().filter_map(|(name, v)| Some(((*name).to_string(), reason(v)?))).collect_tree(),
             fingerprint: fingerprint(&r.verdicts),
-            broken: r.verdicts.iter().filter_map(|(name, v)| broken(name, v)).collect(),
-            sometimes: r.sometimes.iter().map(|e| (e.name().to_string(), r.facts.events.get(e).copied().unwrap_or(0))).collect(),
-            events: r.facts.events.iter().map(|(e, n)| (e.name().to_string(), *n)).collect(),
+            broken: r.verdicts.iter().filter_map(|(name, v)| broken(name, v)).collect_tree(),
+            sometimes: r.sometimes.iter().map(|e| (e.name().to_string(), r.facts.events.get(e).copied().unwrap_or(0))).collect_tree(),
+            events: r.facts.events.iter().map(|(e, n)| (e.name().to_string(), *n)).collect_tree(),
             faults,
             named,
-            missed: r.facts.missed.iter().map(|fault| fault.name().to_string()).collect::<BTreeSet<_>>().into_iter().collect(),
+            missed: r.facts.missed.iter().map(|fault| fault.name().to_string()).collect_tree::<BTreeSet<_>>().into_iter().collect(),
             digest: r.digest.clone(),
             nodes: r.nodes,
             sim_s: rounded(r.facts.sim_s),
@@ -276,7 +277,7 @@ impl Record {
             rss_mb: rounded(r.rss_mb),
             ops: r.facts.ops,
             kinds: r.facts.kinds.clone(),
-            answered_by: r.facts.answered_by.iter().map(|(node, n)| (node.to_string(), *n)).collect(),
+            answered_by: r.facts.answered_by.iter().map(|(node, n)| (node.to_string(), *n)).collect_tree(),
             latency_ms: Latency { p50: rounded(r.facts.latency.p50), p99: rounded(r.facts.latency.p99) },
             leaderless_s: rounded(r.facts.leaderless_s),
             recovery: r.facts.recovery.clone(),

@@ -1,5 +1,6 @@
 //! How clusters recover, over many runs.
 
+use squall_collections::TinySort;
 use squall_history::Recovery;
 
 /// How long each kind of recovery took, in milliseconds, each time.
@@ -21,7 +22,7 @@ impl Times {
 /// Over many runs: how many, the median, the 90th percentile, the longest; in seconds. `None`: it never happened.
 fn spread<'t>(all: impl Iterator<Item = &'t Times>, kind: usize) -> Option<[f64; 4]> {
     let mut times: Vec<u32> = all.flat_map(|times| times.0[kind].iter().copied()).collect();
-    times.sort_unstable();
+    times.tiny_sort();
     let at = |percent: usize| f64::from(times[(times.len() * percent / 100).min(times.len() - 1)]) / 1e3;
     (!times.is_empty()).then(|| [times.len() as f64, at(50), at(90), at(100)])
 }

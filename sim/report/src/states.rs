@@ -1,6 +1,7 @@
 //! Nodes and clients over time: who led, who ran, who was down; who was answered.
 
-use squall_history::{ClientId, Entry, EntryKind, Lookup, NodeId, Observation, OpEnd, Role, SimTime, View};
+use squall_collections::{CollectTree, Lookup};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
 
@@ -76,7 +77,7 @@ pub(crate) fn client_lanes(history: &[Entry], last: SimTime, columns: usize) -> 
             lane[to] = mark;
         }
     }
-    lanes.into_iter().map(|(client, lane)| (client, lane.into_iter().collect())).collect()
+    lanes.into_iter().map(|(client, lane)| (client, lane.into_iter().collect())).collect_tree()
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! A small run, told: what clients asked and heard, message by message, and what happened to nodes meanwhile.
 
 use crate::{plain::one_line, trace};
-use squall_history::{EffectChange, Entry, EntryKind, Lookup, Observation, OpId, Party, SimTime};
+use squall_collections::{Lookup, TinySort};
+use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
 use squall_wire::{To, Told};
 
 /// Of a text so much is told.
@@ -44,7 +45,7 @@ pub fn story(history: &[Entry], told: &[Told]) -> String {
     let with_client = |told: &&Told| matches!(&told.to, To::Host(to) if is_client(&told.from) || is_client(to));
     lines.extend(told.iter().filter(with_client).map(|told| (told.at, trace([told]))));
     // Of one moment, what is asked comes before the message that asks.
-    lines.sort_by_key(|(at, _)| *at);
+    lines.tiny_sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(_, line)| line).collect()
 }
 

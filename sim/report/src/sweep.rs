@@ -3,6 +3,7 @@
 use crate::{Added, Ending, Meaning, Promise, Record, RunReport, tally::Tally};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a sweep expects of one scenario.
@@ -153,7 +154,7 @@ impl Sweep {
         // As they were selected; what nobody selected comes last.
         let place = |name: &str| self.selected.iter().position(|s| s.scenario == name).unwrap_or(usize::MAX);
         let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
-        all.sort_by_key(|(name, _)| place(name));
+        all.tiny_sort_by_key(|(name, _)| place(name));
         all.into_iter().flat_map(|(_, tally)| tally.telling()).filter(|r| r.meaning() == Meaning::Failed).collect()
     }
 
@@ -215,7 +216,7 @@ impl Sweep {
             let scenario: &String = scenario;
             tally.missed.iter().filter(|id| !tally.did(id)).map(|id| (scenario.as_str(), id.as_str()))
         };
-        self.tallies.iter().flat_map(of).collect()
+        self.tallies.iter().flat_map(of).collect_tree()
     }
 
     /// The faults that fired in no run, of scenarios that had enough: (scenario, fault).
@@ -282,12 +283,12 @@ impl Sweep {
             .into_iter()
             .map(|(fingerprint, records)| Group {
                 fingerprint,
-                scenarios: records.iter().map(|r| r.scenario.as_str()).collect(),
+                scenarios: records.iter().map(|r| r.scenario.as_str()).collect_tree(),
                 count: records.len() as u64,
                 cheapest: records.into_iter().min_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s)).expect("a group has a record"),
             })
             .collect();
-        groups.sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.fingerprint.cmp(&b.fingerprint)));
+        groups.tiny_sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.fingerprint.cmp(&b.fingerprint)));
         groups
     }
 
@@ -304,7 +305,7 @@ impl Sweep {
         }
         let after = |before: BTreeMap<_, usize>| before.into_iter().max_by_key(|(_, runs)| *runs);
         let mut all: Vec<_> = kinds.into_iter().map(|(kind, (runs, before))| Broken { kind, runs, after: after(before) }).collect();
-        all.sort_by_key(|broken| std::cmp::Reverse(broken.runs));
+        all.tiny_sort_by_key(|broken| std::cmp::Reverse(broken.runs));
         all
     }
 

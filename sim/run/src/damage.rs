@@ -1,6 +1,7 @@
 //! What was done to disks, and how much more may be.
 
 use crate::{membership::Membership, stage::Stage};
+use squall_collections::CollectTree;
 use squall_effect::budget::{Budget, Voters};
 use squall_history::{DiskHealth, EntryKind, NodeId, Observation};
 use std::{
@@ -99,7 +100,7 @@ impl Damage {
     }
 
     fn by_budget<T>(&self, ask: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters { nodes.map(|id| u64::from(id.0)).collect() };
+        let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters { nodes.map(|id| u64::from(id.0)).collect_tree() };
         let founders = ids(&mut self.membership.founders().into_iter());
         let destroyed = self.destroyed().clone();
         let damaged = ids(&mut destroyed.into_iter().filter(|id| !self.membership.has_left(*id)));

@@ -22,6 +22,7 @@ use crate::{
     tempo::Tempo,
     trace::Trace,
 };
+use squall_collections::CollectTree;
 use squall_effect::Party;
 use squall_history::{ClientId, EntryKind, History, Holdings, SimTime, digest_of};
 use squall_machine::{DiskProfile, LinkProfile, Machine, MachineConfig, SimEnv, SimNet, Tap, cpu_clock};
@@ -96,7 +97,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
         clients: plan.clients(),
         link: LinkProfile { latency_min: network.latency.0.min, latency_max: network.latency.0.max, loss: network.loss, bandwidth: None },
         disk: DiskProfile { sync_min: disk.sync.0.min, sync_max: disk.sync.0.max },
-        bugs: plan.bugs.iter().cloned().collect(),
+        bugs: plan.bugs.iter().cloned().collect_tree(),
         http2: plan.planned_faults().iter().any(|fault| fault.fault.family() == Family::Http2),
         drawn_anew: None,
     })

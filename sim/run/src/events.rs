@@ -1,8 +1,9 @@
 //! Named service_events, derived from what is recorded.
 
 use crate::service_events::ServiceEvents;
+use squall_collections::{CollectTree, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
-use squall_history::{ClientId, DiskHealth, EntryKind, Event, Failure, Lookup, LookupSet, NodeId, Observation, OpId, Role, Subject};
+use squall_history::{ClientId, DiskHealth, EntryKind, Event, Failure, NodeId, Observation, OpId, Role, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct EventDeriver {
@@ -77,7 +78,7 @@ impl EventDeriver {
                 && let Observation::Members { index, voters, learners } = &**saw
                 && self.of_groups.get(group).is_none_or(|(known, _)| index > known)
             {
-                self.of_groups.insert(*group, (*index, voters.iter().chain(learners).copied().collect()));
+                self.of_groups.insert(*group, (*index, voters.iter().chain(learners).copied().collect_tree()));
             }
         }
         // What the judge asks for in the end is no happening of the run.
@@ -180,7 +181,7 @@ impl EventDeriver {
     /// The members that were told last: of any group of replicas.
     pub(crate) fn members(&self) -> Option<BTreeSet<NodeId>> {
         let (_, members) = self.members.as_ref()?;
-        Some(self.of_groups.values().flat_map(|(_, members)| members).chain(members).copied().collect())
+        Some(self.of_groups.values().flat_map(|(_, members)| members).chain(members).copied().collect_tree())
     }
 
     /// Those of them that vote.
@@ -195,10 +196,10 @@ impl EventDeriver {
 
     /// Several nodes tell of each membership; the first one counts.
     fn of_members(&mut self, index: u64, voters: &[NodeId], learners: &[NodeId]) -> Option<(Event, Option<NodeId>)> {
-        let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect();
+        let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect_tree();
         let Some((known, before)) = &self.members else {
             self.members = Some((index, now));
-            self.voters = voters.iter().copied().collect();
+            self.voters = voters.iter().copied().collect_tree();
             return None;
         };
         if index <= *known {
@@ -207,7 +208,7 @@ impl EventDeriver {
         let added = now.difference(before).next().map(|node| (Event::MemberAdded, Some(*node)));
         let event = added.or_else(|| before.difference(&now).next().map(|node| (Event::MemberRemoved, Some(*node))));
         self.members = Some((index, now));
-        self.voters = voters.iter().copied().collect();
+        self.voters = voters.iter().copied().collect_tree();
         event
     }
 

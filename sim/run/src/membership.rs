@@ -4,6 +4,7 @@ use crate::{
     pack::{Access, NodeContext, Pack, Reporter},
     stage::Stage,
 };
+use squall_collections::CollectTree;
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, Holdings, NodeId, Observation};
 use squall_machine::{SimDisk, SimNet};
@@ -48,9 +49,9 @@ impl Membership {
     pub(crate) fn new(stage: Arc<Stage>, pack: Arc<dyn Pack>) -> Membership {
         let (machine, size) = (&stage.machine, stage.plan.nodes());
         let ids = (1..=size + newcomers(&stage.plan)).map(NodeId);
-        let hosts: BTreeMap<NodeId, SocketAddr> = ids.clone().map(|id| (id, machine.addr(machine.node(id), PORT))).collect();
-        let founders = hosts.iter().filter(|(id, _)| id.0 <= size).map(|(id, addr)| (*id, *addr)).collect();
-        let access = ids.map(|id| (id, Arc::default())).collect();
+        let hosts: BTreeMap<NodeId, SocketAddr> = ids.clone().map(|id| (id, machine.addr(machine.node(id), PORT))).collect_tree();
+        let founders = hosts.iter().filter(|(id, _)| id.0 <= size).map(|(id, addr)| (*id, *addr)).collect_tree();
+        let access = ids.map(|id| (id, Arc::default())).collect_tree();
         Membership { stage, pack, founders, hosts, joined: AtomicU32::new(0), leaving: Mutex::default(), access }
     }
 
@@ -112,7 +113,7 @@ impl Membership {
     /// Who votes, as far as anybody told.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         let told = self.stage.recorder.voters();
-        if told.is_empty() { self.founders.keys().copied().collect() } else { told }
+        if told.is_empty() { self.founders.keys().copied().collect_tree() } else { told }
     }
 
     /// Whether a change is, or was, under way: it may need other quorums than the members that were told last.
@@ -122,7 +123,7 @@ impl Membership {
 
     /// Who was asked to leave, by the ids of the system.
     pub(crate) fn asked_to_leave(&self) -> Voters {
-        self.leaving().iter().map(|id| u64::from(id.0)).collect()
+        self.leaving().iter().map(|id| u64::from(id.0)).collect_tree()
     }
 
     /// A new node starts, and the cluster is asked to take it in.
@@ -189,8 +190,11 @@ impl Membership {
         let started = self.started().into_iter();
         let running = started.clone().filter(|id| machine.is_running(machine.node(*id)));
         Holdings {
-            services: running.filter_map(|id| Some((id, self.access(id).look.as_ref()?()))).collect(),
-            not_durable: started.map(|id| (id, machine.not_durable(machine.node(id)))).filter(|(_, files)| !files.is_empty()).collect(),
+            services: running.filter_map(|id| Some((id, self.access(id).look.as_ref()?()))).collect_tree(),
+            not_durable: started
+                .map(|id| (id, machine.not_durable(machine.node(id))))
+                .filter(|(_, files)| !files.is_empty())
+                .collect_tree(),
         }
     }
 

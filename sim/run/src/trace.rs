@@ -1,5 +1,6 @@
 //! What was said over the network, asked of disks and clocks, and logged in a part of a run.
 
+use squall_collections::TinySort;
 use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
 use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
@@ -49,7 +50,7 @@ impl Trace {
             messages.map(|message| Told::message(message, *ends, schema)).collect::<Vec<_>>()
         };
         let mut all: Vec<Told> = open.flat_map(travels).collect();
-        all.sort_by_key(|told| told.at);
+        all.tiny_sort_by_key(|told| told.at);
         all
     }
 

@@ -1,7 +1,7 @@
 //! Lists of headers, as HTTP/2 packs them (RFC 7541).
 
 use loona_hpack::{Decoder, huffman::HuffmanDecoder};
-use squall_history::Lookup;
+use squall_collections::Lookup;
 use std::{cell::RefCell, collections::BTreeMap, sync::Arc};
 
 /// Headers by their names.

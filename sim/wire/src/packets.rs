@@ -14,7 +14,8 @@ use pcap_file::{
         },
     },
 };
-use squall_history::{Lookup, Party, SimTime};
+use squall_collections::Lookup;
+use squall_history::{Party, SimTime};
 use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
 /// Where every server listens, as far as the capture knows: readers look for HTTP there.

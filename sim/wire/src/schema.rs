@@ -2,7 +2,7 @@
 
 use crate::message::End;
 use prost_reflect::{DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value};
-use squall_history::Lookup;
+use squall_collections::{Lookup, TinySort};
 use std::{
     fmt,
     sync::{Mutex, MutexGuard},
@@ -71,7 +71,7 @@ impl Schema {
             Value::Map(all) => {
                 let mut all: Vec<String> =
                     all.iter().map(|(key, value)| format!("{}: {}", map_key(key), self.value(field, value))).collect();
-                all.sort_unstable();
+                all.tiny_sort();
                 format!("{{{}}}", all.join(", "))
             }
             Value::EnumNumber(number) => match field.kind() {

@@ -8,6 +8,7 @@ use crate::{
     model::{CallOf, Model, Nature},
     raw::Value,
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeSet, VecDeque};
 
 /// No more parts of the state are tried one by one.
@@ -53,7 +54,7 @@ impl<M: Model> Search<'_, '_, M> {
         let kept = part.kept.iter().map(|i| self.calls[*i].clone());
         let relaxed = part.relaxed.iter().map(|i| Call { output: None, returned: NEVER, ..self.calls[*i].clone() });
         let mut some: Vec<CallOf<M>> = kept.chain(relaxed).collect();
-        some.sort_by_key(|c| c.invoked);
+        some.tiny_sort_by_key(|c| c.invoked);
         some
     }
 
@@ -94,7 +95,7 @@ impl<M: Model> Search<'_, '_, M> {
         let Some(parts) = (0..self.calls.len()).map(of).collect::<Option<Vec<_>>>() else { return vec![] };
         let at = self.calls.iter().position(|c| c.id == last);
         let mut all: Vec<Value> = at.map_or(vec![], |at| parts[at].clone());
-        let mut known: BTreeSet<Value> = all.iter().cloned().collect();
+        let mut known: BTreeSet<Value> = all.iter().cloned().collect_tree();
         // What the others are about, from the end.
         all.extend(parts.into_iter().rev().flatten().filter(|part| known.insert(part.clone())));
         if all.len() < 2 {
@@ -111,7 +112,7 @@ impl<M: Model> Search<'_, '_, M> {
             let (before, mut at) = (kept.len(), 0);
             while at < kept.len() && kept.len() > 1 && self.visits_left > 0 {
                 let fewer: BTreeSet<Value> =
-                    kept.iter().enumerate().filter(|(i, _)| !(at..at + chunk).contains(i)).map(|(_, part)| part.clone()).collect();
+                    kept.iter().enumerate().filter(|(i, _)| !(at..at + chunk).contains(i)).map(|(_, part)| part.clone()).collect_tree();
                 if !fewer.is_empty() && self.stuck_by(&fewer) {
                     kept.drain(at..(at + chunk).min(kept.len()));
                 } else {
@@ -124,7 +125,7 @@ impl<M: Model> Search<'_, '_, M> {
                 _ => chunk = chunk.div_ceil(2),
             }
         }
-        if kept.len() == all.len() || !self.try_parts(&kept.iter().cloned().collect()) { vec![] } else { kept }
+        if kept.len() == all.len() || !self.try_parts(&kept.iter().cloned().collect_tree()) { vec![] } else { kept }
     }
 
     pub(super) fn by_parts(&self, kept: &BTreeSet<Value>) -> Vec<CallOf<M>> {
@@ -215,11 +216,11 @@ impl<M: Model> Search<'_, '_, M> {
     /// The calls from there on that can do without those before, and what the violating one needs of those.
     pub(super) fn window(&self, from: usize, last: CallId) -> Option<Vec<usize>> {
         if let Some(groups) = &self.groups {
-            let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect();
+            let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect_tree();
             return Some((0..self.calls.len()).filter(|i| wanted.contains(&groups[*i])).collect());
         }
         let last = self.calls.iter().position(|c| c.id == last);
-        let mut needed: BTreeSet<usize> = last.into_iter().collect();
+        let mut needed: BTreeSet<usize> = last.into_iter().collect_tree();
         let mut kept: Vec<usize> = (from..self.calls.len()).chain(last.filter(|last| *last < from)).collect();
         let mut gone: VecDeque<usize> = (0..from).rev().filter(|i| !self.observes(*i) && Some(*i) != last).collect();
         while let Some(i) = gone.pop_front() {
@@ -237,23 +238,23 @@ impl<M: Model> Search<'_, '_, M> {
             kept = rest;
             gone.extend(out.into_iter().filter(|j| !self.observes(*j)));
         }
-        kept.sort_unstable();
+        kept.tiny_sort();
         Some(kept)
     }
 
     /// `part` without these, and without all that must go with them.
     pub(super) fn dropped(&self, part: &Part, gone: &[usize]) -> Part {
         if let Some(groups) = &self.groups {
-            let out: BTreeSet<usize> = gone.iter().map(|i| groups[*i]).collect();
+            let out: BTreeSet<usize> = gone.iter().map(|i| groups[*i]).collect_tree();
             let rest = |all: &[usize]| all.iter().copied().filter(|i| !out.contains(&groups[*i])).collect();
             return Part { kept: rest(&part.kept), relaxed: rest(&part.relaxed) };
         }
         let mut gone: Vec<usize> = gone.to_vec();
-        let out: BTreeSet<usize> = gone.iter().copied().collect();
+        let out: BTreeSet<usize> = gone.iter().copied().collect_tree();
         let rest = |all: &[usize], relaxed| all.iter().filter(|i| !out.contains(i)).map(|i| (*i, relaxed)).collect::<Vec<_>>();
         let mut left: Vec<(usize, bool)> = [rest(&part.kept, false), rest(&part.relaxed, true)].concat();
         // As it is in this part: of what is relaxed nobody saw an answer.
-        let relaxed: BTreeSet<usize> = part.relaxed.iter().copied().collect();
+        let relaxed: BTreeSet<usize> = part.relaxed.iter().copied().collect_tree();
         let seen = |i: usize, relaxed: bool| (&self.calls[i].input, if relaxed { None } else { self.seen(i) });
         while let Some(i) = gone.pop().filter(|_| !left.is_empty()) {
             if self.observes(i) {

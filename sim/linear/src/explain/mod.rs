@@ -28,6 +28,7 @@ use crate::{
 pub use counterexample::{Counterexample, Effort, why};
 pub(crate) use less::rest;
 use less::{Part, Search};
+use squall_collections::TinySort;
 pub use surviving::Surviving;
 use surviving::surviving;
 
@@ -129,7 +130,7 @@ fn part<M: Model>(
         Call { returned: if call.returned > end { NEVER } else { call.returned }, output, ..call.clone() }
     };
     search.calls = calls.iter().filter(|c| c.invoked < end).map(cut).collect();
-    search.calls.sort_by_key(|c| c.invoked);
+    search.calls.tiny_sort_by_key(|c| c.invoked);
     let about = search.restricted(last);
     // A few calls tell more than a state that they leave: that is where many would have to be told, and at once where there are so many
     // that looking for few would take all the effort.
@@ -167,7 +168,7 @@ fn part<M: Model>(
 pub(crate) fn keeps_an_order<M: Model>(model: &M, calls: &[CallOf<M>], relaxed: impl Fn(usize) -> bool, dropped: usize) -> bool {
     let (states, watchdog, visits) = (vec![model.init()], &mut unlimited, u64::MAX);
     let mut search = Search { model, states, calls: calls.to_vec(), groups: None, visits, visits_left: visits, watchdog };
-    search.calls.sort_by_key(|call| call.invoked);
+    search.calls.tiny_sort_by_key(|call| call.invoked);
     search.groups = model.groups(&search.calls);
     let mut part = Part::of(&search.calls, (0..calls.len()).collect());
     let (more, kept) = part.kept.iter().partition(|i| relaxed(**i) && !search.observes(**i));

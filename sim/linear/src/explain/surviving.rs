@@ -5,6 +5,7 @@ use crate::{
     model::{CallOf, Model},
 };
 use rustc_hash::FxHashSet;
+use squall_collections::TinySort;
 use std::collections::VecDeque;
 
 /// An order that explains every answer but the last one.
@@ -34,7 +35,7 @@ struct Way<S> {
 /// order after all, or where there are too many ways.
 pub(super) fn surviving<M: Model>(model: &M, beginnings: &[M::State], calls: &[CallOf<M>], visits_max: u64) -> Vec<Surviving> {
     let mut returns: Vec<usize> = (0..calls.len()).filter(|i| calls[*i].returned != NEVER).collect();
-    returns.sort_by_key(|i| calls[*i].returned);
+    returns.tiny_sort_by_key(|i| calls[*i].returned);
     let mut ways: Vec<Way<M::State>> = beginnings.iter().map(|state| Way { state: state.clone(), done: 0, order: vec![] }).collect();
     let mut visits = 0;
     if calls.len() > CALLS_MAX {
@@ -64,7 +65,7 @@ pub(super) fn surviving<M: Model>(model: &M, beginnings: &[M::State], calls: &[C
         }
         if next.is_empty() {
             let mut left: Vec<Way<M::State>> = Vec::new();
-            ways.sort_by_key(|way| way.order.len());
+            ways.tiny_sort_by_key(|way| way.order.len());
             for way in ways {
                 if left.len() < STATES_MAX && left.iter().all(|known| known.state != way.state) {
                     left.push(way);

@@ -11,6 +11,7 @@ use super::{
     edn_atom::{atom, cut},
 };
 use crate::raw::{Builder, Event, Odd, RawHistory, Type, Value};
+use squall_collections::TinySort;
 use std::sync::Arc;
 
 /// Nothing that anybody writes is nested deeper. (A deeper file would need as much of the stack as it likes.)
@@ -272,7 +273,7 @@ impl<'t> Reader<'t> {
                 Some(b'{') => {
                     self.at += 2;
                     let mut all = self.items(b'}')?;
-                    all.sort_unstable();
+                    all.tiny_sort();
                     all.dedup();
                     Value::list(all)
                 }

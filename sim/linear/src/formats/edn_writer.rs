@@ -4,6 +4,7 @@ use crate::{
     call::NEVER,
     raw::{RawCall, RawEnd, RawHistory, Value},
 };
+use squall_collections::TinySort;
 use std::fmt::Write;
 
 /// Writes a history as EDN, an event a line.
@@ -15,7 +16,7 @@ pub fn write(history: &RawHistory) -> String {
             events.push((call.returned, true, call));
         }
     }
-    events.sort_by_key(|(at, ..)| *at);
+    events.tiny_sort_by_key(|(at, ..)| *at);
     let mut out = String::new();
     for (_, ends, call) in events {
         let (kind, value) = match (ends, &call.end) {

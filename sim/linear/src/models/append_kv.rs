@@ -14,6 +14,7 @@ use crate::{
     reading::{Parsed, Reads, bad_answer, bad_input},
 };
 use rustc_hash::FxHashSet;
+use squall_collections::{CollectTree, TinySort};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// What is asked of one key.
@@ -73,7 +74,7 @@ impl Model for AppendKv {
         }
         let shown = |call: &'_ CallOf<Self>| if call.returned == NEVER { None } else { call.output.clone().flatten() };
         let mut gets: Vec<(&CallOf<Self>, Arc<str>)> = calls.iter().filter_map(|call| Some((call, shown(call)?))).collect();
-        gets.sort_by_key(|(call, text)| (text.len(), call.returned));
+        gets.tiny_sort_by_key(|(call, text)| (text.len(), call.returned));
         let (_, longest) = gets.last()?.clone();
         let two = |a: &CallOf<Self>, b: &CallOf<Self>, possible: &Arc<str>, why: String| {
             let (first, last) = if a.invoked < b.invoked { (a, b) } else { (b, a) };
@@ -89,7 +90,7 @@ impl Model for AppendKv {
         // Where something that was appended can end, in the longest.
         let mut pieces: FxHashSet<&str> = FxHashSet::default();
         pieces.extend(calls.iter().filter_map(|call| if let Ask::Append(text) = &call.input { Some(&**text) } else { None }));
-        let lengths: BTreeSet<usize> = pieces.iter().map(|piece| piece.len()).filter(|n| *n > 0).collect();
+        let lengths: BTreeSet<usize> = pieces.iter().map(|piece| piece.len()).filter(|n| *n > 0).collect_tree();
         let mut ends = vec![false; longest.len() + 1];
         ends[0] = true;
         for at in 0..longest.len() {
@@ -111,8 +112,8 @@ impl Model for AppendKv {
             let end = memchr::memmem::find(longest.as_bytes(), piece.as_bytes()).map_or(usize::MAX, |at| at + piece.len());
             told.push((call.returned, end, call));
         }
-        told.sort_by_key(|(returned, ..)| *returned);
-        gets.sort_by_key(|(get, _)| get.invoked);
+        told.tiny_sort_by_key(|(returned, ..)| *returned);
+        gets.tiny_sort_by_key(|(get, _)| get.invoked);
         let (mut next, mut most): (usize, Option<(usize, &CallOf<Self>)>) = (0, None);
         for (get, text) in &gets {
             while let Some((_, end, call)) = told.get(next).filter(|(returned, ..)| *returned < get.invoked) {

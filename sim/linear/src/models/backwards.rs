@@ -16,6 +16,7 @@ use crate::{
     model::{CallOf, Model, Outright},
     raw::Value,
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// So many of the calls before a return are looked at.
@@ -110,7 +111,7 @@ pub(super) fn without_order(
 ) -> Option<Outright> {
     let end = calls.iter().find(|call| call.id == last)?.returned;
     let mut before: Vec<&CallOf<MultiRegister>> = calls.iter().filter(|call| call.invoked < end).collect();
-    before.sort_by_key(|call| call.invoked);
+    before.tiny_sort_by_key(|call| call.invoked);
     let returned: Vec<&CallOf<MultiRegister>> = before.iter().copied().filter(|call| call.returned <= end).collect();
     let mut kept = returned[returned.len().saturating_sub(CALLS_MAX)..].to_vec();
     let begins = kept.len() == returned.len();
@@ -151,12 +152,12 @@ fn stuck(
 ) -> Option<String> {
     let (from, end) = (kept.first()?.invoked, kept.iter().map(|call| call.returned).max()?);
     let from = if begins { 0 } else { from };
-    let certain: BTreeSet<CallId> = kept.iter().map(|call| call.id).collect();
+    let certain: BTreeSet<CallId> = kept.iter().map(|call| call.id).collect_tree();
     let (mut lost, mut known, mut expire): (Vec<Held>, BTreeSet<Held>, Vec<usize>) = Default::default();
     for call in all.iter().filter(|call| call.invoked < end && call.returned > from && !certain.contains(&call.id)) {
         let writes =
             call.input.iter().filter_map(|step| if let Step::Write(key, value) = step { Some((key.clone(), value.clone())) } else { None });
-        let left: Held = writes.collect();
+        let left: Held = writes.collect_tree();
         // Of several that leave the same, the one that was invoked first can do all that the others can.
         if !left.is_empty() && known.insert(left.clone()) {
             lost.push(left);
@@ -175,7 +176,7 @@ fn stuck(
     }
     let Decision::Stuck(stuck) = decide(&Backwards { lost, of: model.clone() }, &calls, false, watchdog) else { return None };
     let mut needs: Vec<String> = stuck.states.iter().take(4).map(|needs| model.show_state(&needs.held)).collect();
-    needs.sort();
+    needs.tiny_sort();
     let needs = needs.join(" or ");
     Some(match stuck.call {
         call if stuck.states.iter().any(|needs| needs.held.is_empty()) => format!("the steps of call {call} contradict each other"),

@@ -11,6 +11,7 @@ use crate::{
     raw::{RawCall, RawEnd, Value},
     reading::{Parsed, Reads, bad_answer, bad_input},
 };
+use squall_collections::TinySort;
 
 /// What is asked.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -68,7 +69,7 @@ impl Model for Counter {
                 moves.push((call.returned, n.max(0), n.min(0)));
             }
         }
-        moves.sort_unstable();
+        moves.tiny_sort();
         let mut bounds: Vec<(i128, i128)> = vec![(self.0.into(), self.0.into())];
         for (_, least, most) in &moves {
             let last = bounds[bounds.len() - 1];
@@ -96,7 +97,7 @@ impl Model for Counter {
                 let mut far = i128::from(self.0) + calls.iter().filter(may).map(|call| i128::from(added(call))).sum::<i128>();
                 let mut certain: Vec<&CallOf<Self>> =
                     calls.iter().filter(|call| call.returned < read.invoked && back(added(call))).collect();
-                certain.sort_by_key(|call| (std::cmp::Reverse(added(call).unsigned_abs()), call.invoked));
+                certain.tiny_sort_by_key(|call| (std::cmp::Reverse(added(call).unsigned_abs()), call.invoked));
                 let mut needed: Vec<&CallOf<Self>> = vec![read];
                 for call in certain {
                     if if above { far < i128::from(seen) } else { far > i128::from(seen) } {
@@ -105,7 +106,7 @@ impl Model for Counter {
                     far += i128::from(added(call));
                     needed.push(call);
                 }
-                needed.sort_by_key(|call| call.invoked);
+                needed.tiny_sort_by_key(|call| call.invoked);
                 let possible = if least == most { least.to_string() } else { format!("{least} to {most}") };
                 let what = if above { "all that may have been added by then makes it" } else { "all that was added for certain makes it" };
                 let (bound, end) = if above { (most, "at the most") } else { (least, "at the least") };

@@ -16,6 +16,7 @@ use crate::{
     refute::{SUSPECTS_MAX, Stay, stays},
     settle::{Does, Goes, Going, in_line, settled},
 };
+use squall_collections::TinySort;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -125,7 +126,7 @@ impl Model for Queue {
             |call| call.output.as_ref().filter(|value| call.input == Ask::Dequeue && call.returned != NEVER && **value != Value::Nil),
         );
         let mut by_return: Vec<&Stay<'_>> = stays.iter().filter(|stay| stay.comes.1 != NEVER).collect();
-        by_return.sort_unstable_by_key(|stay| stay.comes.1);
+        by_return.tiny_sort_by_key(|stay| stay.comes.1);
         // Of those that had certainly come before: the one that goes last.
         let (mut last, mut next, mut found): (Option<&Stay<'_>>, _, Vec<(usize, Vec<Value>)>) = (None, 0, vec![]);
         for stay in stays.iter().filter(|stay| stay.goes.1 != NEVER) {
@@ -137,7 +138,7 @@ impl Model for Queue {
                 found.push((stay.goes.1, vec![last.value.clone(), stay.value.clone()]));
             }
         }
-        found.sort_unstable();
+        found.tiny_sort();
         Suspects { parts: found.into_iter().take(SUSPECTS_MAX).map(|(_, pair)| pair).collect(), others: true }
     }
 

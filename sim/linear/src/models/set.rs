@@ -16,6 +16,7 @@ use crate::{
     refute::SUSPECTS_MAX,
 };
 use rustc_hash::FxHashMap;
+use squall_collections::TinySort;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// What is asked.
@@ -130,7 +131,7 @@ impl Model for Set {
             }
         }
         let mut times: Vec<usize> = known.values().map(|(_, certain)| *certain).collect();
-        times.sort_unstable();
+        times.tiny_sort();
         let mut found: Vec<(usize, &Value)> = vec![];
         for call in calls.iter().filter(|call| call.returned != NEVER) {
             let is_certain = |(_, certain): &(usize, usize)| *certain < call.invoked;
@@ -153,7 +154,7 @@ impl Model for Set {
                 break;
             }
         }
-        found.sort_unstable();
+        found.tiny_sort();
         Suspects { parts: found.into_iter().map(|(_, member)| vec![member.clone()]).collect(), others: false }
     }
 
@@ -182,7 +183,7 @@ fn sorted(members: &Arc<[Value]>) -> Arc<[Value]> {
         return members.clone();
     }
     let mut all = members.to_vec();
-    all.sort_unstable();
+    all.tiny_sort();
     all.dedup();
     all.into()
 }

@@ -16,6 +16,7 @@ use crate::{
 };
 use rustc_hash::FxHashMap;
 use set::{Answer, Ask};
+use squall_collections::TinySort;
 use std::collections::BTreeMap;
 
 /// What is known of a member.
@@ -73,7 +74,7 @@ fn one(key: Option<&Value>, all: &[&RawCall]) -> Result<One, Unreadable> {
         calls.push(Call { id: raw.id, input, output, invoked: raw.invoked, returned: raw.returned });
     }
     let mut reads: Vec<usize> = (0..calls.len()).filter(|at| matches!(calls[*at].output, Some(Answer::Members(_)))).collect();
-    reads.sort_by_key(|at| calls[*at].invoked);
+    reads.tiny_sort_by_key(|at| calls[*at].invoked);
     let mut members: FxHashMap<&Value, Member> = FxHashMap::default();
     let mut certain = |value, at: usize, shown: Option<usize>| {
         let known = members.entry(value).or_insert(Member { certain: (at, calls[at].returned), shown: None });
@@ -98,7 +99,7 @@ fn one(key: Option<&Value>, all: &[&RawCall]) -> Result<One, Unreadable> {
     let told = || members.iter().filter(|(_, member)| member.certain.1 < asked);
     let is_lost = |member: &Member| member.shown.is_none_or(|returned| returned < asked);
     let mut lost: Vec<(&Value, Member)> = told().filter(|(_, member)| is_lost(member)).map(|(value, member)| (*value, *member)).collect();
-    lost.sort_unstable_by_key(|(value, member)| (member.certain.1, *value));
+    lost.tiny_sort_by_key(|(value, member)| (member.certain.1, *value));
     if let (Some(last), Some((value, member))) = (last, lost.first()) {
         let more = if lost.len() > 1 { format!("; {} members are lost in all", lost.len()) } else { String::new() };
         let how = if matches!(calls[member.certain.0].input, Ask::Add(_)) { "was acknowledged" } else { "was shown" };

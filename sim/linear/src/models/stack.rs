@@ -15,6 +15,7 @@ use crate::{
     refute::{SUSPECTS_MAX, Stay, stays},
     settle::{Does, Goes, Going, settled},
 };
+use squall_collections::TinySort;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// What is asked.
@@ -130,7 +131,7 @@ impl Model for Stack {
                 found.push((stay.goes.1, vec![stay.value.clone(), above.value.clone()]));
             }
         }
-        found.sort_unstable();
+        found.tiny_sort();
         Suspects { parts: found.into_iter().take(SUSPECTS_MAX).map(|(_, pair)| pair).collect(), others: true }
     }
 

@@ -10,6 +10,7 @@ use crate::{
     raw::{RawHistory, Value},
     reading::Unreadable,
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeMap;
 
 const SHAPE: &str = "a list of `[append k v]` and `[r k [v ...]]`";
@@ -124,7 +125,7 @@ fn dirty(txns: &Txns, at: u32, name: &Value, key: &Key, list: &[u32], found: &mu
     let show = |v: u32| key.values.all[v as usize].to_string();
     let mut tell = |level, kind, text: String, calls| found.push((level, Anomaly { kind, steps: vec![text], calls }));
     let (mut sorted, mut twice) = (list.to_vec(), None);
-    sorted.sort_unstable();
+    sorted.tiny_sort();
     sorted.windows(2).for_each(|pair| twice = twice.or((pair[0] == pair[1]).then_some(pair[0])));
     if let Some(value) = twice {
         let text = format!("{} saw {} twice in {name}: {}", txns.text(at), show(value), key.show(list));
@@ -190,7 +191,7 @@ fn edges(at: u32, key: &Key, order: &[u32], done: &[bool], graph: &mut super::Bu
     if let (Some(end), Some((last, writer))) = (end, order.last().and_then(|v| Some((*v, key.values.writer(*v)?)))) {
         graph.edge(writer.txn, end, Kind::Ww, why(last, u32::MAX));
     }
-    let place: BTreeMap<u32, usize> = order.iter().enumerate().map(|(i, v)| (*v, i)).collect();
+    let place: BTreeMap<u32, usize> = order.iter().enumerate().map(|(i, v)| (*v, i)).collect_tree();
     for read in &key.reads {
         let last = read.list.last().copied();
         if let Some((value, writer)) = last.and_then(|v| Some((v, key.values.writer(v)?))) {

@@ -31,6 +31,7 @@ use crate::{
     reading::{Unreadable, bad_answer, bad_input},
 };
 use graph::{Builder, Cycle, Kind, Mask, NOTHING, Wanted, Why};
+use squall_collections::TinySort;
 use std::{collections::BTreeMap, fmt::Write as _};
 
 /// A step of a transaction, with values of the history.
@@ -323,7 +324,7 @@ fn realtime(txns: &Txns, done: &[bool], graph: &mut Builder) {
             events.push((txn.returned, false, at as u32));
         }
     }
-    events.sort_unstable();
+    events.tiny_sort();
     let mut now = None;
     for (_, begins, txn) in events {
         if begins {

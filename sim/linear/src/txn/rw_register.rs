@@ -12,6 +12,7 @@ use crate::{
     raw::{RawHistory, Value},
     reading::Unreadable,
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SHAPE: &str = "a list of `[w k v]` and `[r k v]`";
@@ -160,7 +161,7 @@ fn edges(at: u32, key: &Key, done: &[bool], graph: &mut super::Builder) {
     }
     // Whoever read nil came before everybody who wrote there; of those who read it themselves that is said already.
     if !key.readers[NIL as usize].is_empty() {
-        let known: BTreeSet<u32> = key.updates.iter().map(|(txn, ..)| *txn).collect();
+        let known: BTreeSet<u32> = key.updates.iter().map(|(txn, ..)| *txn).collect_tree();
         let place = graph.place();
         for reader in &key.readers[NIL as usize] {
             graph.edge(*reader, place, Kind::Rw, why(NIL, u32::MAX));
@@ -176,7 +177,7 @@ fn edges(at: u32, key: &Key, done: &[bool], graph: &mut super::Builder) {
 /// A version that somebody had seen before another one began to be written came before that.
 fn seen_before(at: u32, key: &Key, txns: &Txns, done: &[bool], graph: &mut super::Builder) {
     let why = |before: u32, after: u32| Why { key: at, before, after };
-    let updates: BTreeSet<u32> = key.updates.iter().map(|(txn, ..)| *txn).collect();
+    let updates: BTreeSet<u32> = key.updates.iter().map(|(txn, ..)| *txn).collect_tree();
     // When each version was certainly there; and when others began to be written.
     let mut events: Vec<(usize, bool, u32)> = vec![];
     for (value, writer) in key.values.writers.iter().enumerate().skip(1) {
@@ -187,7 +188,7 @@ fn seen_before(at: u32, key: &Key, txns: &Txns, done: &[bool], graph: &mut super
             events.push((there, false, value as u32));
         }
     }
-    events.sort_unstable();
+    events.tiny_sort();
     let mut now = None;
     for (_, begins, value) in events {
         let Some(writer) = key.values.writer(value) else { continue };

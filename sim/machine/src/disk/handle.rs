@@ -5,6 +5,7 @@ use super::{
     names::{NameChange, parent},
 };
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
+use squall_collections::TinySort;
 use squall_effect::DiskAccess;
 use squall_env::{Disk, File, LocalInstant, OpenMode};
 use squall_history::{DiskHealth, Observation, SimTime};
@@ -92,7 +93,7 @@ impl SimDisk {
             let files = disk.names.keys().filter(|name| parent(name) == dir).map(|name| (last(name), false));
             let dirs = disk.dirs.iter().filter(|name| !name.is_empty() && parent(name) == dir).map(|name| (last(name), true));
             let mut all: Vec<(String, bool)> = files.chain(dirs).collect();
-            all.sort_unstable();
+            all.tiny_sort();
             Ok(all)
         })
     }

@@ -1,6 +1,7 @@
 //! One file's contents, and what a power loss would make of them.
 
 use super::SECTOR;
+use squall_collections::CollectTree;
 use squall_effect::PowerLoss;
 use squall_history::SeededStream;
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,7 +50,7 @@ impl Inode {
     /// How many of its bytes were written, and are not durable.
     pub(crate) fn not_durable(&self) -> usize {
         let layers = [&self.unsynced, &self.ghosts].into_iter().chain(self.syncing.iter().map(|(_, layer)| layer));
-        let sectors: BTreeSet<usize> = layers.flat_map(|layer| layer.before.keys().copied()).collect();
+        let sectors: BTreeSet<usize> = layers.flat_map(|layer| layer.before.keys().copied()).collect_tree();
         sectors.len() * SECTOR
     }
 

@@ -1,6 +1,7 @@
 //! What a power loss took, for whoever looks for the sync that is missing.
 
 use super::DiskState;
+use squall_collections::CollectTree;
 use squall_effect::PowerLoss;
 use squall_history::Loss;
 use std::collections::BTreeMap;
@@ -10,10 +11,10 @@ impl DiskState {
     pub(crate) fn power_loss(&mut self, fate: PowerLoss) -> BTreeMap<String, Loss> {
         let at_risk = |inode: &u64| self.inodes[inode].is_at_risk().then(|| self.inodes[inode].data().to_vec());
         let before: BTreeMap<String, (u64, Option<Vec<u8>>)> =
-            self.names.iter().map(|(name, inode)| (name.clone(), (*inode, at_risk(inode)))).collect();
+            self.names.iter().map(|(name, inode)| (name.clone(), (*inode, at_risk(inode)))).collect_tree();
         self.cut_power(fate);
         let back = self.names.keys().filter(|name| !before.contains_key(*name)).map(|name| (name.clone(), Loss::Back));
-        let mut lost: BTreeMap<String, Loss> = back.collect();
+        let mut lost: BTreeMap<String, Loss> = back.collect_tree();
         for (name, (inode, data)) in before {
             if self.names.get(&name) != Some(&inode) {
                 lost.insert(name, Loss::Gone);

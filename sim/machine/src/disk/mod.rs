@@ -25,6 +25,7 @@ pub use handle::{SimDisk, SimFile};
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::Inode;
 use names::{NameChange, is_of, parent};
+use squall_collections::CollectTree;
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability};
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
@@ -267,7 +268,7 @@ impl DiskState {
                     .iter()
                     .filter(covers)
                     .filter_map(|(ordinal, c)| matches!(c, NameChange::Rename { .. }).then(|| Some((c.inode()?, *ordinal)))?)
-                    .collect();
+                    .collect_tree();
                 let durable = &mut self.durable_names;
                 self.pending.retain(|entry| {
                     let (ordinal, change) = entry;
@@ -294,7 +295,7 @@ impl DiskState {
 
     /// Forgets the files that no name, durable or not, and no handle leads to.
     fn collect(&mut self) {
-        let mut named: BTreeSet<u64> = self.names.values().chain(self.durable_names.values()).copied().collect();
+        let mut named: BTreeSet<u64> = self.names.values().chain(self.durable_names.values()).copied().collect_tree();
         named.extend(self.pending.iter().filter_map(|(_, change)| change.inode()));
         self.inodes.retain(|id, inode| inode.handles > 0 || named.contains(id));
     }
@@ -309,7 +310,7 @@ impl DiskState {
             change.apply(&mut self.durable_names);
         }
         self.names = self.durable_names.clone();
-        let live: BTreeSet<u64> = self.names.values().copied().collect();
+        let live: BTreeSet<u64> = self.names.values().copied().collect_tree();
         self.inodes.retain(|id, _| live.contains(id));
         for inode in self.inodes.values_mut() {
             inode.power_loss(fate, &mut self.draws);

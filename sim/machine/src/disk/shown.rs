@@ -1,6 +1,7 @@
 //! What people are shown of a disk.
 
 use super::{DiskState, SyncTarget};
+use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 impl DiskState {
@@ -19,6 +20,6 @@ impl DiskState {
     pub(crate) fn not_durable(&self) -> BTreeMap<String, usize> {
         let bytes =
             self.names.iter().map(|(name, inode)| (name, self.durable_names.get(name) == Some(inode), self.inodes[inode].not_durable()));
-        bytes.filter(|(_, is_named, bytes)| !is_named || *bytes > 0).map(|(name, _, bytes)| (name.clone(), bytes)).collect()
+        bytes.filter(|(_, is_named, bytes)| !is_named || *bytes > 0).map(|(name, _, bytes)| (name.clone(), bytes)).collect_tree()
     }
 }

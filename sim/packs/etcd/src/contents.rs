@@ -5,6 +5,7 @@ use squall_cluster::{
     mvcc::{Store, range},
     pb::{KeyValue, etcdserverpb::RangeRequest},
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeMap;
 
 fn words(bytes: &[u8]) -> String {
@@ -28,15 +29,15 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
         }
         (words(&kv.key), is)
     };
-    let keys: Map<String, Value> = kvs.iter().map(key).collect();
-    kvs.sort_by_key(|kv| kv.create_revision);
+    let keys: Map<String, Value> = kvs.iter().map(key).collect_tree();
+    kvs.tiny_sort_by_key(|kv| kv.create_revision);
     let mut lines: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (line, kv) in kvs.iter().filter_map(|kv| Some((line_of(kv)?, kv))) {
         let place = lines.entry(line).or_default();
         place.push(format!("lease {:x} {}", kv.lease, if place.is_empty() { "has it" } else { "waits" }));
     }
     let leases = store.leases().iter().map(|(id, lease)| (format!("{id:x}"), json!({ "ttl_s": lease.ttl, "keys": lease.keys.len() })));
-    let leases: Map<String, Value> = leases.collect();
+    let leases: Map<String, Value> = leases.collect_tree();
     let mut contents = json!({ "applied": applied, "revision": store.revision(), "keys": keys });
     if !leases.is_empty() {
         contents["leases"] = leases.into();

@@ -12,6 +12,7 @@ pub use user::User;
 use base2histogram::Histogram;
 use contents::contents;
 use squall_client::{Nodes, Retrying};
+use squall_collections::CollectTree;
 use user::{channels, revision};
 
 use leftovers::EtcdLeftovers;
@@ -172,7 +173,7 @@ impl Pack for Etcd {
         Box::pin(async move {
             // A newcomer learns who else there is from the log.
             let known = if node.joins { &node.hosts } else { &node.members };
-            let members = known.iter().map(|(id, addr)| (u64::from(id.0), *addr)).collect();
+            let members = known.iter().map(|(id, addr)| (u64::from(id.0), *addr)).collect_tree();
             let config = NodeConfig {
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,

@@ -19,6 +19,7 @@ use crate::{
 use base64::{Engine, prelude::BASE64_STANDARD};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
+use squall_collections::CollectTree;
 use squall_history::{CompletedOp, Entry, OpEnd, View, asked_nodes};
 use squall_judge::Witness;
 use std::collections::BTreeSet;
@@ -45,7 +46,7 @@ fn hash(text: &str) -> String {
 
 /// The operations that show a violation, in whole.
 fn shown(history: &[Entry], witness: &Witness) -> Markup {
-    let (wanted, asked) = (witness.ops.iter().collect::<BTreeSet<_>>(), asked_nodes(history));
+    let (wanted, asked) = (witness.ops.iter().collect_tree::<BTreeSet<_>>(), asked_nodes(history));
     let view = View::new(history);
     let ops: Vec<&CompletedOp> = view.ops().iter().filter(|op| wanted.contains(&op.id)).collect();
     html! {

@@ -3,6 +3,7 @@
 use super::{Format, Kept, json::verdict_json};
 use crate::{RunReport, fingerprint};
 use serde_json::{Map, Value, json};
+use squall_collections::CollectTree;
 use squall_history::Entry;
 use squall_judge::Verdict;
 
@@ -17,7 +18,7 @@ const VERSION: u64 = 1;
 
 fn write(report: &RunReport, _: &[Entry]) -> String {
     let told = |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(verdict));
-    let checkers: Map<String, Value> = report.verdicts.iter().map(told).collect();
+    let checkers: Map<String, Value> = report.verdicts.iter().map(told).collect_tree();
     let fingerprint = fingerprint(&report.verdicts);
     let all = json!({
         "format": VERSION,

@@ -1,7 +1,8 @@
 //! What may happen in an etcd-style service, beside what may happen in any.
 
 use crate::ops::{LEASE_NOT_FOUND, LeaseOutput, LineOp, LineOutput, Op, Output, StreamEvent};
-use squall_history::{ClientId, Event, EventKind, LookupSet, OpId, Subject};
+use squall_collections::LookupSet;
+use squall_history::{ClientId, Event, EventKind, OpId, Subject};
 use squall_scenario::{EventInfo, Holder};
 
 macro_rules! events {

@@ -4,7 +4,8 @@ use crate::{
     checks::{lease, shards},
     ops::{CompletedOp, LeaseId, LineOp, LineOutput, Op, OpEnd, Output, SimTime, Ticket, View},
 };
-use squall_history::{Lookup, Ownership};
+use squall_collections::{Lookup, TinySort};
+use squall_history::Ownership;
 use std::collections::BTreeMap;
 
 /// What there is to draw of a history.
@@ -35,7 +36,7 @@ fn places(ops: &[CompletedOp], leases: &BTreeMap<LeaseId, Ownership>, end: SimTi
             _ => {}
         }
     }
-    held.sort_by_key(|(_, own)| own.from);
+    held.tiny_sort_by_key(|(_, own)| own.from);
     for i in 0..held.len() {
         let (place, own) = &held[i];
         let next = held[i + 1..].iter().find(|(_, other)| other.what == own.what).map(|(_, other)| other.from);

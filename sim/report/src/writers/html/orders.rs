@@ -2,7 +2,8 @@
 
 use crate::plain::one_line;
 use maud::{Markup, html};
-use squall_history::{CompletedOp, LookupSet, OpEnd, OpId};
+use squall_collections::{CollectTree, LookupSet};
+use squall_history::{CompletedOp, OpEnd, OpId};
 use squall_judge::Witness;
 use squall_linear::Surviving;
 use std::collections::BTreeMap;
@@ -58,7 +59,7 @@ fn points(ops: &[&CompletedOp], order: &[OpId], moments: &BTreeMap<usize, usize>
 
 fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
     let ends = |op: &&CompletedOp| [Some(op.invoked_at), (op.ended_at != usize::MAX).then_some(op.ended_at)];
-    let mut moments: BTreeMap<usize, usize> = ops.iter().flat_map(ends).flatten().map(|place| (place, 0)).collect();
+    let mut moments: BTreeMap<usize, usize> = ops.iter().flat_map(ends).flatten().map(|place| (place, 0)).collect_tree();
     moments.values_mut().enumerate().for_each(|(at, moment)| *moment = at);
     let order: Vec<OpId> = left.order.iter().map(|id| OpId(id.0)).collect();
     let points = points(ops, &order, &moments);

@@ -7,6 +7,7 @@ use crate::{
     sweep::SEEDS_FOR_SOMETIMES,
     tally::Tally,
 };
+use squall_collections::TinySort;
 use squall_history::Event;
 use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};
@@ -105,7 +106,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
     // Those that any system may have come first, in their order.
     let general = |event: &&str| Event::ALL.iter().position(|known| known.name() == *event).unwrap_or(usize::MAX);
     let mut coverage: Vec<(&str, u64)> = happened.into_iter().filter(|(_, n)| *n > 0).collect();
-    coverage.sort_by_key(|(event, _)| general(event));
+    coverage.tiny_sort_by_key(|(event, _)| general(event));
     let coverage: Vec<String> = coverage.into_iter().map(|(event, n)| format!("{event} {n}")).collect();
     let names: Vec<&str> = sweep.selected.iter().map(|s| s.scenario.as_str()).collect();
     format!(

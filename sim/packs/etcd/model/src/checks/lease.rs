@@ -27,7 +27,8 @@ use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpEnd, OpId, Output, Role,
     SimTime, StreamEvent, View, in_words,
 };
-use squall_history::{Lookup, LookupSet, Ownership};
+use squall_collections::{CollectTree, Lookup, LookupSet};
+use squall_history::Ownership;
 use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -154,7 +155,7 @@ pub(crate) fn promised(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Owner
         let to = gone.into_iter().chain(last).min().unwrap_or(end).min(end).max(granted.told);
         Some((id, Ownership { what: "lease".to_string(), owner, from: granted.told, to }))
     };
-    lives(view, view.ops()).into_iter().filter_map(of).collect()
+    lives(view, view.ops()).into_iter().filter_map(of).collect_tree()
 }
 
 /// What is told of a lease's keys. (Each key is hung on one lease, once.)

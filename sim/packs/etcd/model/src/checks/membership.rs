@@ -6,7 +6,7 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View};
-use squall_history::Lookup;
+use squall_collections::{CollectTree, Lookup, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -53,8 +53,8 @@ fn check(view: &View<'_>) -> Verdict {
     }
     // What lists show counts as well: who was listed had been added, and who is missing after that is gone.
     let mut lists: Vec<(&CompletedOp, BTreeSet<MemberId>)> = ops.iter().filter_map(|op| Some((op, listed(op)?))).collect();
-    lists.sort_by_key(|(op, _)| op.ended_at);
-    let everybody: BTreeSet<MemberId> = lists.iter().flat_map(|(_, members)| members.iter().copied()).collect();
+    lists.tiny_sort_by_key(|(op, _)| op.ended_at);
+    let everybody: BTreeSet<MemberId> = lists.iter().flat_map(|(_, members)| members.iter().copied()).collect_tree();
     for member in everybody.into_iter().filter(|member| member.0 > u64::from(u32::MAX)) {
         let life = lives.entry(member).or_default();
         for (op, members) in &lists {
@@ -111,7 +111,7 @@ fn check(view: &View<'_>) -> Verdict {
 
 fn listed(op: &CompletedOp) -> Option<BTreeSet<MemberId>> {
     match op.output()? {
-        Output::Member(MemberOutput::Members { members }) => Some(members.iter().map(|m| m.member).collect()),
+        Output::Member(MemberOutput::Members { members }) => Some(members.iter().map(|m| m.member).collect_tree()),
         _ => None,
     }
 }

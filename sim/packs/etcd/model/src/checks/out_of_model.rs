@@ -7,7 +7,7 @@
 //! not before the first was asked for. That makes this checker see less there, never too much.
 
 use crate::ops::{CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, View, work_key};
-use squall_history::LookupSet;
+use squall_collections::LookupSet;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},

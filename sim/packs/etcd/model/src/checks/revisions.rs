@@ -19,7 +19,7 @@ use crate::ops::{
     COMPACTED, CompletedOp, EntryKind, LeaseOutput, LineOutput, Made, Observation, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View,
     brief,
 };
-use squall_history::Lookup;
+use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -66,7 +66,7 @@ fn check(view: &View<'_>) -> Verdict {
 
 /// What is not compacted away can be read.
 fn kept(view: &View<'_>) -> Option<Verdict> {
-    let mut asked: BTreeMap<OpId, u64> = BTreeMap::new();
+    let mut asked: Lookup<OpId, u64> = Lookup::default();
     let mut floor = None;
     for (_, entry) in view.entries() {
         match &entry.what {

@@ -5,7 +5,7 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{EntryKind, KeyValue, Op, OpId, Output, SimTime, StreamEvent, View};
-use std::collections::BTreeMap;
+use squall_collections::Lookup;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "sessions",
@@ -25,7 +25,7 @@ struct Written {
 
 /// Who writes what, by key and value. `None`: several may have written it, or who did was in no session.
 #[derive(Default)]
-struct Writes(BTreeMap<(String, String), Option<Written>>);
+struct Writes(Lookup<(String, String), Option<Written>>);
 
 impl Writes {
     fn asked(&mut self, op: OpId, ask: &Op) {
@@ -56,7 +56,7 @@ impl Writes {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let (mut writes, mut asked) = (Writes::default(), BTreeMap::new());
+    let (mut writes, mut asked) = (Writes::default(), Lookup::default());
     let found = view.entries().try_for_each(|(_, entry)| match &entry.what {
         EntryKind::Invoke { op, ask, .. } => {
             writes.asked(*op, ask);

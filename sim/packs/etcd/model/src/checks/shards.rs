@@ -11,11 +11,9 @@ use crate::{
     checks::{Checker, Verdict, Witness},
     ops,
 };
-use squall_history::{EntryKind, LookupSet, Observation, OpId, Ownership, SimTime, View};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use squall_collections::{CollectTree, LookupSet};
+use squall_history::{EntryKind, Observation, OpId, Ownership, SimTime, View};
+use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "shards",
@@ -72,7 +70,7 @@ pub(crate) fn owners(view: &View<'_>, end: SimTime) -> Vec<Ownership> {
 fn over_several(view: &View<'_>) -> Option<(SimTime, OpId)> {
     view.observations().find(|(_, _, saw)| matches!(saw, Observation::Group { .. }))?;
     let answered = |view: &ops::View<'_>| {
-        let mut asked = BTreeSet::new();
+        let mut asked = LookupSet::default();
         view.entries().find_map(|(_, entry)| match &entry.what {
             EntryKind::Invoke { op, ask, .. } => {
                 asked.extend(ops::over_several(ask).then_some(*op));
@@ -116,7 +114,7 @@ fn check(view: &View<'_>) -> Verdict {
     }
     let healed = view.entries().find(|(_, entry)| matches!(entry.what, EntryKind::Healed { .. })).map(|(_, entry)| entry.t);
     let end = view.entries().last().filter(|_| view.ended()).map(|(_, entry)| entry.t);
-    let last: BTreeMap<u64, &Told> = known.iter().map(|((shard, ..), told)| (*shard, told)).collect();
+    let last: BTreeMap<u64, &Told> = known.iter().map(|((shard, ..), told)| (*shard, told)).collect_tree();
     if let Some((healed, end)) = healed.zip(end)
         && let Some(lost) = last.values().find(|told| !told.here && told.at.max(healed) + SETTLED <= end)
     {

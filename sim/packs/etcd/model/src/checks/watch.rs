@@ -21,8 +21,8 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict_of_shards, writes};
 use crate::ops::{ClientId, EntryKind, Kind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent, brief};
-use squall_history::LookupSet;
-use std::collections::{BTreeMap, BTreeSet};
+use squall_collections::{CollectTree, LookupSet};
+use std::collections::BTreeMap;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "watch",
@@ -239,7 +239,7 @@ impl<'h> Watches<'h> {
     fn complete(&self, view: &View<'h>) -> Result<(), Broken> {
         let ops = view.ops();
         let mut written: BTreeMap<(u64, String), (Option<String>, OpId)> = BTreeMap::new();
-        let mut possible: BTreeSet<(String, String)> = BTreeSet::new();
+        let mut possible: LookupSet<(String, String)> = LookupSet::default();
         for op in ops {
             if let Some(revision) = op.position {
                 written.extend(writes::certain(op).into_iter().map(|(key, value)| ((revision, key), (value, op.id))));
@@ -281,7 +281,7 @@ impl<'h> Watches<'h> {
     fn made_anew(&self, written: &BTreeMap<(u64, String), (Option<String>, OpId)>) -> Result<(), Broken> {
         let told = self.known.iter().filter(|(_, known)| known.told.value.is_none()).map(|((at, key), known)| ((*key, *at), known.by));
         let done = written.iter().filter(|(_, (value, _))| value.is_none()).map(|((at, key), (_, op))| ((key.as_str(), *at), *op));
-        let deleted: BTreeMap<(&str, u64), OpId> = told.chain(done).collect();
+        let deleted: BTreeMap<(&str, u64), OpId> = told.chain(done).collect_tree();
         for ((revision, key), Known { told, by }) in self.known.iter().filter(|(_, known)| known.told.value.is_some()) {
             if let Some(((_, at), op)) = deleted.range((*key, told.created)..(*key, *revision)).next() {
                 let text = format!("{by} told that {key} of revision {revision} was made at {}, and {op} deleted it at {at}", told.created);
@@ -299,7 +299,7 @@ impl<'h> Watches<'h> {
 
     fn nothing_left_out(&self, written: &BTreeMap<(u64, String), (Option<String>, OpId)>) -> Result<(), Broken> {
         let known = self.known.iter().map(|(change, known)| (*change, (known.told.value.as_deref(), known.by)));
-        let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect();
+        let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect_tree();
         all.extend(written.iter().map(|((revision, key), (value, op))| ((*revision, key.as_str()), (value.as_deref(), *op))));
         for (id, session) in &self.sessions {
             let Some(from) = session.from.filter(|_| session.is_there) else { continue };

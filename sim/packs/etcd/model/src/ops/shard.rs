@@ -6,6 +6,7 @@
 //! ```
 
 use super::{Entry, EntryKind, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpId, Output, work_key};
+use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many there are.
@@ -132,8 +133,9 @@ pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
             places.insert(*op, place(ask));
         }
     }
-    let used: BTreeSet<u64> = places.values().filter_map(|place| if let Place::In(shard) = place { Some(*shard) } else { None }).collect();
-    let mut all: BTreeMap<u64, Vec<Entry>> = used.into_iter().map(|shard| (shard, Vec::new())).collect();
+    let used: BTreeSet<u64> =
+        places.values().filter_map(|place| if let Place::In(shard) = place { Some(*shard) } else { None }).collect_tree();
+    let mut all: BTreeMap<u64, Vec<Entry>> = used.into_iter().map(|shard| (shard, Vec::new())).collect_tree();
     for Entry { t, what } in entries {
         let op = match what {
             EntryKind::Invoke { op, .. }

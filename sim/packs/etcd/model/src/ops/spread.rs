@@ -10,11 +10,13 @@
 //! The keys are those that the history names: no other key can be there.
 
 use super::{Act, CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read};
+use squall_collections::CollectTree;
 use std::collections::BTreeSet;
 
 /// Every key that an operation on keys and values names.
 pub(crate) fn keys_of(ops: &[CompletedOp]) -> BTreeSet<String> {
-    ops.iter().flat_map(|op| op.ask.keys()).map(str::to_string).collect()
+    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect_tree();
+    keys.into_iter().map(str::to_string).collect_tree()
 }
 
 /// What was asked in a session, as if it was not: it happened once, or it is wrong.
@@ -39,7 +41,7 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                 _ => &[],
             };
             let named = keys.iter().map(String::as_str).filter(|key| (from.as_str()..to.as_str()).contains(key));
-            let all: BTreeSet<&str> = named.chain(shown.iter().map(|kv| kv.key.as_str())).collect();
+            let all: BTreeSet<&str> = named.chain(shown.iter().map(|kv| kv.key.as_str())).collect_tree();
             let mut results = Vec::new();
             for key in &all {
                 let was = value_of(shown, key);
@@ -96,7 +98,7 @@ fn expanded(reads: &[Read], put: Option<&Put>, answer: Option<&Output>, keys: &B
             _ => &[],
         };
         let named = keys.iter().map(String::as_str).filter(|key| key.starts_with(read.prefix.as_str()));
-        let all: BTreeSet<&str> = named.chain(shown.iter().map(|kv| kv.key.as_str())).collect();
+        let all: BTreeSet<&str> = named.chain(shown.iter().map(|kv| kv.key.as_str())).collect_tree();
         results.extend(all.iter().map(|key| Output::Got { value: value_of(shown, key) }));
         then.extend(all.iter().map(|key| Act::Get { key: key.to_string() }));
     }

@@ -1,6 +1,7 @@
 //! A history of this service without its effects, as checkers look at it.
 
 use super::{CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, shard, spread};
+use squall_collections::CollectTree;
 use squall_history::EntryKind;
 use std::{
     collections::BTreeMap,
@@ -111,7 +112,7 @@ impl<'h> View<'h> {
         let entries = known.entries.as_deref()?;
         let split = || {
             let shard = |(shard, entries)| (shard, Shard { entries, ops: Arc::default() });
-            shard::shards(entries).map(|all| all.into_iter().map(shard).collect())
+            shard::shards(entries).map(|all| all.into_iter().map(shard).collect_tree())
         };
         let Some(shards) = known.shards.get_or_init(split) else {
             return Some(say(&View { plain: Plain::new(entries), ops: known.ops.clone(), is_shard: false }, None));

@@ -3,6 +3,7 @@
 //! Every value written is unique; some are large. The past is read near the last compaction more often than elsewhere.
 
 use crate::ops::{Act, Answer, Compare, Op, Output, Put, Read, SeededStream, stream};
+use squall_collections::{CollectTree, TinySort};
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},
@@ -197,7 +198,7 @@ impl Source {
     /// A range of up to three keys, and the key that comes after them, in order of key.
     fn delete_range(&self, draws: &mut SeededStream) -> Op {
         let mut keys: Vec<String> = (1..=self.crowd.keys.0).map(|n| format!("{}{n}", self.prefix)).collect();
-        keys.sort_unstable();
+        keys.tiny_sort();
         let first = draws.below(keys.len() as u64) as usize;
         let after = first + draws.in_range(1..=3) as usize;
         let to = keys.get(after).cloned().unwrap_or_else(|| format!("{}\u{7f}", keys[keys.len() - 1]));
@@ -287,7 +288,7 @@ impl squall_scenario::workloads::Source for Source {
         match (op, &answer.output) {
             (Op::Get { key }, Output::Got { value }) => _ = self.seen.insert(key.clone(), value.clone()),
             (Op::Range { at: None, .. }, Output::Ranged { kvs }) => {
-                self.seen = kvs.iter().map(|kv| (kv.key.clone(), Some(kv.value.clone()))).collect();
+                self.seen = kvs.iter().map(|kv| (kv.key.clone(), Some(kv.value.clone()))).collect_tree();
             }
             (Op::Compact { revision }, _) => self.floor = Some(*revision),
             (Op::DeleteRange { from, to }, _) => {

@@ -1,7 +1,7 @@
 //! `register`: gets, puts and compare-and-swaps on a few keys, with values that are all different.
 
 use crate::ops::{Answer, Op, Output, stream};
-use squall_history::Lookup;
+use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
     values::{Number, Seed},

@@ -4,6 +4,7 @@ use super::steps::{Demand, List, Look, Looks, Past, Revision, Step, Stretch, Swa
 use crate::ops::{Act, Compare, Op, Put, Read};
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
+use squall_collections::CollectTree;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
@@ -72,7 +73,7 @@ impl Value for Insisted {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         let schemas = INSISTED.iter().map(|key| (key.to_string(), schema_of(key, vocabulary)));
-        let mut op = schema::closed(schemas.collect(), &[]);
+        let mut op = schema::closed(schemas.collect_tree(), &[]);
         op["allOf"] = json!([schema::one_of(INSISTED)]);
         op
     }
@@ -97,7 +98,7 @@ fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
 
 /// The schema of each operation, by its key.
 pub(crate) fn schemas(vocabulary: &Vocabulary) -> Map<String, Json> {
-    KEYS.iter().map(|key| (key.to_string(), schema_of(key, vocabulary))).collect()
+    KEYS.iter().map(|key| (key.to_string(), schema_of(key, vocabulary))).collect_tree()
 }
 
 /// Reads an operation that stands under this key.

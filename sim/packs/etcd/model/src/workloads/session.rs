@@ -3,7 +3,7 @@
 
 use super::kv::PREFIX;
 use crate::ops::{Act, Answer, Compare, Op, Output, SeededStream, stream};
-use squall_history::Lookup;
+use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
     values::{Each, Number, Seed, Span},

@@ -3,7 +3,7 @@
 use crate::ops::Act;
 use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_history::LookupSet;
+use squall_collections::{CollectTree, LookupSet};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
@@ -209,7 +209,7 @@ impl Value for Step {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         let schemas = [("get", Key::schema(vocabulary)), ("put", Write::schema(vocabulary)), ("delete", Key::schema(vocabulary))];
-        let mut step = schema::closed(schemas.into_iter().map(|(key, schema)| (key.to_string(), schema)).collect(), &[]);
+        let mut step = schema::closed(schemas.into_iter().map(|(key, schema)| (key.to_string(), schema)).collect_tree(), &[]);
         step["allOf"] = json!([schema::one_of(STEPS)]);
         step
     }

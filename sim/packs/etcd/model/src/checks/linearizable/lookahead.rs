@@ -10,7 +10,7 @@
 
 use super::store::{State, modified};
 use crate::ops::{Act, Changes as _, CompletedOp, Op, Output};
-use squall_history::{Lookup, LookupSet};
+use squall_collections::{CollectTree, Lookup, LookupSet, TinySort};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
@@ -37,8 +37,8 @@ pub(super) struct Lookahead<'o> {
 
 impl<'o> Lookahead<'o> {
     pub(super) fn new(ops: &'o [CompletedOp], claimed: impl Fn(u64) -> bool, last: u64) -> Self {
-        let mut lookahead = Lookahead { holes: (2..=last).filter(|r| !claimed(*r)).collect(), ..Default::default() };
-        let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.changes()).map(|c| c.key).collect();
+        let mut lookahead = Lookahead { holes: (2..=last).filter(|r| !claimed(*r)).collect_tree(), ..Default::default() };
+        let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.changes()).map(|c| c.key).collect_tree();
         for op in ops {
             let (Some(output), Some(revision)) = (op.output(), op.position) else { continue };
             let changes = modified(&op.ask, output);
@@ -159,7 +159,7 @@ impl<'o> Lookahead<'o> {
             let later = (Bound::Excluded(now), Bound::Excluded(at.saturating_add(1)));
             self.holes.range(later).any(|hole| written.is_none_or(|w| w == *hole) && may_leave(key, *hole, leaves))
         });
-        needed.sort_unstable();
+        needed.tiny_sort();
         let (mut holes, mut number) = (self.holes.range(now + 1..).peekable(), 0);
         each && needed.iter().enumerate().all(|(before, until)| {
             while holes.next_if(|hole| *hole <= until).is_some() {

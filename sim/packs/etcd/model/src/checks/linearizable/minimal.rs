@@ -12,7 +12,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
-use squall_history::LookupSet;
+use squall_collections::LookupSet;
 use squall_linear::{CallId, Progress, Surviving, frontier::Watchdog};
 use std::collections::BTreeSet;
 

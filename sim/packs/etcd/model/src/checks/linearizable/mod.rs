@@ -26,6 +26,7 @@ use crate::checks::{Checker, Verdict, Witness, applies, out_of_model::OutOfModel
 use crate::ops::{Answer, CompletedOp, Op, OpEnd, OpId, Output, View};
 use minimal::{Effort, MinimalCore, minimal};
 use revision::{Contradiction, Refused};
+use squall_collections::TinySort;
 use squall_linear::{
     Call, CallId, CallOf, Counterexample, Decision, Model, Progress, RawCall, RawEnd, RawHistory, Register, RegisterAnswer, RegisterAsk,
     Stuck, Value, decide, explain, unlimited,
@@ -60,7 +61,7 @@ fn check(view: &View<'_>) -> Verdict {
     if !view.as_of().is_empty() {
         let ops = ops.to_mut();
         ops.extend(out_of_model.without(view.as_of()).into_owned());
-        ops.sort_by_key(|op| op.invoked_at);
+        ops.tiny_sort_by_key(|op| op.invoked_at);
     }
     let spans_keys = |op: &CompletedOp| matches!(op.ask, Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. });
     match ops.iter().any(spans_keys) {

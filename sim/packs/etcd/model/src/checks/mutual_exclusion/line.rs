@@ -4,7 +4,7 @@ use crate::{
     checks::Witness,
     ops::{OpId, SimTime},
 };
-use squall_history::Lookup;
+use squall_collections::{Lookup, TinySort};
 use std::collections::BTreeMap;
 
 /// Somebody was shown something of a line, at a place of the history.
@@ -49,7 +49,7 @@ impl LockQueue {
         // At the same revision, whoever was told it may have been so after the work.
         let worked = self.work.iter().map(|(revision, shown)| ((*revision, 0), shown, "worked"));
         let mut steps: Vec<((u64, u8), &Shown, &str)> = told.chain(worked).collect();
-        steps.sort_by_key(|(place, shown, _)| (*place, shown.token));
+        steps.tiny_sort_by_key(|(place, shown, _)| (*place, shown.token));
         for ((revision, is_told), shown, how) in steps {
             if let Some((token, by, earlier)) = highest.filter(|(token, ..)| shown.token < *token) {
                 let text = format!(
@@ -103,11 +103,11 @@ impl LockQueue {
         }
         // Who was told to hold it did so alone, and nobody before them ever again.
         let mut told: Vec<&Shown> = self.held.iter().map(|(shown, ..)| shown).chain(&self.leaders).collect();
-        told.sort_by_key(|shown| shown.told_at);
+        told.tiny_sort_by_key(|shown| shown.told_at);
         let works =
             self.work.values().map(|shown| (shown, "worked")).chain(self.held.iter().map(|(shown, ..)| (shown, "was told to hold it")));
         let mut works: Vec<(&Shown, &str)> = works.collect();
-        works.sort_by_key(|(shown, _)| shown.asked_at);
+        works.tiny_sort_by_key(|(shown, _)| shown.asked_at);
         let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
         for (work, how) in works {
             while let Some(end) = told.get(next).filter(|end| end.told_at < work.asked_at) {
@@ -124,9 +124,9 @@ impl LockQueue {
         }
         // Who leads only ever becomes later: both those who are told that they do, and those who ask.
         let mut ends: Vec<&Shown> = self.leaders.iter().chain(self.held.iter().map(|(shown, ..)| shown)).collect();
-        ends.sort_by_key(|shown| shown.told_at);
+        ends.tiny_sort_by_key(|shown| shown.told_at);
         let mut asks: Vec<&Shown> = self.leaders.iter().collect();
-        asks.sort_by_key(|shown| shown.asked_at);
+        asks.tiny_sort_by_key(|shown| shown.asked_at);
         let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
         for ask in asks {
             while let Some(end) = ends.get(next).filter(|end| end.told_at < ask.asked_at) {

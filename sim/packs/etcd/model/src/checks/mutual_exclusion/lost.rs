@@ -5,7 +5,7 @@ use crate::{
     checks::Witness,
     ops::{CompletedOp, EntryKind, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, View, work_key},
 };
-use squall_history::Lookup;
+use squall_collections::Lookup;
 
 /// What is read at the end of what somebody worked on.
 pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness> {

@@ -41,8 +41,8 @@ use crate::ops::{Led, LineOp, LineOutput, Op, OpEnd, OpId, Output, SimTime, Stre
 use line::{LockQueue, Shown};
 use lost::{lost_place, lost_work};
 use observers::{in_order, skipped};
-use squall_history::Lookup;
-use std::collections::{BTreeMap, BTreeSet};
+use squall_collections::{Lookup, LookupSet};
+use std::collections::BTreeMap;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "mutual-exclusion",
@@ -86,7 +86,7 @@ fn check(view: &View<'_>) -> Verdict {
     }
     let mut observed: BTreeMap<OpId, Vec<(SimTime, &Led)>> = BTreeMap::new();
     // Where an observation begins again: who led meanwhile is not told.
-    let mut again: BTreeSet<(OpId, usize)> = BTreeSet::new();
+    let mut again: LookupSet<(OpId, usize)> = LookupSet::default();
     let asked: Lookup<OpId, usize> = ops.iter().map(|op| (op.id, op.invoked_at)).collect();
     for (told_at, t, op, heard) in view.heard() {
         if *heard == StreamEvent::Observing {

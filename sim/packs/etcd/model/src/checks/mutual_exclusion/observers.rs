@@ -5,11 +5,8 @@ use crate::{
     checks::Witness,
     ops::{CompletedOp, Led, LineOp, LineOutput, Observation, Op, OpId, Output, SimTime, View},
 };
-use squall_history::{Lookup, LookupSet};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use squall_collections::{Lookup, LookupSet};
+use std::{collections::BTreeMap, time::Duration};
 
 /// What each observer was shown, one after another.
 pub(super) fn in_order(
@@ -57,7 +54,7 @@ pub(super) fn skipped(
     ops: &[CompletedOp],
     observing: &BTreeMap<OpId, &str>,
     observed: &BTreeMap<OpId, Vec<(SimTime, &Led)>>,
-    again: &BTreeSet<(OpId, usize)>,
+    again: &LookupSet<(OpId, usize)>,
 ) -> Option<Witness> {
     struct Said<'o> {
         op: &'o CompletedOp,

@@ -24,7 +24,8 @@ mod node;
 
 use crate::checks::{Checker, Verdict};
 use node::{Log, NodeState, Removed};
-use squall_history::{BootData, DiskHealth, EntryKind, LogMark, Lookup, NodeId, Observation, Role, SimTime, View};
+use squall_collections::Lookup;
+use squall_history::{BootData, DiskHealth, EntryKind, LogMark, NodeId, Observation, Role, SimTime, View};
 use squall_judge::ByIndex;
 use std::{collections::BTreeMap, time::Duration};
 

@@ -28,6 +28,7 @@ pub(super) use replay::{Filled, Impossible, ReplayFailure};
 use super::log::{Kind, Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
 use replay::{InOrder, Replay};
+use squall_collections::TinySort;
 use squall_linear::{Progress, frontier::Watchdog};
 
 /// So few answers are held one by one against what nobody can have written.
@@ -95,7 +96,7 @@ pub(super) fn witness(log: &Log, out_of_model: &OutOfModel, foreign_floor: u64, 
     drop(next);
     ready()?;
     lost.retain(|i| matches!(log.rows[*i as usize].kind, Kind::Put | Kind::Swap | Kind::Delete | Kind::Txn));
-    lost.sort_by_key(|i| log.rows[*i as usize].floor);
+    lost.tiny_sort_by_key(|i| log.rows[*i as usize].floor);
 
     let order = InOrder { claims, first, readers, out_of_model, foreign_floor, has_lost: !lost.is_empty() };
     // Where little was answered, what nobody can have written is found sooner than a way.

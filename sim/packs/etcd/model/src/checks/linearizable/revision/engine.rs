@@ -11,7 +11,7 @@ use super::{
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
 use rustc_hash::FxHashMap;
-use squall_history::Lookup;
+use squall_collections::{CollectTree, Lookup, TinySort};
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -139,9 +139,9 @@ impl<'o> Engine<'o> {
     fn real_time(&mut self) -> Result<(), Refused> {
         let answered = || self.ops.iter().enumerate().filter_map(|(i, op)| Some((i, op, op.position?)));
         let mut ends: Vec<(usize, usize, u64)> = answered().map(|(i, op, r)| (op.ended_at, i, r)).collect();
-        ends.sort_unstable();
+        ends.tiny_sort();
         let mut begins: Vec<(usize, usize, u64)> = answered().map(|(i, op, r)| (op.invoked_at, i, r)).collect();
-        begins.sort_unstable();
+        begins.tiny_sort();
         let (mut next, mut latest): (usize, Option<(u64, usize)>) = (0, None);
         for (begun, i, revision) in begins {
             while let Some((_, j, r)) = ends.get(next).filter(|(end, ..)| *end < begun) {
@@ -161,7 +161,7 @@ impl<'o> Engine<'o> {
         }
         let mut first = usize::MAX;
         let mut by_revision: Vec<(u64, usize)> = answered().map(|(_, op, r)| (r, op.ended_at)).collect();
-        by_revision.sort_unstable();
+        by_revision.tiny_sort();
         for (revision, end) in by_revision.into_iter().rev() {
             first = first.min(end);
             self.seen_by.insert(revision, first);
@@ -212,7 +212,7 @@ impl<'o> Engine<'o> {
                 return self.refuse(i, "written-twice", summary, (vec![], vec![op.id]), revision.max(first) - 1);
             }
         }
-        let pinned: BTreeSet<usize> = self.pinned.values().copied().collect();
+        let pinned: BTreeSet<usize> = self.pinned.values().copied().collect_tree();
         let mut classes: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for i in open.into_iter().filter(|i| !pinned.contains(i)) {
             let same = format!("{:?}", self.blur(&self.ops[i].ask));
@@ -220,7 +220,7 @@ impl<'o> Engine<'o> {
         }
         self.classes = classes.into_values().collect();
         for class in &mut self.classes {
-            class.sort_by_key(|i| self.ops[*i].invoked_at);
+            class.tiny_sort_by_key(|i| self.ops[*i].invoked_at);
         }
         let pinned = self.pinned.iter().map(|(revision, i)| (*i, Place::Pinned(*revision)));
         let members = self.classes.iter().enumerate();

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
-use squall_history::Lookup;
+use squall_collections::{CollectTree, Lookup};
 use squall_linear::Model;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,14 +97,15 @@ impl There<'_> {
     fn keys(&self, store: &State) -> BTreeSet<String> {
         let culprit = &self.ops[self.clash.culprit];
         let (Op::Range { prefix, .. }, Some(Output::Ranged { kvs })) = (&culprit.ask, culprit.output()) else {
-            return culprit.ask.keys().into_iter().map(str::to_string).collect();
+            return culprit.ask.keys().into_iter().map(str::to_string).collect_tree();
         };
         // Of a range, those that it shows otherwise than they are.
-        let held: BTreeMap<String, String> = store.range(prefix).into_iter().map(|kv| (kv.key, kv.value)).collect();
-        let shown: BTreeMap<String, String> = kvs.iter().map(|kv| (kv.key.clone(), kv.value.clone())).collect();
-        let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect();
-        let differing: BTreeSet<String> = all.iter().filter(|key| held.get(**key) != shown.get(**key)).map(|key| (*key).clone()).collect();
-        if differing.is_empty() { all.into_iter().cloned().collect() } else { differing }
+        let held: BTreeMap<String, String> = store.range(prefix).into_iter().map(|kv| (kv.key, kv.value)).collect_tree();
+        let shown: BTreeMap<String, String> = kvs.iter().map(|kv| (kv.key.clone(), kv.value.clone())).collect_tree();
+        let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect_tree();
+        let differing: BTreeSet<String> =
+            all.iter().filter(|key| held.get(**key) != shown.get(**key)).map(|key| (*key).clone()).collect_tree();
+        if differing.is_empty() { all.into_iter().cloned().collect_tree() } else { differing }
     }
 
     fn show(&self, store: &State) -> String {

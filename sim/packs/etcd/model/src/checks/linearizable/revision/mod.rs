@@ -41,6 +41,7 @@ use crate::checks::{Verdict, Witness, out_of_model::OutOfModel};
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output, SimTime};
 use engine::Engine;
 pub(super) use explanation::explanation;
+use squall_collections::TinySort;
 use squall_linear::frontier::Watchdog;
 pub(super) use tally::ASKED_EVERY;
 
@@ -122,7 +123,7 @@ pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
     let answered = ops.iter().filter_map(|op| Some(((op.position?, !modified(&op.ask, op.output()?), op.invoked_at), op.id)));
     let filled = fills.iter().filter_map(|(revision, place)| Some(((*revision, false, 0), ops[(*place)?].id)));
     let mut all: Vec<_> = answered.chain(filled).collect();
-    all.sort_unstable();
+    all.tiny_sort();
     all.into_iter().map(|(_, id)| id).collect()
 }
 

@@ -14,7 +14,7 @@
 
 use super::{place::Place, possible::Possible};
 use crate::ops::{Act, Changes as _, CompletedOp, Op};
-use squall_history::Lookup;
+use squall_collections::{CollectTree, Lookup};
 use std::{collections::BTreeMap, ops::Range};
 
 /// What never comes about.
@@ -70,10 +70,10 @@ pub(super) fn leaves(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>> {
     let acts = match op {
         Op::Txn { then, .. } if succeeded => then,
         Op::Txn { compare, otherwise, .. } if !compare.is_empty() => otherwise,
-        op if succeeded => return op.changes(None).into_iter().map(|change| (change.key, change.value)).collect(),
+        op if succeeded => return op.changes(None).into_iter().map(|change| (change.key, change.value)).collect_tree(),
         _ => return BTreeMap::new(),
     };
-    acts.iter().filter_map(|act| Some((act.key(), Act::leaves(act)?))).collect()
+    acts.iter().filter_map(|act| Some((act.key(), Act::leaves(act)?))).collect_tree()
 }
 
 /// What it compares with.

@@ -18,6 +18,7 @@ use super::{
     possible::Possible,
     reach::{Reach, compares, leaves},
 };
+use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 /// Nothing is concluded from more required writes than this.
@@ -60,7 +61,7 @@ struct Requirements<'r, 'o> {
 impl<'o> Engine<'o> {
     /// Whether what must happen to reach what will be seen may happen, as far as that is told apart here.
     pub(super) fn may_happen(&self, lookahead: &Lookahead<'_>, store: &Possible, reach: &Reach) -> bool {
-        let seen = lookahead.next(&store.state).map(|next| (next.key, next)).collect();
+        let seen = lookahead.next(&store.state).map(|next| (next.key, next)).collect_tree();
         let (actions, of_op, order) = Default::default();
         let requirements = Requirements { engine: self, lookahead, holes: &lookahead.holes, store, reach, seen, actions, of_op, order };
         requirements.hold().is_ok()
@@ -227,7 +228,7 @@ impl<'r> Requirements<'r, '_> {
     /// Each action has a revision of its own.
     fn have_room(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
-        by.sort_unstable();
+        by.tiny_sort();
         let (mut holes, mut number) = (self.holes.range(self.store.state.revision + 1..).peekable(), 0);
         for (before, by) in by.into_iter().enumerate() {
             while holes.next_if(|hole| **hole <= by).is_some() {

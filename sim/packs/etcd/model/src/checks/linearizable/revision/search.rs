@@ -13,6 +13,7 @@ use super::{
     tally::{CANDIDATES_MAX, Furthest, STEPS_MAX, Tally, remember},
 };
 use crate::ops::stream;
+use squall_collections::TinySort;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 
@@ -146,8 +147,8 @@ impl<'o> Engine<'o> {
                     tally.candidates += self.classes.len() + store.state.keys.len();
                     let mut choices = self.choices(revision, &store, asked);
                     match order {
-                        Order::AsAsked => choices.sort_by_key(|choice| (choice.asked < asked, choice.asked.abs_diff(asked))),
-                        Order::LatestFirst => choices.sort_by_key(|choice| std::cmp::Reverse(choice.asked)),
+                        Order::AsAsked => choices.tiny_sort_by_key(|choice| (choice.asked < asked, choice.asked.abs_diff(asked))),
+                        Order::LatestFirst => choices.tiny_sort_by_key(|choice| std::cmp::Reverse(choice.asked)),
                         Order::Needed => choices.sort_by_cached_key(|choice| {
                             let next = self.chosen(choice, revision, &store);
                             let wanting = |next: Possible| lookahead.map_or(0, |f| f.wanting(&next.state));

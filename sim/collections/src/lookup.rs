@@ -72,10 +72,16 @@ impl<K: Hash + Eq + Borrow<Q>, V, Q: Hash + Eq + ?Sized> Index<&Q> for Lookup<K,
 impl<K: Hash + Eq, V> FromIterator<(K, V)> for Lookup<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
         let mut all = Lookup::default();
-        for (key, value) in pairs {
-            all.insert(key, value);
-        }
+        all.extend(pairs);
         all
+    }
+}
+
+impl<K: Hash + Eq, V> Extend<(K, V)> for Lookup<K, V> {
+    fn extend<I: IntoIterator<Item = (K, V)>>(&mut self, pairs: I) {
+        for (key, value) in pairs {
+            self.insert(key, value);
+        }
     }
 }
 
@@ -109,6 +115,12 @@ impl<T: Hash + Eq> LookupSet<T> {
         T: Borrow<Q>,
     {
         self.0.remove(member).is_some()
+    }
+}
+
+impl<T: Hash + Eq> Extend<T> for LookupSet<T> {
+    fn extend<I: IntoIterator<Item = T>>(&mut self, members: I) {
+        self.0.extend(members.into_iter().map(|member| (member, ())));
     }
 }
 
