@@ -2,8 +2,9 @@
 
 use crate::{Ask, Body, Entry, EntryKind, History, OpId, Untyped, legacy};
 use serde::{Deserialize, Serialize};
+use squall_collections::Lookup;
 use std::{
-    collections::BTreeMap,
+    borrow::Borrow,
     io::{self, BufRead, Write},
 };
 
@@ -93,11 +94,11 @@ pub fn to_line(entry: &Entry) -> String {
 ///
 /// # Errors
 /// When it cannot be written.
-pub fn write_jsonl<E: Serialize>(history: impl IntoIterator<Item = E>, out: &mut impl Write) -> io::Result<()> {
+pub fn write_jsonl(history: impl IntoIterator<Item = impl Borrow<Entry>>, out: &mut impl Write) -> io::Result<()> {
     serde_json::to_writer(&mut *out, &Header { squall_history: FORMAT })?;
     out.write_all(b"\n")?;
     for entry in history {
-        serde_json::to_writer(&mut *out, &entry)?;
+        out.write_all(to_line(entry.borrow()).as_bytes())?;
         out.write_all(b"\n")?;
     }
     Ok(())
@@ -107,11 +108,16 @@ pub fn write_jsonl<E: Serialize>(history: impl IntoIterator<Item = E>, out: &mut
 ///
 /// # Errors
 /// When the bytes cannot be had, or are no history of this version or an older one.
-pub fn read_jsonl(input: impl BufRead, dialect: Dialect) -> Result<History, ReadError> {
+pub fn read_jsonl(mut input: impl BufRead, dialect: Dialect) -> Result<History, ReadError> {
+    read_lines(&mut input, dialect)
+}
+
+/// Not generic, so that it is compiled and optimised here (ADR 22).
+fn read_lines(input: &mut dyn BufRead, dialect: Dialect) -> Result<History, ReadError> {
     let mut history = History::new();
     let mut version = None;
     // The operations that were asked, and whether they ended.
-    let mut asked: BTreeMap<OpId, bool> = BTreeMap::new();
+    let mut asked: Lookup<OpId, bool> = Lookup::default();
     for (i, line) in input.lines().enumerate() {
         let line = line?;
         let at = |source| ReadError::Line { line: i + 1, source };

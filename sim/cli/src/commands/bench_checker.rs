@@ -112,7 +112,9 @@ fn differential(n: u64, seed: u64) -> Result<Exit, Failure> {
 
 fn write_generated(file: &Path, spec: generate::Spec) -> Result<(), Failure> {
     let mut out = BufWriter::new(File::create(file).map_err(Failure::io(file))?);
-    write_jsonl(generate::generate(spec), &mut out).and_then(|()| out.flush()).map_err(Failure::io(file))
+    write_jsonl(generate::generate(spec).map(squall_history::Entry::untyped), &mut out)
+        .and_then(|()| out.flush())
+        .map_err(Failure::io(file))
 }
 
 struct Rows {
