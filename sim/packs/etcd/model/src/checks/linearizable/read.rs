@@ -25,7 +25,7 @@ pub struct Columns {
     ended: bool,
 }
 
-/// Reads a history. `None` when it holds what does not fit into columns, or is no history.
+/// Reads a history. `None` when it holds what does not fit into columns, or is no history of a format that this build knows.
 ///
 /// # Errors
 /// When the bytes cannot be had.
@@ -44,7 +44,9 @@ pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
             let line = &buffer[from..from + length];
             from += length + 1;
             if std::mem::take(&mut first) {
-                if !line.starts_with(b"{\"squall_history\":") {
+                let mut header = Cursor(line);
+                let format = header.word(b"{\"squall_history\":").and_then(|()| header.number());
+                if format.is_none_or(|format| format > u64::from(squall_history::FORMAT)) {
                     return Ok(None);
                 }
             } else if columns.line(line).is_err() {
@@ -340,6 +342,13 @@ mod tests {
             }
         }
         assert_eq!(decided, 40);
+    }
+
+    #[test]
+    fn a_newer_format_is_not_read() {
+        let is_read = |format: u32| read_columns(format!("{{\"squall_history\":{format}}}\n").as_bytes()).unwrap().is_some();
+        assert!(is_read(squall_history::FORMAT));
+        assert!(!is_read(squall_history::FORMAT + 1));
     }
 
     #[test]
