@@ -16,7 +16,8 @@ use squall_history::Dialect;
 use squall_scenario::EventInfo;
 
 /// How histories of this service are read. Before failures had codes, they had these sentences.
-pub const DIALECT: Dialect = Dialect::of::<ops::Op, ops::Output, ops::StreamEvent>(&[
+// As a `const`, its reader would be compiled in the crate that uses it, which may not be optimised (ADR 22).
+pub static DIALECT: Dialect = Dialect::of::<ops::Op, ops::Output, ops::StreamEvent>(&[
     ("has been compacted", ops::COMPACTED),
     ("requested lease not found", ops::LEASE_NOT_FOUND),
     ("space exceeded", squall_history::Failure::NO_SPACE),
