@@ -1,8 +1,7 @@
 //! openraft's `AsyncRuntime` on an Env.
 
-use super::{mpsc::LockedMpsc, watch::OrderedWatch};
+use super::{mpsc::LockedMpsc, mutex::TokioMutex, oneshot::TokioOneshot, watch::OrderedWatch};
 use openraft_rt::{AsyncRuntime, OptionalSend};
-use openraft_rt_tokio::{TokioMutex, TokioOneshot};
 use squall_env::{Elapsed, Env, JoinError, LocalInstant, Timeout, timeout, timeout_at};
 use std::{
     cell::Cell,
