@@ -302,6 +302,11 @@ impl<'m> Case<'m> {
         decide(&self.model, &self.calls, order, watchdog)
     }
 
+    /// Where the search ended, which is known at once: [`Counterexample::of`].
+    pub fn ended(&self, stuck: &Stuck<Opaque>) -> Counterexample {
+        Counterexample::of(&self.model, None, &self.calls, stuck)
+    }
+
     /// Why there is none.
     pub fn explain(&self, stuck: &Stuck<Opaque>, effort: Effort, watchdog: Watchdog<'_>) -> Counterexample {
         explain(&self.model, None, &self.calls, stuck, effort, watchdog)

@@ -1,16 +1,17 @@
 //! Random histories of a store, honest and spoilt, each judged by everything that can judge it.
 
 use super::{
-    Store, calls,
+    Store,
     log::Log,
     minimal::{Effort, MinimalCore, minimal},
     quick::{ReplayFailure, witness},
     revision::{Refused, judge, order, search},
     store::{State, modified},
+    store_calls,
 };
 use crate::checks::out_of_model::OutOfModel;
-use crate::ops::{Act, Answer, ClientId, Compare, CompletedOp, Op, OpEnd, OpId, Output, SeededStream, SimTime};
-use squall_linear::{CallId, CallOf, Decision, decide, replay, unlimited};
+use crate::ops::{Act, ClientId, Compare, CompletedOp, Op, OpEnd, OpId, Output, SeededStream, SimTime};
+use squall_linear::{CallId, Case, replay, unlimited};
 
 /// What a history was found to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,19 +113,15 @@ fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
     ops
 }
 
-pub(super) fn generic(ops: &[CompletedOp]) -> Decision<State> {
-    decide(&Store, &calls_of(ops), false, &mut unlimited)
-}
-
-fn calls_of(ops: &[CompletedOp]) -> Vec<CallOf<Store>> {
-    let answer = |op: &CompletedOp| op.output().map(|output| Answer { output: output.clone(), position: op.position });
-    calls(ops, |op| (op.ask.clone(), answer(op)))
+/// Whether the generic search finds an order.
+pub(super) fn has_generic_order(ops: &[CompletedOp]) -> bool {
+    Case::new(&Store, store_calls(ops)).decide(false, &mut unlimited).is_linearizable()
 }
 
 /// The proof either way is one: an order that replays, or a part that has none either and nothing of which can be spared.
 fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
     match judge(ops, none, &mut unlimited) {
-        Ok(fills) => replay(&Store, &calls_of(ops), &order(ops, &fills).iter().map(|id| CallId(id.0)).collect::<Vec<_>>())
+        Ok(fills) => replay(&Store, &store_calls(ops), &order(ops, &fills).iter().map(|id| CallId(id.0)).collect::<Vec<_>>())
             .map_err(|why| format!("the order does not replay: {why}")),
         Err(Refused::Invalid(clash)) => {
             let MinimalCore { calls: part, relaxed, one_minimal, .. } =
@@ -136,7 +133,7 @@ fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
             };
             let has_order = |kept: &[OpId]| {
                 let some: Vec<CompletedOp> = ops.iter().filter_map(|op| relax(op, kept)).collect();
-                generic(&some).is_linearizable()
+                has_generic_order(&some)
             };
             let spared = |id: &OpId| part.iter().copied().filter(|other| other != id).collect::<Vec<_>>();
             match part.iter().find(|id| !has_order(&spared(id))) {
@@ -159,8 +156,7 @@ pub fn differential(draws: &mut SeededStream) -> Result<Round, String> {
     let none = OutOfModel::default();
     let found = search(&ops, &none, false, &mut unlimited);
     let quickly = Log::of(&ops).map_or(Err(ReplayFailure::Unsure), |log| witness(&log, &none, 0, &mut unlimited));
-    let generic = generic(&ops);
-    let legal = generic.is_linearizable();
+    let legal = has_generic_order(&ops);
     let fits = match (&found, &quickly) {
         (Ok(_), Ok(_) | Err(ReplayFailure::Unsure)) => legal,
         (Err(Refused::Invalid(_)), Err(_)) => !legal,
@@ -170,7 +166,9 @@ pub fn differential(draws: &mut SeededStream) -> Result<Round, String> {
     if !fits || proved.is_err() {
         let line = |op: &CompletedOp| format!("{op:?}\n");
         let history: String = ops.iter().map(line).collect();
-        return Err(format!("the generic search says {generic:?}, the exact one {found:?}, the pass {quickly:?}; {proved:?}:\n{history}"));
+        return Err(format!(
+            "the generic search finds an order: {legal}; the exact one says {found:?}, the pass {quickly:?}; {proved:?}:\n{history}"
+        ));
     }
     let claimed = ops.iter().filter(|op| op.output().is_some_and(|o| modified(&op.ask, o))).count() as u64;
     let last = ops.iter().filter_map(|op| op.position).max().unwrap_or(1);

@@ -1,13 +1,14 @@
 //! A store by itself: what `squall check --model kv` says of a history.
 
 use super::{
-    Store, calls,
+    Store,
     minimal::{Effort, MinimalCore, minimal},
     revision::{self, Contradiction, Refused},
+    store_calls,
 };
 use crate::checks::out_of_model::OutOfModel;
-use crate::ops::{Answer, CompletedOp, OpId};
-use squall_linear::{CallId, Counterexample, Decision, Found, Judged, Options, decide, explain};
+use crate::ops::{CompletedOp, OpId};
+use squall_linear::{CallId, Case, Counterexample, Decision, Found, Judged, Options};
 
 /// Judges operations on keys and values as one store, with its revisions where its answers carry them.
 pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
@@ -28,13 +29,12 @@ pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
         };
         return judged(found);
     }
-    let answer = |op: &CompletedOp| op.output().map(|output| Answer { output: output.clone(), position: op.position });
-    let calls = calls(own.iter(), |op| (op.ask.clone(), answer(op)));
-    judged(match decide(&Store, &calls, options.order, &mut *options.watchdog) {
+    let case = Case::new(&Store, store_calls(&own));
+    judged(match case.decide(options.order, &mut *options.watchdog) {
         Decision::Linearizable(order) => Found::Linearizable(vec![(None, order)]),
         Decision::Stuck(stuck) => {
-            (options.found)(&judged(Found::Not(Box::new(Counterexample::of(&Store, None, &calls, &stuck)))));
-            Found::Not(Box::new(explain(&Store, None, &calls, &stuck, options.explain, &mut *options.may_explain)))
+            (options.found)(&judged(Found::Not(Box::new(case.ended(&stuck)))));
+            Found::Not(Box::new(case.explain(&stuck, options.explain, &mut *options.may_explain)))
         }
         Decision::Unknown { at, events } => {
             Found::Unknown(format!("everything before the return of call {at} has an order ({events} events)"))

@@ -28,8 +28,8 @@ use minimal::{Effort, MinimalCore, minimal};
 use revision::{Contradiction, Refused};
 use squall_collections::TinySort;
 use squall_linear::{
-    Call, CallId, CallOf, Counterexample, Decision, Model, Progress, RawCall, RawEnd, RawHistory, Register, RegisterAnswer, RegisterAsk,
-    Stuck, Value, decide, explain, unlimited,
+    Call, CallId, CallOf, Case, Counterexample, Decision, Opaque, Progress, RawCall, RawEnd, RawHistory, Register, RegisterAnswer,
+    RegisterAsk, Stuck, Value, unlimited,
 };
 use std::collections::BTreeMap;
 
@@ -140,12 +140,11 @@ fn in_bounds(progress: Progress) -> bool {
 
 /// Operations on several keys at once, without revisions: the whole store is one object.
 fn check_store(ops: &[CompletedOp]) -> Verdict {
-    let answer = |op: &CompletedOp| op.output().map(|output| Answer { output: output.clone(), position: op.position });
-    let calls = calls(ops, |op| (op.ask.clone(), answer(op)));
-    match decide(&Store, &calls, false, &mut in_bounds) {
+    let case = Case::new(&Store, store_calls(ops));
+    match case.decide(false, &mut in_bounds) {
         Decision::Linearizable(_) => Verdict::Valid,
         Decision::Unknown { at, .. } => Verdict::Unknown(format!("more than {VISITS_MAX} configurations, at the answer of op{at}")),
-        Decision::Stuck(stuck) => Verdict::Invalid(Box::new(witness("", ops, &counterexample(&Store, &calls, &stuck)))),
+        Decision::Stuck(stuck) => Verdict::Invalid(Box::new(witness("", ops, &counterexample(&case, &stuck)))),
     }
 }
 
@@ -160,11 +159,12 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
     let register = Register(Value::Nil);
     for (key, of_key) in keys {
         let calls = calls(of_key, |op| (asked(&op.ask), op.output().map(|output| answered(&op.ask, output))));
-        match decide(&register, &calls, false, &mut in_bounds) {
+        let case = Case::new(&register, calls);
+        match case.decide(false, &mut in_bounds) {
             Decision::Linearizable(_) => {}
             Decision::Unknown { .. } => unknown = Some(format!("key {key}: more than {VISITS_MAX} configurations")),
             Decision::Stuck(stuck) => {
-                return Verdict::Invalid(Box::new(witness(key, ops, &counterexample(&register, &calls, &stuck))));
+                return Verdict::Invalid(Box::new(witness(key, ops, &counterexample(&case, &stuck))));
             }
         }
     }
@@ -221,8 +221,13 @@ fn calls<'o, I, O>(ops: impl IntoIterator<Item = &'o CompletedOp>, asked: impl F
     ops.into_iter().filter(may_matter).map(call).collect()
 }
 
-fn counterexample<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Counterexample {
-    explain(model, None, calls, stuck, squall_linear::Effort::Bounded, &mut unlimited)
+/// The same, where the whole store is one object.
+fn store_calls(ops: &[CompletedOp]) -> Vec<CallOf<Store>> {
+    calls(ops, |op| (op.ask.clone(), op.output().map(|output| Answer { output: output.clone(), position: op.position })))
+}
+
+fn counterexample(case: &Case<'_>, stuck: &Stuck<Opaque>) -> Counterexample {
+    case.explain(stuck, squall_linear::Effort::Bounded, &mut unlimited)
 }
 
 fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {

@@ -1,6 +1,6 @@
 //! The revision engine against the generic one, on random histories of a real store, honest and spoilt.
 
-use super::super::differential::generic;
+use super::super::differential::has_generic_order;
 use super::{
     super::{
         differential::{differential, value},
@@ -366,7 +366,7 @@ fn what_cannot_have_happened_under_these_conditions_is_refused() {
                 *value = draws.pick(&written).clone();
             }
         }
-        let has_order = generic(&ops).is_linearizable();
+        let has_order = has_generic_order(&ops);
         assert_eq!(judge(&ops, &out_of_model) == Verdict::Valid, has_order, "seed {seed}: {ops:#?}");
         (legal, illegal) = (legal + u32::from(has_order), illegal + u32::from(!has_order));
     }
