@@ -18,9 +18,9 @@ impl Capture {
         Capture { nodes, packets: Mutex::default() }
     }
 
-    /// The file of it.
-    pub(crate) fn take(&self) -> Vec<u8> {
-        std::mem::take(&mut *self.packets.lock().expect("no panic under this lock")).file()
+    /// What it has kept.
+    pub(crate) fn take(&self) -> Packets {
+        std::mem::take(&mut *self.packets.lock().expect("no panic under this lock"))
     }
 }
 

@@ -27,7 +27,7 @@ use squall_effect::Party;
 use squall_history::{ClientId, EntryKind, History, Holdings, SimTime, digest_of};
 use squall_machine::{DiskProfile, LinkProfile, Machine, MachineConfig, SimEnv, SimNet, Tap, cpu_clock};
 use squall_scenario::{ClientOptions, Number, Plan, faults::Family, yaml::suggest};
-use squall_wire::Told;
+use squall_wire::{Packets, Told};
 use std::{future::Future as _, sync::Arc, task::Poll, time::Duration};
 use tokio::sync::Notify;
 
@@ -141,11 +141,11 @@ pub fn run_traced(plan: &Plan, pack: Arc<dyn Pack>, from: SimTime, to: SimTime) 
     Ok((run, trace.take(schema.as_ref())))
 }
 
-/// The same run, and a capture (pcapng) of all that went over its network.
+/// The same run, and a capture of all that went over its network.
 ///
 /// # Errors
 /// As [`run`].
-pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Vec<u8>), RunError> {
+pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Packets), RunError> {
     let config = config(plan, &*pack)?;
     let capture = Arc::new(Capture::new(config.nodes));
     let (run, _) = run_seen(config, plan, pack, Otherwise::default(), Onlooker { tap: Some(capture.clone()), ..Default::default() })?;

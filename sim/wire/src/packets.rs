@@ -16,7 +16,7 @@ use pcap_file::{
 };
 use squall_collections::Lookup;
 use squall_history::{Party, SimTime};
-use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
+use std::{collections::BTreeSet, io, net::Ipv4Addr, time::Duration};
 
 /// Where every server listens, as far as the capture knows: readers look for HTTP there.
 const SERVER_PORT: u16 = 8080;
@@ -118,9 +118,12 @@ impl Packets {
         self.packets.push((at, packet));
     }
 
-    /// The file. Its clock begins with the run.
-    pub fn file(self) -> Vec<u8> {
-        let mut writer = PcapNgWriter::new(Vec::new()).expect("a Vec has room");
+    /// Writes the file, whose clock begins with the run, and gives `out` back.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn write<W: io::Write>(&self, out: W) -> io::Result<W> {
+        let mut writer = PcapNgWriter::new(out).map_err(io::Error::other)?;
         let interface = InterfaceDescriptionBlock {
             linktype: DataLink::IPV4,
             snaplen: 0,
@@ -128,14 +131,14 @@ impl Packets {
         };
         let name = |host: &Party| Record::Ipv4(Ipv4Record { ip_addr: addr(*host), names: vec![host.to_string().into()] });
         let names = NameResolutionBlock { records: self.hosts.iter().map(name).collect(), options: vec![] };
-        let mut put = |block| writer.write_block(&block).expect("a Vec has room");
-        put(interface.into_block());
-        put(names.into_block());
+        let mut put = |block| writer.write_block(&block).map_err(io::Error::other);
+        put(interface.into_block())?;
+        put(names.into_block())?;
         for (at, packet) in &self.packets {
             let (timestamp, original_len) = (Duration::from_nanos(at.0), packet.len() as u32);
-            put(EnhancedPacketBlock { interface_id: 0, timestamp, original_len, data: packet.into(), options: vec![] }.into_block());
+            put(EnhancedPacketBlock { interface_id: 0, timestamp, original_len, data: packet.into(), options: vec![] }.into_block())?;
         }
-        writer.into_inner()
+        Ok(writer.into_inner())
     }
 }
 
@@ -160,7 +163,7 @@ mod tests {
         packets.closed(SimTime(5_000), 7, End::Server, false);
         // Nobody heard it begin.
         packets.sent(SimTime(6_000), 8, End::Client, b"?");
-        let file = packets.file();
+        let file = packets.write(Vec::new()).unwrap();
 
         let mut reader = PcapNgReader::new(&file[..]).unwrap();
         let (mut streams, mut ends, mut names, mut last) = ([vec![], vec![]], vec![], vec![], 0);

@@ -125,8 +125,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     if let Some(file) = &args.packets {
         let (run, packets) = squall_run::run_captured(&plan, pack)?;
-        fs::write(file, &packets).map_err(|e| Failure::Usage(format!("{}: {e}", file.display())))?;
-        println!("{}: {} bytes of packets, from 0 to {}", file.display(), packets.len(), SimTime(0) + run.sim);
+        let written = packets.write(Vec::new()).and_then(|bytes| fs::write(file, &bytes).map(|()| bytes.len()));
+        let bytes = written.map_err(|e| Failure::Usage(format!("{}: {e}", file.display())))?;
+        println!("{}: {bytes} bytes of packets, from 0 to {}", file.display(), SimTime(0) + run.sim);
         return Ok(Exit::Ok);
     }
     if let Some(other) = &args.diff {
