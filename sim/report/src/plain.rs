@@ -7,8 +7,12 @@ pub(crate) fn printable(text: &str) -> String {
 
 /// A text on one line: what is in it can begin none.
 pub(crate) fn flat(text: &str) -> String {
-    // Nearly all of it is harmless as it is.
-    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) {
+    // Nearly all of it is harmless as it is. An iterator would take eight times as long in this crate (ADR 22).
+    let mut rest = text.as_bytes();
+    while let [b' '..=b'~', further @ ..] = rest {
+        rest = further;
+    }
+    if rest.is_empty() {
         return text.to_string();
     }
     text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
