@@ -7,8 +7,11 @@
 //! Once more with the data in shards, which etcd does not have: where every key begins with one {tag}, there is no difference but in what is
 //! said of all keys (compactions, hashes) and in the revision beside answers about no key (leases).
 
-mod support;
-
+use crate::support::{
+    Cluster, channel, program, ready,
+    requests::{Ask, Generator, TAG},
+    start_etcd, up_to_date,
+};
 use pb::range_request::SortTarget;
 use rand::RngExt;
 use squall_cluster::pb::{
@@ -23,11 +26,6 @@ use squall_cluster::pb::{
 use squall_env::{Env, real::TokioEnv};
 use squall_rpc::Channel;
 use std::{collections::BTreeMap, fmt::Debug, net::SocketAddr, time::Duration};
-use support::{
-    Cluster, channel, program, ready,
-    requests::{Ask, Generator, TAG},
-    start_etcd, up_to_date,
-};
 use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 use tower::Service as _;

@@ -1,15 +1,13 @@
 //! etcd's own command line client, 3.4 and 3.5, against three nodes: scripted checks, each a command and
 //! what it must print.
 
-mod support;
-
+use crate::support::{Cluster, free_ports, program};
 use std::{
     io::Write,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     time::{Duration, Instant},
 };
-use support::{Cluster, free_ports, program};
 
 /// One etcdctl, of one version, on one cluster.
 struct Ctl {

@@ -1,8 +1,7 @@
 //! Ten thousand idle connections, and hundreds of clients that are slow, broken or greedy, all at once: who behaves is served in time,
 //! and memory stays bounded.
 
-mod support;
-
+use crate::support::{Cluster, channel, ready, resident_mb};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit, setrlimit};
 use squall_cluster::pb::etcdserverpb::{PutRequest, kv_client::KvClient};
 use squall_env::{Env, real::TokioEnv, timeout};
@@ -17,7 +16,6 @@ use std::{
     },
     time::Duration,
 };
-use support::{Cluster, channel, ready, resident_mb};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,

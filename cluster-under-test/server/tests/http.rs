@@ -1,7 +1,6 @@
 //! The other door: the same requests over HTTP/1.1 to our node and to etcd, and the same answers.
 
-mod support;
-
+use crate::support::{Cluster, Process, free_ports, program};
 use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use serde_json::Value;
@@ -11,7 +10,6 @@ use std::{
     process::{Command, Stdio},
     time::Duration,
 };
-use support::{Cluster, Process, free_ports, program};
 
 /// Sends bytes, and answers the status and what comes behind the head, until the server has no more or a moment has passed.
 fn raw(addr: SocketAddr, request: &str) -> (u16, String) {

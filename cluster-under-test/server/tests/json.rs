@@ -4,8 +4,13 @@
 //! is asked of three nodes). Not compared: member and cluster ids, terms, hashes, how events are batched, and the words for JSON with a
 //! mistake in it.
 
-mod support;
-
+use crate::support::{
+    Cluster, channel,
+    json::Writer,
+    program, ready,
+    requests::{Ask, Generator},
+    start_etcd, up_to_date,
+};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::{Bytes, BytesMut};
 use http::{Request, header};
@@ -21,13 +26,6 @@ use serde_json::Value;
 use squall_cluster::pb::etcdserverpb as pb;
 use squall_env::{Env, real::TokioEnv, timeout};
 use std::{collections::BTreeMap, net::SocketAddr, path::Path, time::Duration};
-use support::{
-    Cluster, channel,
-    json::Writer,
-    program, ready,
-    requests::{Ask, Generator},
-    start_etcd, up_to_date,
-};
 
 /// What is answered, without what is a server's own.
 #[derive(Debug, PartialEq)]

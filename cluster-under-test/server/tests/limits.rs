@@ -1,7 +1,6 @@
 //! What a node does with more than it takes: a clear status, bounded memory, and nobody else is hurt.
 
-mod support;
-
+use crate::support::{Cluster, channel, persist, resident_mb};
 use futures_util::{StreamExt, stream};
 use http::{Request as HttpRequest, header};
 use squall_cluster::pb::{
@@ -14,7 +13,6 @@ use squall_cluster::pb::{
 use squall_env::{Env, real::TokioEnv};
 use squall_rpc::ChannelOptions;
 use std::time::Duration;
-use support::{Cluster, channel, persist, resident_mb};
 use tonic::{Code, Request, body::Body};
 use tower::Service as _;
 

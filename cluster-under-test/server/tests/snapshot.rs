@@ -1,8 +1,7 @@
 //! From ours to etcd: what `etcdctl snapshot save` gets from `squall-node`, etcd's own tools restore, and the etcds that start from it answer
 //! as `squall-node` does, about the past, too.
 
-mod support;
-
+use crate::support::{Cluster, Process, channel, free_ports, persist, program};
 use bytes::Bytes;
 use pb::{RequestOp, request_op::Request, watch_request::RequestUnion};
 use rand::{RngExt, SeedableRng};
@@ -22,7 +21,6 @@ use std::{
     process::{Command, Stdio},
     time::Duration,
 };
-use support::{Cluster, Process, channel, free_ports, persist, program};
 use tonic::Status;
 
 /// Every key.

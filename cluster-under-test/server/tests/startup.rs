@@ -1,9 +1,7 @@
 //! What a node says when it cannot start: one sentence that says why, and what to do.
 
-mod support;
-
+use crate::support::{self, Cluster, free_ports};
 use std::process::Command;
-use support::{Cluster, free_ports};
 
 /// Starts a node that must not start; what it says.
 fn refused(args: &[&str]) -> String {

@@ -1,7 +1,6 @@
 //! Three real processes on loopback: what was acknowledged is there after `kill -9` of one, and of all.
 
-mod support;
-
+use crate::support::{self, Cluster, persist};
 use futures_util::{StreamExt, stream};
 use squall_cluster::{
     pb::{
@@ -28,7 +27,6 @@ use std::{
     },
     time::Duration,
 };
-use support::{Cluster, persist};
 use tokio::time::timeout;
 use tonic::{Code, Request};
 

@@ -1,7 +1,6 @@
 //! TLS, one-sided and mutual: between members, and for clients.
 
-mod support;
-
+use crate::support::{Process, free_ports};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
@@ -13,7 +12,6 @@ use std::{
     sync::Arc,
     time::Duration,
 };
-use support::{Process, free_ports};
 
 struct Files {
     ca: PathBuf,

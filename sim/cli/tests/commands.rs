@@ -1,10 +1,20 @@
-//! The program, as its users run it.
-//! One program: each further one would be linked with all of Squall again.
+//! Integration tests of the command line, of whole simulated runs, and of the layout of the repository.
+//! They share one test program because each additional program is linked against all of its dependencies again.
 
+mod backoff;
 mod check;
 mod cli;
+mod compat;
+mod determinism;
+mod docs;
+mod fail_fast;
+mod faults;
+mod files;
 mod formats;
+mod harness_honesty;
 mod messages;
 mod readme;
+mod reference;
 mod support;
 mod sweep;
+mod tidy;

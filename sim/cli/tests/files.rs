@@ -1,7 +1,6 @@
 //! The house, file by file: within a room, too, arrows between files make no circle.
 
-mod support;
-
+use crate::support;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

@@ -1,7 +1,6 @@
 //! The house, checked: arrows between rooms, what a binary may link, what must be documented.
 
-mod support;
-
+use crate::support;
 use squall_run::Pack;
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,0 +1,15 @@
+//! Integration tests of `squall-node` and `squall-ctl`, as real processes on loopback.
+//! They share one test program because each additional program is linked against all of its dependencies again.
+
+mod compat;
+mod differential;
+mod etcdctl;
+mod flood;
+mod http;
+mod json;
+mod limits;
+mod snapshot;
+mod startup;
+mod support;
+mod three_processes;
+mod tls;
