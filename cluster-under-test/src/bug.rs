@@ -2,7 +2,7 @@
 //!
 //! A bug's site asks `E::bug(Bug::X)`. Each bug has a canary scenario `scenarios/canary/<name>.yaml`
 //! (a tidy test demands it): a harness that never fails proves nothing. The `openraft-...` at the end are no bugs: what openraft
-//! does by default, switched on in the same way to see what it costs (`reports/findings`).
+//! does by default, switched on in the same way to see what it costs (`docs/findings/openraft-defaults`).
 
 macro_rules! bugs {
     ($($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
@@ -50,9 +50,9 @@ bugs! {
     TxnNotAtomic = "txn-not-atomic",
     /// Truncating a conflicting suffix eats one entry that does not conflict (willemt/raft #37).
     TruncateOneTooMany = "truncate-one-too-many",
-    /// A log is cut off before the snapshot is there that takes its place (openraft 0.10, see reports/findings).
+    /// A log is cut off before the snapshot is there that takes its place (openraft 0.10, see docs/findings).
     TruncateEagerly = "truncate-eagerly",
-    /// A leader that starts again leads on in its old term, without an election (openraft 0.10's default, see reports/findings).
+    /// A leader that starts again leads on in its old term, without an election (openraft 0.10's default, see docs/findings).
     LeaderRestore = "leader-restore",
     /// A candidate claims a longer log than it has (Raft 5.4.1: the up-to-date check is missing).
     CandidateLies = "candidate-lies",
@@ -152,7 +152,7 @@ bugs! {
     ShardEpochFromSnapshot = "shard-epoch-from-snapshot",
     /// A replica that did not take a snapshot once is never sent another one.
     SnapshotNeverAgain = "snapshot-never-again",
-    /// The part of a snapshot that came before its sender gave up is taken for the whole (tonic 0.14, see reports/findings).
+    /// The part of a snapshot that came before its sender gave up is taken for the whole (tonic 0.14, see docs/findings).
     SnapshotCutShort = "snapshot-cut-short",
     /// Each member has a line of its own for a lock, and grants it by that alone (OVSDB's locks in a cluster).
     LockPerMember = "lock-per-member",

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
 # Raft, 5.2: whoever starts again follows, and leads only once it is elected anew. openraft 0.10 lets a leader lead on in its old term unless it is
-# told not to, and counts a write as committed that a majority without the leader holds (reports/findings/2026-12-20-a-leader-that-never-left.md).
+# told not to, and counts a write as committed that a majority without the leader holds (docs/findings/openraft-leader-restore).
 format: 1
 name: a-leader-that-never-left
 about: A leader loses power, and with it what only the others had on their disks yet; then it is back at once.

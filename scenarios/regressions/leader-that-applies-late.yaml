@@ -1,5 +1,5 @@
 # A read at the leader was older than one at a follower before it: it went by what the leader had applied, and not by what it had told others is
-# committed. (Never released: the sweep of failpoints found it while reads were made anew, sim/adr/0020.)
+# committed. (Never released: the sweep of failpoints found it while reads were made anew, ADR 20.)
 format: 1
 name: leader-that-applies-late
 about: A leader applies late what its followers have applied and shown already, and is asked to read.

@@ -1,5 +1,5 @@
 # The old leader answered with v1 after v2 was written at the new one: an answer that the partition had held up counted as a sign of life from after it.
-# (openraft's; reports/findings/2026-12-24-an-old-answer-that-counted-as-new.md)
+# (openraft's; docs/findings/openraft-stale-read)
 format: 1
 name: read-from-a-leader-that-was-replaced
 about: A leader is cut off while answers are on their way to it, and asked to read when they come.

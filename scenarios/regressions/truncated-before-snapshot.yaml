@@ -1,5 +1,5 @@
 # A leader that was cut off is sent a snapshot over a log that conflicts with it, and loses power before it is installed: what it had
-# acknowledged must be found again. (openraft 0.10; reports/findings/2026-11-25-openraft-truncates-before-the-snapshot.md.)
+# acknowledged must be found again. (openraft 0.10; docs/findings/openraft-truncate-before-snapshot.)
 format: 1
 name: truncated-before-snapshot
 seed: "200"

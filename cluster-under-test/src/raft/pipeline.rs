@@ -173,7 +173,7 @@ where
                 return Poll::Ready(Step::Reply(reply.transpose()));
             }
             // openraft notes when it made a request, and takes the answer to an earlier one that ends at the same entry for a sign of life
-            // since then: with that, a leader that is none any more answers reads (reports/findings; mended in its 0.10.2). So it is told
+            // since then: with that, a leader that is none any more answers reads (docs/findings; mended in its 0.10.2). So it is told
             // the time of the oldest request that is not answered.
             let unanswered = self.sent_at.front().copied().filter(|_| !E::bug(Bug::StaleContact));
             if self.sent_at.len() < self.depth

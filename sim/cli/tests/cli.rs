@@ -307,14 +307,14 @@ fn colours_come_where_they_are_asked_for() {
 #[test]
 fn the_gallery_shows_what_its_plans_do_now() {
     let fresh = tempfile::tempdir().unwrap();
-    let gallery = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../reports/gallery");
+    let gallery = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gallery");
     let made = Command::new(gallery.join("make")).arg(env!("CARGO_BIN_EXE_squall")).arg(fresh.path()).output().unwrap();
     assert!(made.status.success(), "{}", text(&made.stderr));
     let files: Vec<_> = fs::read_dir(fresh.path()).unwrap().map(|file| file.unwrap().file_name()).collect();
     assert!(files.len() >= 6, "{files:?}");
     for file in files {
         let [fresh, kept] = [fresh.path(), &gallery].map(|dir| fs::read_to_string(dir.join(&file)).unwrap_or_default());
-        assert!(fresh == kept, "{file:?} is not what its plan does now: run reports/gallery/make, and look at it");
+        assert!(fresh == kept, "{file:?} is not what its plan does now: run docs/gallery/make, and look at it");
     }
 }
 

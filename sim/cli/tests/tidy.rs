@@ -323,7 +323,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
 #[test]
 fn every_planted_bug_has_a_canary_that_names_its_checker() {
     let etcd = squall_etcd::Etcd;
-    // What a library does by default is planted, too, to be measured: reports/findings has a table of it. Most of it is no violation.
+    // What a library does by default is planted, too, to be measured: docs/findings has a table of it. Most of it is no violation.
     for bug in etcd.bugs().iter().filter(|bug| !bug.name.starts_with("openraft-")) {
         let path = root().join(format!("scenarios/canary/{}.yaml", bug.name));
         let source = fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
