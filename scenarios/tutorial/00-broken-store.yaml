@@ -1,9 +1,9 @@
-# A ticket office that is supposed to lose: one primary by convention, backups that are told later.
-# Run it, look at the violation, replay it:
-#   cargo run --release -- run scenarios/tutorial/00-broken-store.yaml
+# A ticket counter that is broken by design: a fixed primary with asynchronous backups.
+# Run it to see a linearizability violation:
+#   squall run scenarios/tutorial/00-broken-store.yaml
 format: 1
 name: 00-broken-store
-about: Two primaries on the two sides of a partition hand out the same tickets.
+about: Two primaries on opposite sides of a partition issue the same tickets.
 system: primary-backup
 cluster: { nodes: 3, network: { latency: 1ms..5ms } }
 workloads:

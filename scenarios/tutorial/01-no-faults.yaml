@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# The smallest scenario: a cluster, clients, a duration. Nothing goes wrong, so everything must hold.
-#   cargo run --release -- run scenarios/tutorial/01-no-faults.yaml
+# The smallest scenario: a cluster, a workload and a duration. There are no faults, so every checker must pass.
+#   squall run scenarios/tutorial/01-no-faults.yaml
 format: 1
 name: 01-no-faults
 about: Three nodes, three clients, five seconds.

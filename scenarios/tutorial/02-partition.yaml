@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# A fault has a time and a kind. `at` is one moment, `every` again and again, `between` one random moment.
-# After `duration` everything is healed; within `liveness.within` every client must be served again.
+# Each fault has a trigger and a kind. `at` fires once, `every` repeatedly, and `between` once at a random time.
+# After `duration`, all faults are healed, and every client must be served within `liveness.within`.
 format: 1
 name: 02-partition
-about: A leader is cut off from its peers, but not from its clients. It must not answer reads.
+about: A leader is cut off from its peers, but not from its clients. It must not serve reads.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 5, keys: 3, think: 10ms }
@@ -12,6 +12,6 @@ faults:
   - at: 2s
     partition: { isolate: leader, for: 2s }
   - every: 3s..5s
-    partition: { isolate: one, direction: to, for: 500ms..1500ms } # it can speak, and hears nothing
+    partition: { isolate: one, direction: to, for: 500ms..1500ms } # the node can send, but not receive
 liveness: { within: 10s }
 sometimes: [leader-changed, write-during-partition]

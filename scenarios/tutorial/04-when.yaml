@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# `when` waits for an event; `subject` is whom it is about. `squall list events` names them all.
+# `when` triggers a fault on an event, and `subject` is the node or client that the event concerns.
+# `squall list events` lists the events.
 format: 1
 name: 04-when
-about: The leader is cut off one way while two clients stand still; whoever stands for election is killed.
+about: The leader is cut off in one direction while two clients are paused, and election candidates are killed.
 cluster: { nodes: 5 }
 workloads:
   - kv: { clients: 5, keys: 4, think: 10ms }

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# A swarm draws the faults: each seed leaves most kinds out, and gives each that it keeps a rate of its own.
-# `available` demands more than liveness: no gap in service longer than that, even while faults happen.
-#   cargo run --release -- sweep scenarios/tutorial/05-swarm.yaml --count 100
+# A swarm generates the faults: each seed selects a few kinds and a rate for each.
+# `available` is stricter than liveness: no outage may exceed `max_gap`, even while faults are active.
+#   squall sweep scenarios/tutorial/05-swarm.yaml --count 100
 format: 1
 name: 05-swarm
-about: Bad networks only. The service may stumble, but not for long.
+about: Network faults only. Outages are allowed, but must be short.
 cluster: { nodes: [3, 5] }
 workloads:
   - kv: { clients: 5, keys: 5, think: 10ms..30ms }

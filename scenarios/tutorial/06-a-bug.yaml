@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schema.json
-# A planted bug: the log's conflicting suffix stays. It must be found, by the right checker.
-#   cargo run --release -- run scenarios/tutorial/06-a-bug.yaml --seed 5 --keep
-#   cargo run --release -- shrink reports/latest/06-a-bug/5
-#   cargo run --release -- keep reports/latest/06-a-bug/5
+# A planted bug: a follower does not truncate a conflicting log suffix. The `raft` checker must detect it.
+#   squall run scenarios/tutorial/06-a-bug.yaml --seed 5 --keep
+#   squall shrink reports/latest/06-a-bug/5
+#   squall keep reports/latest/06-a-bug/5
 format: 1
 name: 06-a-bug
-about: Writes on both sides of a partition leave logs that differ; truncating them is broken.
+about: Writes on both sides of a partition make the logs diverge, and log truncation is broken.
 bugs: [keep-conflicting-suffix]
 cluster: { nodes: 3 }
 workloads:

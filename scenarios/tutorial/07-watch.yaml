@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# `watch` writes nothing itself, so `kv` stands beside it. Watches are broken off and taken up again, at other
-# nodes, from where they were or from the past, while nodes die and what is old is compacted away.
+# `watch` does not write, so a `kv` workload supplies the changes. Watches are interrupted and resumed on other
+# nodes, from their last revision or an earlier one, while nodes crash and old revisions are compacted.
 format: 1
 name: 07-watch
-about: Watches tell every change once, in order, whatever happens to the node that serves them.
+about: Watches deliver every change once and in order, even if the serving node fails.
 cluster: { nodes: 3, snapshot_every: 200 }
 workloads:
   - kv: { clients: 3, keys: 6, think: 10ms..30ms }

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# A lease lives at least as long as it was granted for, from its last renewal on, whoever leads. It may end late.
-# The `watch` shows that its keys go at once.
+# A lease lasts at least its TTL after the last renewal, even across leader changes. It may expire late.
+# The `watch` workload verifies that all keys of a lease are deleted in one revision.
 format: 1
 name: 08-lease
-about: Leases are renewed, forgotten and revoked while leaders change and are cut off.
+about: Leases are renewed, abandoned and revoked while leaders change and are cut off.
 cluster: { nodes: 3 }
 workloads:
   - lease: { clients: 4, ttl: 3 }

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# A client that is paused for longer than its lease lives comes back and believes that it holds the lock.
-# Its work is fenced: it is refused. Set `fenced: false`, and the run is a violation.
+# A client that is paused for longer than its lease still believes that it holds the lock when it resumes.
+# Fencing rejects its writes. Set `fenced: false` to see the violation.
 format: 1
 name: 09-lock
-about: Whoever holds a lock works alone, in the order of the fencing tokens.
+about: Lock holders work one at a time, in the order of their fencing tokens.
 cluster: { nodes: 3 }
 workloads:
   - lock: { clients: 4, names: 1, ttl: 1 }

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Clients campaign for `leader`; the winner does the leader's work until it resigns or its lease is gone, the
-# others wait for the next round, look who leads, or observe.
+# Clients campaign for leadership. The winner works until it resigns or its lease expires.
+# The others wait for the next round, query the current leader or observe the election.
 format: 1
 name: 10-election
-about: One leader at a time, in the order of the log, and nobody is shown an old one.
+about: There is one leader at a time, in log order, and no client observes a stale leader.
 cluster: { nodes: 5 }
 workloads:
   - election: { clients: 5, ttl: 1 }

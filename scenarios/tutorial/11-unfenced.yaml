@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# The same, with work that does not look whether the place is still held: the classic mistake. It must be caught.
+# Like 10-election, but without fencing: writes do not verify that the client is still the leader.
+# The `mutual-exclusion` checker must detect this.
 format: 1
 name: 11-unfenced
-about: A leader that was paused works on, after another one took over.
+about: A paused leader resumes its work after another client has taken over.
 cluster: { nodes: 3 }
 workloads:
   - election: { clients: 4, ttl: 1, fenced: false }

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# The faults grow, shrink and replace change who votes; the `membership` workload is two more administrators who
-# know nothing of that.
+# The faults `grow`, `shrink` and `replace` change the set of voters. The `membership` workload adds two
+# administrators that make their own changes concurrently.
 format: 1
 name: 12-membership
-about: The cluster changes its members while it works, and loses nothing.
+about: The cluster changes its membership under load without losing data.
 cluster: { nodes: 3 }
 workloads:
   - kv: { clients: 3, keys: 5, think: 10ms..30ms }

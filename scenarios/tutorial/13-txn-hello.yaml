@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Several workloads run together, each with its own clients. `rate` is an open loop: clients ask whether they
-# are answered or not.
+# Several workloads can run together, each with its own clients. `rate` starts operations at a fixed rate
+# (an open loop) instead of pausing after each response.
 format: 1
 name: 13-txn-hello
-about: Transactions over several keys, and a greeting from every node.
+about: Multi-key transactions run alongside hello requests to every node.
 cluster: { nodes: 3 }
 workloads:
   - txn: { clients: 4, keys: 3, think: 5ms..20ms }

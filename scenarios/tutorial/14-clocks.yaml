@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Each node has a wall clock, which may jump, and a monotonic one, which may run too fast or too slow. Nothing may
-# be decided by the first; a lease may end late by the second, never early.
+# Each node has a wall clock, which may jump, and a monotonic clock, which may run fast or slow. Correctness must
+# not depend on the wall clock. Drift of the monotonic clock may make a lease expire late, but never early.
 format: 1
 name: 14-clocks
-about: Clocks are wrong on every node, and leases and locks hold.
+about: Leases and locks stay correct while every node's clocks are wrong.
 cluster: { nodes: 3 }
 workloads:
   - kv: { clients: 2, keys: 4, think: 10ms..30ms }

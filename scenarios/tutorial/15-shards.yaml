@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../schema.json
-# With `shards: 3` the keys are spread over three Raft groups (and a fourth one knows which has what). Keys stay together that
-# have one leading {tag}, or the same beginning up to their first /. A shard can move to another group at any time.
+# `shards: 3` spreads the keys over three Raft groups; a fourth group stores the assignment. Keys share a shard if they
+# begin with the same {tag} or are equal up to their first /. A shard can move to another group at any time.
 format: 1
 name: 15-shards
-about: Shards move while clients read, write, watch, and hang keys on leases; whoever moves them dies in the middle.
+about: Shards move while clients read, write, watch and attach keys to leases, and the leader is killed during moves.
 cluster: { nodes: 3, shards: 3 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 3, think: 10ms..40ms }
 duration: 12s
 faults:
   - every: 1s..2s
-    move-shard: {} # one that has keys, to any other group
+    move-shard: {} # moves a non-empty shard to any other group
   - at: 5s
     move-shard: { key: "{t1}", to: 2 }
   - when: { event: shard-moving }
