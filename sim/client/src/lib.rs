@@ -2,7 +2,7 @@
 //!
 //! A pack says how one attempt is made at one node ([`Stub`]). [`Retrying`] makes a client of that: it stays with a node while that one
 //! serves, goes on to the next one while it is certain that nothing happened, and ends each operation as what it is: answered, failed for
-//! certain, or of unknown outcome. `OUTCOMES.md` beside this crate's manifest has a table of what can become of a call, and what each
+//! certain, or of unknown outcome. The manual's `docs/reference/outcomes.md` has a table of what can become of a call, and what each
 //! code says about it.
 
 mod nodes;

@@ -1,4 +1,4 @@
-//! What works inside a node, and what does not: each row of the page `sim/host/WORKS.md` is a test here.
+//! What works inside a node, and what does not: each row of `docs/reference/host.md` is a test here.
 
 #![cfg(madsim)]
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "what services use is what is tried here")]
@@ -713,9 +713,17 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
 
 #[test]
 fn each_row_of_the_page_names_a_test_and_each_test_has_a_row() {
-    let (page, tests) = (include_str!("../WORKS.md"), include_str!("probes.rs"));
-    let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| ")).skip(2).collect();
-    let named: Vec<&str> = rows.iter().flat_map(|row| row.rsplit(" | ").next().unwrap().split('`').skip(1).step_by(2)).collect();
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/host.md");
+    let page = std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
+    let tests = include_str!("probes.rs");
+    // Each table starts with a header and a separator.
+    let rows = page.split("\n\n").flat_map(|block| block.lines().filter(|line| line.starts_with("| ")).skip(2));
+    let mut named: Vec<&str> = Vec::new();
+    for row in rows {
+        let last_cell = row.rsplit(" | ").next().unwrap();
+        assert!(last_cell.contains('`'), "this row names no test: {row}");
+        named.extend(last_cell.split('`').skip(1).step_by(2));
+    }
     let mut there: Vec<&str> = tests.split("#[test]\nfn ").skip(1).filter_map(|rest| rest.split('(').next()).collect();
     there.retain(|test| !test.starts_with("each_row_of_the_page"));
     assert_eq!(named.len(), there.len(), "{named:?}");

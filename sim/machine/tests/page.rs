@@ -1,4 +1,4 @@
-//! The clients' page of outcomes (`sim/client/OUTCOMES.md`), row by row, on real tonic: a write to a service, and what is done to it meanwhile.
+//! Verifies each row of the status code table in `docs/reference/outcomes.md` by disturbing a write over real tonic.
 
 use crate::support::{n, sleep};
 use bytes::{Buf, BufMut};
@@ -28,7 +28,11 @@ use tonic::{
     server::{NamedService, UnaryService},
 };
 
-const PAGE: &str = include_str!("../../client/OUTCOMES.md");
+/// Reads the manual page at run time, because it is not part of the packaged crate.
+fn page() -> String {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/outcomes.md");
+    std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"))
+}
 
 /// Messages are bytes.
 #[derive(Clone, Copy, Default)]
@@ -211,11 +215,11 @@ impl Story {
         })
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         let (code, outcome) = match &ended {
-            Ok(()) => (Code::Ok, "done"),
+            Ok(()) => (Code::Ok, "ok"),
             Err(status) => (status.code(), if classify(status, &Refusals::NONE) == Certainty::Definite { "failed" } else { "unknown" }),
         };
         let line = format!("| {code:?} | {row} | {} | {outcome} |", if ran { "yes" } else { "no" });
-        assert!(PAGE.lines().any(|of_page| of_page == line), "the page has not: {line}\n{ended:?}");
+        assert!(page().lines().any(|of_page| of_page == line), "outcomes.md lacks this row: {line}\n{ended:?}");
     }
 }
 
@@ -247,47 +251,47 @@ macro_rules! rows {
 
         #[test]
         fn the_page_has_no_other_rows() {
-            let rows = PAGE.lines().filter(|line| line.contains(" | yes | ") || line.contains(" | no | ")).count();
+            let rows = page().lines().filter(|line| line.contains(" | yes | ") || line.contains(" | no | ")).count();
             assert_eq!(rows, [$($row),*].len());
         }
     };
 }
 
 rows! {
-    drained_in_the_call: "a connection that is drained (GOAWAY) while it is in the call", Story::default(), after(60, 2, ALL);
-    drained_before: "a connection that was drained before: the call is made on another one",
+    drained_in_the_call: "The connection is drained (GOAWAY) during the call", Story::default(), after(60, 2, ALL);
+    drained_before: "The connection was drained earlier, so the call uses a new one",
         Story { other: Some(Other::Before), ..Default::default() }, |machine: Arc<Machine>| async move {
             assert_eq!(machine.change_http2(n(&machine, 2), ALL), Some(1));
             sleep(&machine, 150).await;
             assert_eq!(machine.change_http2(n(&machine, 2), ALL), Some(1), "there is another connection");
         };
-    nobody_listens: "nobody listens", Story { serving: false, ..Default::default() }, nothing;
-    dies_before_it_is_done: "the server dies before it is done", Story::default(), |machine: Arc<Machine>| async move {
+    nobody_listens: "No server is listening", Story { serving: false, ..Default::default() }, nothing;
+    dies_before_it_is_done: "The server dies before applying the request", Story::default(), |machine: Arc<Machine>| async move {
         sleep(&machine, 60).await;
         machine.end_process(n(&machine, 2), false);
     };
-    dies_before_it_answers: "the server dies before it has answered", Story::default(), |machine: Arc<Machine>| async move {
+    dies_before_it_answers: "The server dies before responding", Story::default(), |machine: Arc<Machine>| async move {
         sleep(&machine, 160).await;
         machine.end_process(n(&machine, 2), false);
     };
-    too_many_streams: "more streams than the server takes, of which the client had not heard (REFUSED_STREAM)",
+    too_many_streams: "The call exceeds a stream limit that the client has not yet received (REFUSED_STREAM)",
         Story { other: Some(Other::Beside), ..Default::default() }, after(0, 2, Http2Change::Limit { streams: 1 });
-    no_connection: "no connection comes about", Story::default(), |machine: Arc<Machine>| async move { cut(&machine, 1, 2) };
-    request_lost: "the request is lost",
+    no_connection: "No connection is established", Story::default(), |machine: Arc<Machine>| async move { cut(&machine, 1, 2) };
+    request_lost: "The request is lost",
         Story { other: Some(Other::Before), ..Default::default() }, |machine: Arc<Machine>| async move { cut(&machine, 1, 2) };
-    answer_lost: "the answer is lost", Story::default(), |machine: Arc<Machine>| async move {
+    answer_lost: "The response is lost", Story::default(), |machine: Arc<Machine>| async move {
         sleep(&machine, 60).await;
         cut(&machine, 2, 1);
     };
-    answer_unread: "the answer begins, and is not read to its end", Story::default(), after(0, 1, Http2Change::StopReading);
-    deadline_of_the_server: "the server's own deadline",
+    answer_unread: "The response starts but is not read to its end", Story::default(), after(0, 1, Http2Change::StopReading);
+    deadline_of_the_server: "The server's own deadline expires",
         Story { server_deadline: Some(Duration::from_millis(50)), ..Default::default() }, nothing;
-    dropped_before_it_is_done: "the client drops the call (RST_STREAM) before it is done", Story::default(), after(60, 1, Http2Change::Cancel);
-    dropped_before_it_is_answered: "the client drops the call (RST_STREAM) before it is answered",
+    dropped_before_it_is_done: "The client cancels (RST_STREAM) before the request is applied", Story::default(), after(60, 1, Http2Change::Cancel);
+    dropped_before_it_is_answered: "The client cancels (RST_STREAM) before the response",
         Story::default(), after(160, 1, Http2Change::Cancel);
-    request_too_long: "a request that is too long for the server's library",
+    request_too_long: "The request exceeds the server's message size limit",
         Story { message: vec![7; MESSAGE_MAX + 1], ..Default::default() }, nothing;
-    answer_too_long: "an answer that is too long for the client's library", Story { answer_max: 1, ..Default::default() }, nothing;
-    refused: "the service refuses the request", Story { message: vec![], ..Default::default() }, nothing;
-    no_such_method: "the service has no such method", Story { method: "/test.Store/Get", ..Default::default() }, nothing;
+    answer_too_long: "The response exceeds the client's message size limit", Story { answer_max: 1, ..Default::default() }, nothing;
+    refused: "The service rejects the request", Story { message: vec![], ..Default::default() }, nothing;
+    no_such_method: "The service has no such method", Story { method: "/test.Store/Get", ..Default::default() }, nothing;
 }

@@ -23,18 +23,19 @@ mod tests {
     use super::*;
     use squall_rpc::outcome::{Certainty, classify};
 
-    /// The rows of the clients' page about etcd's own words.
+    /// Verifies the table of etcd's timeouts in `docs/reference/outcomes.md`.
     #[test]
     fn what_a_real_etcd_says_of_time_is_no_refusal() {
-        let page = include_str!("../../../client/OUTCOMES.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/outcomes.md");
+        let page = std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
         let rows = [
-            (Status::unavailable("etcdserver: request timed out"), "in all of 21"),
-            (Status::deadline_exceeded("context deadline exceeded"), "in none of 15"),
+            (Status::unavailable("etcdserver: request timed out"), "in 21 of 21 writes"),
+            (Status::deadline_exceeded("context deadline exceeded"), "in 0 of 15 writes"),
         ];
         for (status, ran) in &rows {
             assert_eq!(classify(status, &squall_cluster::REFUSALS), Certainty::Unknown, "{status:?}");
             let row = format!("| {:?} | `{}` | {ran} | unknown |", status.code(), status.message());
-            assert!(page.contains(&row), "the page has not: {row}");
+            assert!(page.contains(&row), "outcomes.md lacks this row: {row}");
         }
         assert_eq!(page.lines().filter(|line| line.contains(" | in ")).count(), rows.len());
     }
