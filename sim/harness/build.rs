@@ -1,7 +1,16 @@
-//! Says how a binary that has this crate is linked: see squall-host.
+//! Checks the compiler flags, and links this crate's tests and examples as squall-host requires.
+
+const MISSING_FLAG: &str = "\
+A Squall harness must be built with `--cfg madsim`.
+In a project written by `squall init`, run `cargo harness ...` in the top directory, or run cargo in `harness/`.
+RUSTFLAGS and any `target.*.rustflags` setting replace the flags in .cargo/config.toml. If you use either, add:
+    --cfg madsim --cfg tokio_unstable -C link-arg=-Wl,--allow-multiple-definition";
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    if !squall_build::has_madsim() {
+        squall_build::fail(MISSING_FLAG);
+    }
     println!("cargo::rustc-link-arg-tests=-Wl,--allow-multiple-definition");
     println!("cargo::rustc-link-arg-examples=-Wl,--allow-multiple-definition");
 }

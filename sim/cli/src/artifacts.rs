@@ -107,10 +107,7 @@ pub(crate) fn place(dir: &Path, plan: &Plan) -> PathBuf {
 
 /// How to run it again.
 pub(crate) fn replay_command(dir: &Path) -> String {
-    match squall_report::program() {
-        "squall" => format!("cargo run --release -- replay {}", dir.display()),
-        other => format!("{other} replay {}", dir.display()),
-    }
+    squall_report::command(&format!("replay {}", dir.display()))
 }
 
 fn run_json(plan: &Plan, judged: &Judged) -> Value {

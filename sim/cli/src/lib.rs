@@ -8,6 +8,7 @@ mod failure;
 mod fork_server;
 mod format;
 mod interrupt;
+mod project;
 mod reference;
 mod session;
 mod supervise;
@@ -60,7 +61,10 @@ enum Command {
     Lint(commands::lint::Args),
     /// Write a scenario to begin with
     New(commands::new::Args),
-    /// Write a workspace to begin with: a service of your own, its harness, two scenarios
+    /// Write the bundled scenarios: tutorial, smoke, nightly and more
+    #[cfg(feature = "etcd")]
+    Examples(commands::examples::Args),
+    /// Write a harness for your own service, with an example service and two scenarios
     Init(commands::init::Args),
     /// Print a JSON Schema of scenarios, for editors
     Schema,
@@ -118,6 +122,8 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Command::Plan(args) => commands::plan::run(&args, &systems),
         Command::Lint(args) => commands::lint::run(&args, &systems),
         Command::New(args) => commands::new::run(&args, &systems),
+        #[cfg(feature = "etcd")]
+        Command::Examples(args) => commands::examples::run(&args, &systems),
         Command::Init(args) => commands::init::run(&args),
         Command::Schema => commands::schema::run(&systems),
         Command::List(args) => commands::list::run(&args, &systems),

@@ -1,12 +1,12 @@
-//! What `squall init` writes, in one program: a service of one's own, and its harness.
+//! The service and harness that `squall init` writes, as one program.
 
 extern crate self as ledger;
 extern crate squall_harness as squall;
 
-#[path = "../template/harness/src/main.rs"]
+#[path = "../../init/template/harness/src/main.rs"]
 mod harness;
 #[allow(clippy::disallowed_methods, reason = "an ordinary service of tokio")]
-#[path = "../template/service/src/lib.rs"]
+#[path = "../../init/template/service/src/lib.rs"]
 mod service;
 
 pub use service::run;

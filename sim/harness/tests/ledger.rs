@@ -11,11 +11,11 @@ fn ledger() -> PathBuf {
     here.parent().and_then(Path::parent).expect("target/PROFILE/deps").join("examples/ledger")
 }
 
-fn run(dir: &Path, args: &[&str]) -> Output {
+pub fn run(dir: &Path, args: &[&str]) -> Output {
     Command::new(ledger()).args(args).current_dir(dir).output().expect("it starts")
 }
 
-fn said(output: &Output) -> String {
+pub fn said(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 

@@ -1,81 +1,97 @@
-//! A workspace with a service, its harness and two scenarios, to begin with: what `squall init` writes.
+//! Implements `squall init`, which writes an example service, its harness and two scenarios.
 //!
-//! It is a program too, which needs no other crate: whoever has a checkout and nothing built is not to wait for the whole of squall first.
+//! The harness is a Cargo workspace of its own. The simulator's compiler flags apply only there, so they never reach the service's
+//! `cargo build` or `cargo test`.
+
+mod compat;
+mod error;
+mod existing;
+mod source;
+mod template;
+
+#[allow(deprecated)]
+pub use compat::{Refused, init};
+pub use error::Error;
+pub use source::Source;
 
 use std::{
-    fmt, fs, io,
+    fs, io,
     path::{Path, PathBuf},
 };
+use template::Layout;
 
-/// The files, and what is in them.
-const FILES: &[(&str, &str)] = &[
-    ("Cargo.toml", include_str!("../../harness/template/workspace.toml")),
-    ("Cargo.lock", include_str!("../../../Cargo.lock")),
-    (".cargo/config.toml", include_str!("../../harness/template/cargo-config.toml")),
-    // Without it `cargo fmt` would begin by changing what is written here.
-    ("rustfmt.toml", include_str!("../../../rustfmt.toml")),
-    (".gitignore", include_str!("../../harness/template/gitignore")),
-    (".github/workflows/squall.yml", include_str!("../../harness/template/ci.yml")),
-    ("README.md", include_str!("../../harness/template/README.md")),
-    ("service/Cargo.toml", include_str!("../../harness/template/service.toml")),
-    ("service/src/lib.rs", include_str!("../../harness/template/service/src/lib.rs")),
-    ("harness/Cargo.toml", include_str!("../../harness/template/harness.toml")),
-    ("harness/src/main.rs", include_str!("../../harness/template/harness/src/main.rs")),
-    ("scenarios/faults.yaml", include_str!("../../harness/template/scenarios/faults.yaml")),
-    ("scenarios/bites.yaml", include_str!("../../harness/template/scenarios/bites.yaml")),
-];
+/// The file with the simulator's flags, relative to the project's top directory.
+pub const HARNESS_CONFIG: &str = "harness/.cargo/config.toml";
 
-/// Why no workspace was written, or not all of it.
-#[derive(Debug)]
-pub enum Refused {
-    /// This is no checkout of squall.
-    NoCheckout(PathBuf),
-    /// This directory has something in it.
-    NotEmpty(PathBuf),
-    /// This file or directory could not be read or written.
-    Io(PathBuf, io::Error),
+/// The command that builds the harness from the project's top directory.
+pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml";
+
+/// A file to write.
+struct File {
+    path: PathBuf,
+    contents: String,
 }
 
-impl fmt::Display for Refused {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Refused::NoCheckout(dir) => {
-                write!(f, "{} is no checkout of squall: say where there is one with `--squall DIR`", dir.display())
-            }
-            Refused::NotEmpty(dir) => write!(f, "{} is there already, and not empty: give a new directory", dir.display()),
-            Refused::Io(path, error) => write!(f, "{}: {error}", path.display()),
-        }
-    }
-}
-
-impl std::error::Error for Refused {}
-
-fn is_free(dir: &Path) -> io::Result<bool> {
-    match fs::read_dir(dir) {
-        // A repository that was just made is as good as nothing.
-        Ok(entries) => Ok(entries.filter_map(Result::ok).all(|entry| entry.file_name() == ".git")),
-        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(true),
-        Err(e) => Err(e),
-    }
-}
-
-/// Writes the workspace into a directory that is empty or not there, and answers what to do next. `squall`: the checkout that it builds on;
-/// `None` is the one that this was built from.
+/// Writes a project into `dir`, or adds a harness to the Cargo project that is already there. Returns a summary for the user.
 ///
 /// # Errors
-/// Where there is no such checkout, where the directory is in use, and where it cannot be written.
-pub fn init(dir: &Path, squall: Option<&Path>) -> Result<String, Refused> {
-    let given = squall.map_or_else(|| PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")), Path::to_path_buf);
-    let checkout = given.canonicalize().ok().filter(|dir| dir.join("sim/harness/Cargo.toml").is_file());
-    let checkout = checkout.ok_or(Refused::NoCheckout(given))?;
-    if !is_free(dir).map_err(|e| Refused::Io(dir.to_path_buf(), e))? {
-        return Err(Refused::NotEmpty(dir.to_path_buf()));
+/// Fails if `dir` has files but no `Cargo.toml`, if a file would be overwritten, or on an I/O error. All checks run before the first
+/// write.
+pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
+    let layout = layout_of(dir)?;
+    let root = resolve(dir)?;
+    let files = template::render(layout, &root, source);
+    if let Some(file) = files.iter().find(|file| file.path.symlink_metadata().is_ok()) {
+        return Err(Error::Exists(file.path.clone()));
     }
-    for (name, text) in FILES {
-        let path = dir.join(name);
-        let parent = path.parent().expect("a file is in a directory");
-        let written = fs::create_dir_all(parent).and_then(|()| fs::write(&path, text.replace("SQUALL", &checkout.display().to_string())));
-        written.map_err(|e| Refused::Io(path, e))?;
+    let edits: Vec<File> = match layout {
+        Layout::NewProject => existing::exclude_from_workspace(&root)?.into_iter().collect(),
+        Layout::ExistingProject => {
+            existing::add_alias(&root)?.into_iter().chain(existing::exclude_from_workspace(&root.join("harness"))?).collect()
+        }
+    };
+    let mut summary = format!("Wrote {} files to {}.\n", files.len(), dir.display());
+    for edit in &edits {
+        summary += &format!("{} {}.\n", if edit.path.exists() { "Updated" } else { "Created" }, edit.path.display());
     }
-    Ok(format!("{0}: `cd {0}`, then `cargo run --release -p harness -- run scenarios/faults.yaml`", dir.display()))
+    for File { path, contents } in files.iter().chain(&edits) {
+        let parent = path.parent().unwrap_or(&root);
+        fs::create_dir_all(parent).and_then(|()| fs::write(path, contents)).map_err(Error::io(path))?;
+    }
+    for note in source.notes() {
+        summary += &format!("Note: {note}\n");
+    }
+    let change_dir = match dir.to_string_lossy() {
+        name if name == "." => String::new(),
+        name => format!("    cd {}\n", squall_build::shell_quote(&name)),
+    };
+    Ok(format!("{summary}Next:\n{change_dir}    cargo harness run scenarios/faults.yaml"))
 }
+
+fn layout_of(dir: &Path) -> Result<Layout, Error> {
+    if dir.join("Cargo.toml").is_file() {
+        return Ok(Layout::ExistingProject);
+    }
+    match fs::read_dir(dir) {
+        // A fresh `git init` counts as empty.
+        Ok(mut entries) => match entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == ".git")) {
+            true => Ok(Layout::NewProject),
+            false => Err(Error::NotEmpty(dir.to_path_buf())),
+        },
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Layout::NewProject),
+        Err(error) => Err(Error::io(dir)(error)),
+    }
+}
+
+/// Returns the canonical form of a path whose last components may not exist yet.
+fn resolve(path: &Path) -> Result<PathBuf, Error> {
+    let absolute = std::path::absolute(path).map_err(Error::io(path))?;
+    match (absolute.canonicalize(), absolute.parent(), absolute.file_name()) {
+        (Ok(canonical), ..) => Ok(canonical),
+        (Err(error), Some(parent), Some(name)) if error.kind() == io::ErrorKind::NotFound => Ok(resolve(parent)?.join(name)),
+        (Err(error), ..) => Err(Error::io(path)(error)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

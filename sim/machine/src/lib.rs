@@ -13,8 +13,8 @@
 
 #[cfg(not(madsim))]
 compile_error!(
-    "squall needs `--cfg madsim` for the whole build: it comes from .cargo/config.toml, so build from the workspace's \
-     directory, with RUSTFLAGS (and CARGO_ENCODED_RUSTFLAGS) unset, since they replace that file's flags"
+    "Squall must be built with `--cfg madsim`. Set RUSTFLAGS=\"--cfg madsim\", or unset RUSTFLAGS and run cargo in a directory whose \
+     .cargo/config.toml has the flag"
 );
 
 mod clock;

@@ -5,6 +5,7 @@ use crate::{
     bundle::Given,
     commands::shrink::{load_plan, smallest_plan},
     failure::Failure,
+    project::{self, Project},
 };
 use std::{
     fs,
@@ -23,10 +24,10 @@ pub(crate) struct Args {
     /// A commit at which it does
     #[arg(long, value_name = "REV", default_value = "HEAD")]
     bad: String,
-    /// What builds the program, at each commit
-    #[arg(long, value_name = "COMMAND", default_value = "cargo build --release --locked")]
-    build: String,
-    /// The program, once it is built [default: this one's name in target/release]
+    /// The command that builds the program at each commit [default: a release build of the project here]
+    #[arg(long, value_name = "COMMAND")]
+    build: Option<String>,
+    /// The path of the built program [default: this program's release build]
     #[arg(long, value_name = "PATH")]
     binary: Option<PathBuf>,
 }
@@ -85,6 +86,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let path = smallest_plan(&given.path)?;
     // What is no plan would be skipped at each commit, after its build.
     load_plan(&path, systems)?;
+    if args.build.is_none() {
+        project::require_sources("bisect")?;
+    }
     let known = |commit: &str| {
         git(Path::new("."), &["rev-parse", "--verify", "--quiet", &format!("{commit}^{{commit}}")])
             .map_err(|_| Failure::Usage(format!("git knows no commit `{commit}` here")))
@@ -95,15 +99,15 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let tree = Tree::at(&args.bad)?;
     let plan = tree.dir.path().join("plan.yaml");
     fs::copy(&path, &plan).map_err(Failure::io(&path))?;
-    let name = squall_report::program().rsplit('/').next().unwrap_or("squall");
-    let binary = args.binary.clone().unwrap_or_else(|| Path::new("target/release").join(name));
+    let project = Project::here();
+    let binary = args.binary.clone().unwrap_or_else(|| project.binary());
     let binary = if binary.components().count() == 1 { Path::new(".").join(binary) } else { binary };
     let dir = tree.path();
     git(&dir, &["bisect", "start", &args.bad, &args.good])?;
     let status = Command::new("git")
         .args(["bisect", "run", "sh", "-c", STEP])
         .current_dir(&dir)
-        .env("BUILD", &args.build)
+        .env("BUILD", args.build.as_deref().unwrap_or(project.build))
         .env("BINARY", &binary)
         .env("PLAN", &plan)
         // What the runs say is no result of this.

@@ -1,19 +1,30 @@
-//! `squall init`: a workspace with a service, its harness and two scenarios, to begin with.
+//! `squall init`: writes an example service, its harness and two scenarios.
 
 use crate::{Exit, failure::Failure};
+use squall_init::Source;
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The directory to make: it must not be there, or be empty
+    /// A new or empty directory, or an existing Cargo project to add a harness to
     dir: PathBuf,
-    /// A checkout of squall, which the workspace builds on [default: the one that this program was built from]
-    #[arg(long, value_name = "DIR")]
-    squall: Option<PathBuf>,
+    /// Depend on Squall in this git repository [default: the one this program was built from]
+    #[arg(long, value_name = "URL")]
+    git: Option<String>,
+    /// Pin this commit, given as a full hash [default: the one this program was built from]
+    #[arg(long, value_name = "COMMIT")]
+    rev: Option<String>,
+    /// Depend on a local checkout of Squall instead of a git repository
+    #[arg(long, value_name = "DIR", alias = "squall", conflicts_with_all = ["git", "rev"])]
+    path: Option<PathBuf>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
-    let next = squall_init::init(&args.dir, args.squall.as_deref()).map_err(|refused| Failure::Usage(refused.to_string()))?;
-    println!("{next}");
+    let source = match &args.path {
+        Some(checkout) => Source::path(checkout),
+        None => Source::git(args.git.as_deref(), args.rev.as_deref()),
+    };
+    let summary = source.and_then(|source| squall_init::create(&args.dir, &source)).map_err(|error| Failure::Usage(error.to_string()))?;
+    println!("{summary}");
     Ok(Exit::Ok)
 }

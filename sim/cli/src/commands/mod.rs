@@ -10,6 +10,8 @@ pub(crate) mod bench_instructions;
 pub(crate) mod bench_others;
 pub(crate) mod bisect;
 pub(crate) mod check;
+#[cfg(feature = "etcd")]
+pub(crate) mod examples;
 pub(crate) mod explain;
 pub(crate) mod export;
 pub(crate) mod init;

@@ -5,6 +5,7 @@ use crate::{
     Exit, Systems,
     commands::sweep::files,
     failure::Failure,
+    project::{self, Project},
     session::load,
     supervise::{self, Limits},
 };
@@ -28,7 +29,7 @@ pub(crate) struct Args {
     /// How many seeds of each scenario to learn from
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     count: u64,
-    /// What builds the program: a command of cargo, to which `--config` and `--target-dir` are added [default: `cargo build --release --locked --bin` with its name]
+    /// The cargo command that builds the program; `--config` and `--target-dir` are appended [default: a release build of the project here]
     #[arg(long, value_name = "COMMAND")]
     build: Option<String>,
     /// Where it is built: the program is DIR/release/ with its name
@@ -48,6 +49,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     for file in &files {
         load(file, &[], systems)?;
     }
+    if args.build.is_none() {
+        project::require_sources("tune")?;
+    }
     // From now on a signal ends what runs, and then this.
     crate::interrupt::interrupted();
     tune(args).or_else(|failure| if is_interrupted() { Ok(Exit::Interrupted) } else { Err(failure) })
@@ -58,8 +62,8 @@ fn is_interrupted() -> bool {
 }
 
 fn tune(args: &Args) -> Result<Exit, Failure> {
-    let name = squall_report::program().rsplit('/').next().unwrap_or("squall");
-    let build = args.build.clone().unwrap_or_else(|| format!("cargo build --release --locked --bin {name}"));
+    let name = project::program_name();
+    let build = args.build.clone().unwrap_or_else(|| format!("{} --bin {name}", Project::here().build));
     let merger = profdata()?;
     fs::create_dir_all(&args.out).map_err(Failure::io(&args.out))?;
     // Each crate is compiled in a directory of its own.
@@ -157,11 +161,14 @@ fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Failure> {
     if status.success() && !is_interrupted() { Ok(()) } else { Err(Failure::Usage(format!("`{build}` failed: see above"))) }
 }
 
-/// The tool of the compiler's own version that puts profiles together.
+/// Returns the path of `llvm-profdata`, which must match the compiler's version of LLVM.
 fn profdata() -> Result<PathBuf, Failure> {
+    if let Some(tool) = std::env::var_os("LLVM_PROFDATA") {
+        return Ok(tool.into());
+    }
     let libraries = PathBuf::from(output(Command::new("rustc").args(["--print", "target-libdir"]))?);
     let tool = libraries.with_file_name("bin").join("llvm-profdata");
-    let text = "there is no llvm-profdata for this compiler: `rustup component add llvm-tools` installs it";
+    let text = "llvm-profdata was not found. Run `rustup component add llvm-tools`, or set LLVM_PROFDATA to its path";
     if tool.exists() { Ok(tool) } else { Err(Failure::Usage(text.to_string())) }
 }
 

@@ -1,5 +1,5 @@
 //! A key-value service: openraft 0.9, tonic, tokio, and files of std. Written as it would be without a simulator; what was changed for one is
-//! in PORTED.md.
+//! in docs/guides/porting.md.
 
 mod network;
 mod server;

@@ -57,7 +57,7 @@ fn issue(finding: &Finding<'_>) -> String {
         last.count,
         short(&night.commit)
     );
-    let build = if program == "squall" { "" } else { "cargo build --release\n" };
+    let build = if program == "squall" { String::new() } else { format!("{}\n", crate::project::Project::here().build) };
     let again = format!("git checkout {}\n{build}{program} run {} --seed {}", night.commit, last.file, last.seed);
     text.push_str(&format!("Anywhere:\n\n{}\n", fenced("console", &again)));
     let Some(kept) = last.kept.as_deref().map(Path::new) else { return text };

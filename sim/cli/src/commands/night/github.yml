@@ -28,7 +28,7 @@ jobs:
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with: { persist-credentials: false }
-      - run: cargo build --release --locked
+      - run: @BUILD@
       - name: Sweep
         run: |
           [[ "$SEEDS" =~ ^[A-Za-z0-9_-]{1,100}$ ]] || { echo "::error::seeds: letters, digits, - and _ only"; exit 2; }
@@ -48,7 +48,7 @@ jobs:
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with: { persist-credentials: false }
-      - run: cargo build --release --locked
+      - run: @BUILD@
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with: { path: parts, pattern: part-* }
 @NIGHT@      # What is known of earlier nights.

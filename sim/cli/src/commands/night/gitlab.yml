@@ -7,7 +7,7 @@ squall-@MODE@:
   timeout: @MINUTES@m
   interruptible: true
   script:
-    - cargo build --release --locked
+    - @BUILD@
     # Seeds of this pipeline, the same for all of its jobs.
     - '@BINARY@ sweep @SCENARIOS@ --shard auto --seeds-from "$CI_PIPELINE_CREATED_AT $CI_COMMIT_SHA" @ARGUMENTS@ --shrink --reports "parts/$CI_NODE_INDEX"'
   artifacts:
@@ -20,7 +20,7 @@ squall-@MODE@-merge:
   when: always
   needs: [{ job: squall-@MODE@, artifacts: true }]
   script:
-    - cargo build --release --locked
+    - @BUILD@
     - '@BINARY@ merge parts --reports merged --junit junit.xml --strict'
 @NIGHT@  after_script:
 @NIGHT@    - '@BINARY@ night add merged --issues issues || true'

@@ -1,6 +1,6 @@
 //! `squall night init`: the files with which a scheduler runs sweeps each night, for whichever program this is.
 
-use crate::{Exit, failure::Failure, terminal::wall_s};
+use crate::{Exit, failure::Failure, project::Project, terminal::wall_s};
 use clap::ValueEnum;
 use std::{
     fs,
@@ -114,7 +114,9 @@ fn harmless(text: &str) -> Result<String, String> {
 /// The program that runs here, as a release build of the same workspace leaves it.
 fn released(program: &str) -> String {
     match program.rsplit_once('/') {
-        Some((dir, name)) if dir == "target" || dir.starts_with("target/") || dir.contains("/target/") => format!("target/release/{name}"),
+        Some((dir, _)) if dir == "target" || dir.starts_with("target/") || dir.contains("/target/") => {
+            Project::here().binary().display().to_string()
+        }
         _ => program.to_string(),
     }
 }
@@ -149,9 +151,8 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
         false if is_script => (way_back(&args.out)?, format!("{}/", harmless(&args.out.display().to_string()).map_err(Failure::Usage)?)),
         false => (String::new(), String::new()),
     };
-    // What stands in `target` is made there: of what is checked out tonight.
-    let build =
-        if binary.trim_start_matches("./").starts_with("target/release/") && is_script { "cargo build --release --locked" } else { "" };
+    // A binary in a project's target directory is built from that night's checkout. An installed binary needs no build.
+    let build = Project::building(&binary).map_or("", |project| project.build);
     let tasks = args.tasks.unwrap_or(8);
     let mode = args.mode.name();
     // So that not everybody's jobs start in the same minute.
@@ -175,7 +176,7 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
         let lines = text.split_inclusive('\n').filter(|line| args.mode != Mode::Pr || !line.starts_with("@NIGHT@"));
         let text: String = lines
             .map(|line| line.strip_prefix("@NIGHT@").unwrap_or(line))
-            .filter(|line| !build.is_empty() || *line != "@BUILD@\n")
+            .filter(|line| !build.is_empty() || !line.contains("@BUILD@"))
             .collect();
         let text = values.iter().fold(text, |text, (name, value)| text.replace(name, value)).replace("@MINUTE@", &minute);
         (args.out.join(name.replace("MODE", &mode)), text)

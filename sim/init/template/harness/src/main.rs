@@ -1,12 +1,12 @@
-//! The harness: what clients ask, how they ask it, and what is right.
-//! `cargo run --release -p harness -- run scenarios/faults.yaml` runs it; `-- help` shows what else it does.
+//! The harness: the operations, the client that sends them, and the specification of correct results.
+//! Run it with `cargo harness run scenarios/faults.yaml`. `cargo harness help` lists the other commands.
 
 use serde::{Deserialize, Serialize};
 use squall::{Draws, Harness, Node, Operation, Unanswered, host::net::TcpStream};
 use std::{net::SocketAddr, process::ExitCode};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
-/// What is asked.
+/// An operation that a client can invoke.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Op {
@@ -25,39 +25,39 @@ impl Operation for Op {
     }
 }
 
-/// Asks the node at this address.
-async fn ask(node: SocketAddr, op: Op) -> Result<Option<u32>, Unanswered> {
+/// Sends one request to the node at this address.
+async fn call(node: SocketAddr, op: Op) -> Result<Option<u32>, Unanswered> {
     let mut stream = TcpStream::connect(node).await?;
     let line = match op {
         Op::Get { key } => format!("get {key}\n"),
         Op::Put { key, value } => format!("put {key} {value}\n"),
     };
     stream.write_all(line.as_bytes()).await?;
-    let mut answer = String::new();
-    BufReader::new(stream).read_line(&mut answer).await?;
-    match answer.trim_end() {
-        "" => Err(Unanswered::unknown("it hung up")),
+    let mut response = String::new();
+    BufReader::new(stream).read_line(&mut response).await?;
+    match response.trim_end() {
+        "" => Err(Unanswered::unknown("connection closed")),
         "refused" => Err(Unanswered::refused("not the primary")),
-        // "ok", or what the key holds.
+        // "ok", or the value of the key.
         other => Ok(other.trim_start_matches("= ").parse().ok()),
     }
 }
 
-/// The next operation of a client.
+/// Generates a client's next operation.
 fn mixed(draws: &mut Draws) -> Op {
     let key = format!("k{}", draws.in_range(1..=3));
     if draws.below(2) == 0 { Op::Get { key } } else { Op::Put { key, value: draws.below(1_000_000) as u32 } }
 }
 
-/// What a key holds after this, if it may be answered so.
-fn register(held: &Option<u32>, op: &Op, answer: Option<&Option<u32>>) -> Option<Option<u32>> {
+/// Returns the key's value after `op`, or `None` if `result` is wrong. `result` is `None` if the outcome is unknown.
+fn register(state: &Option<u32>, op: &Op, result: Option<&Option<u32>>) -> Option<Option<u32>> {
     match op {
         Op::Put { value, .. } => Some(Some(*value)),
-        Op::Get { .. } => answer.is_none_or(|answer| answer == held).then_some(*held),
+        Op::Get { .. } => result.is_none_or(|result| result == state).then_some(*state),
     }
 }
 
-/// The program.
+/// Runs the harness's command line.
 pub fn main() -> ExitCode {
     Harness::new("ledger")
         .has_leaders()
@@ -69,7 +69,7 @@ pub fn main() -> ExitCode {
             }
             ledger::run(node.addr(), is_primary).await
         })
-        .asks(ask)
+        .asks(call)
         .workload("mixed", "gets and puts of three keys", mixed)
         .specification(None, register)
         .main()

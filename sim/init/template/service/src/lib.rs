@@ -1,7 +1,7 @@
-//! The service: registers that one node keeps in a file. `put KEY VALUE` and `get KEY`, a line each.
+//! An example service: one node stores registers in a file. Each request is a line, `put KEY VALUE` or `get KEY`.
 //!
-//! It is an ordinary service of tokio and std. `fs` and `net` are std's and tokio's own without `--cfg madsim`, and `bug!`, `failpoint!` and
-//! `sometimes!` are nothing then.
+//! This is ordinary tokio code. In a normal build, `fs` and `net` are std's and tokio's own modules, and `bug!`, `failpoint!` and
+//! `sometimes!` do nothing.
 
 use squall_host::{bug, failpoint, fs, net, sometimes};
 use std::{
@@ -20,7 +20,7 @@ struct Store {
 impl Store {
     fn open() -> io::Result<Store> {
         let mut values = BTreeMap::new();
-        // What the power left of the last line was never acknowledged.
+        // A last line that a power loss cut short was never acknowledged, so it is dropped.
         let text = String::from_utf8_lossy(&fs::read("ledger").unwrap_or_default()).into_owned();
         for line in text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')) {
             if let Some((key, value)) = line.split_once(' ') {
@@ -46,18 +46,18 @@ impl Store {
     }
 }
 
-async fn answer(store: &Mutex<Store>, line: &str) -> io::Result<String> {
+async fn handle(store: &Mutex<Store>, line: &str) -> io::Result<String> {
     let words: Vec<&str> = line.split(' ').collect();
     Ok(match words[..] {
         ["put", key, value] => {
             store.lock().expect("no panic under this lock").put(key, value)?;
-            failpoint!("before-ack", "a write is durable, and nobody knows it yet").await?;
+            failpoint!("before-ack", "a write is durable but not yet acknowledged").await?;
             "ok\n".to_string()
         }
         ["get", key] => {
             let value = store.lock().expect("no panic under this lock").values.get(key).cloned();
             if value.is_none() {
-                sometimes!("read-nothing", "a key is read that was never written");
+                sometimes!("read-nothing", "a client reads a key that was never written");
             }
             format!("= {}\n", value.unwrap_or_default())
         }
@@ -65,7 +65,7 @@ async fn answer(store: &Mutex<Store>, line: &str) -> io::Result<String> {
     })
 }
 
-/// One node: the primary answers, the others refuse.
+/// Runs one node. The primary serves requests and the others reject them.
 pub async fn run(addr: SocketAddr, is_primary: bool) -> io::Result<()> {
     let listener = net::TcpListener::bind(addr).await?;
     let store = if is_primary { Some(Arc::new(Mutex::new(Store::open()?))) } else { None };
@@ -76,12 +76,12 @@ pub async fn run(addr: SocketAddr, is_primary: bool) -> io::Result<()> {
             let (read, mut write) = stream.into_split();
             let mut lines = BufReader::new(read).lines();
             while let Ok(Some(line)) = lines.next_line().await {
-                let answer = match &store {
-                    Some(store) => answer(store, &line).await,
+                let response = match &store {
+                    Some(store) => handle(store, &line).await,
                     None => Ok("refused\n".to_string()),
                 };
-                let Ok(answer) = answer else { return };
-                if write.write_all(answer.as_bytes()).await.is_err() {
+                let Ok(response) = response else { return };
+                if write.write_all(response.as_bytes()).await.is_err() {
                     return;
                 }
             }

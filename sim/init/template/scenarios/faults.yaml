@@ -1,6 +1,6 @@
 format: 1
 name: faults
-about: The primary loses its power, is cut off and is paused, while clients read and write.
+about: The primary loses power, is partitioned and is paused while clients read and write.
 cluster: { nodes: 3 }
 workloads:
   - mixed: { clients: 3, think: 50ms }

@@ -1,6 +1,6 @@
 format: 1
 name: bites
-about: Who acknowledges a write before it is durable is caught; if this does not fail, the harness sees nothing.
+about: A canary. The service acknowledges writes before they are durable, and the harness must detect it.
 cluster: { nodes: 3 }
 workloads:
   - mixed: { clients: 3, think: 20ms }

@@ -1,0 +1,5 @@
+//! Integration tests of squall-harness, in one program because each one links all of Squall.
+
+mod init;
+mod ledger;
+mod values;
