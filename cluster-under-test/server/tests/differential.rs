@@ -305,7 +305,7 @@ async fn expire(g: &mut Generator, etcd: &mut Server, ours: &mut Server) {
             if answer.contains("ttl: -1") {
                 break;
             }
-            assert!(turn < 100, "{}: the lease does not end: {answer}", server.name);
+            assert!(turn < 600, "{}: the lease does not end: {answer}", server.name);
             TokioEnv::sleep(Duration::from_millis(100)).await;
         }
     }
@@ -384,8 +384,9 @@ async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'s
 }
 
 #[tokio::test]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
 async fn the_same_requests_get_the_same_answers_as_from_etcd() {
-    let Some(program) = program("etcd", "SQUALL_ETCD_35", "the_same_requests_get_the_same_answers_as_from_etcd") else { return };
+    let program = program("etcd", "SQUALL_ETCD_35");
     let asked = std::env::var("SQUALL_DIFFERENTIAL").unwrap_or_else(|_| "2x2000".to_string());
     let (seeds, requests) = asked.split_once('x').expect("SEEDSxREQUESTS");
     let (seeds, requests): (u64, usize) = (seeds.parse().unwrap(), requests.parse().unwrap());
@@ -397,8 +398,9 @@ async fn the_same_requests_get_the_same_answers_as_from_etcd() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
 async fn so_do_those_of_one_tag_where_the_data_is_in_shards() {
-    let Some(program) = program("etcd", "SQUALL_ETCD_35", "so_do_those_of_one_tag_where_the_data_is_in_shards") else { return };
+    let program = program("etcd", "SQUALL_ETCD_35");
     for seed in 0..2 {
         compare(&program, seed, 1000, TAG).await;
     }

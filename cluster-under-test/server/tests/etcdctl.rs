@@ -1,11 +1,11 @@
 //! etcd's own command line client, 3.4 and 3.5, against three nodes: scripted checks, each a command and
 //! what it must print.
 
-use crate::support::{Cluster, free_ports, program};
+use crate::support::{Cluster, Process, free_ports, program};
 use std::{
     io::Write,
     path::{Path, PathBuf},
-    process::{Child, Command, Output, Stdio},
+    process::{Command, Output, Stdio},
     time::{Duration, Instant},
 };
 
@@ -56,35 +56,44 @@ impl Ctl {
     }
 
     fn start(&self, args: &[&str]) -> Running {
-        Running(self.command(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap())
+        let output = tempfile::NamedTempFile::new().unwrap();
+        let child = self.command(args).stdin(Stdio::piped()).stdout(output.reopen().unwrap()).stderr(Stdio::null()).spawn().unwrap();
+        Running { process: Process(child), output }
     }
 }
 
-/// An etcdctl that goes on.
-struct Running(Child);
+/// An etcdctl that runs in the background.
+struct Running {
+    process: Process,
+    output: tempfile::NamedTempFile,
+}
 
 impl Running {
-    /// Ends it, and answers what it printed. Not by SIGINT: whoever starts the tests in the background of a shell has that ignored.
-    fn stop(mut self) -> String {
-        let pid = self.0.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
-        let mut said = String::new();
-        use std::io::Read;
-        self.0.stdout.take().unwrap().read_to_string(&mut said).unwrap();
-        self.0.wait().unwrap();
-        said
+    fn printed(&self) -> String {
+        text(&std::fs::read(self.output.path()).unwrap())
     }
-}
 
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+    /// Waits until it has printed `expected`.
+    fn wait_for(&self, expected: &str) {
+        eventually(&format!("etcdctl prints {expected:?}"), || self.printed().contains(expected));
+    }
+
+    /// Waits until it exits, and returns its output.
+    fn finish(mut self) -> String {
+        eventually("etcdctl exits", || self.process.0.try_wait().unwrap().is_some());
+        self.printed()
+    }
+
+    /// Terminates it, and returns its output. It uses SIGTERM because a shell's background jobs ignore SIGINT.
+    fn stop(self) -> String {
+        let pid = self.process.0.id().to_string();
+        assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+        self.finish()
     }
 }
 
 fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Duration::from_secs(30);
+    let deadline = Duration::from_secs(60);
     let began = now();
     while !holds() {
         assert!(now() - began < deadline, "{what}: not within {deadline:?}");
@@ -152,12 +161,14 @@ fn watches(ctl: &mut Ctl) {
     ctl.says(&["put", "w1", "new"], "OK");
     let history = ctl.start(&["watch", "w1", "--rev", &revision, "--prev-kv"]);
     let prefix = ctl.start(&["watch", "w", "--prefix"]);
-    pause(1000);
+    // etcdctl prints nothing when a watch is created, so write until it reports a write.
+    eventually("the watch is created", || ctl.run(&["put", "w0", "ready"]).contains("OK") && prefix.printed().contains("ready"));
     ctl.says(&["put", "w2", "x"], "OK");
     ctl.says(&["del", "w1"], "1");
-    pause(700);
+    history.wait_for("DELETE\nw1\nnew\nw1\n");
+    prefix.wait_for("DELETE\nw1\n");
     assert_eq!(history.stop().trim(), "PUT\nw1\nold\nPUT\nw1\nold\nw1\nnew\nDELETE\nw1\nnew\nw1");
-    assert_eq!(prefix.stop().trim(), "PUT\nw2\nx\nDELETE\nw1");
+    assert_eq!(prefix.stop().trim_start_matches("PUT\nw0\nready\n").trim(), "PUT\nw2\nx\nDELETE\nw1");
     ctl.checks += 2;
     ctl.says(&["put", "w1", "again"], "OK");
     let now = ctl.run(&["get", "w1", "-w", "json"]);
@@ -183,10 +194,10 @@ fn leases(ctl: &mut Ctl) {
     ctl.refuses(&["lease", "revoke", &id], "requested lease not found");
     ctl.refuses(&["put", "held", "x", "--lease", "1234"], "requested lease not found");
     // One that is kept alive stays, one that is not goes.
-    let ids: Vec<String> = (0..2).map(|_| ctl.run(&["lease", "grant", "2"]).split(' ').nth(1).unwrap().to_string()).collect();
+    let ids: Vec<String> = (0..2).map(|_| ctl.run(&["lease", "grant", "5"]).split(' ').nth(1).unwrap().to_string()).collect();
+    let keeper = ctl.start(&["lease", "keep-alive", &ids[0]]);
     ctl.says(&["put", "kept", "x", "--lease", &ids[0]], "OK");
     ctl.says(&["put", "lost", "x", "--lease", &ids[1]], "OK");
-    let keeper = ctl.start(&["lease", "keep-alive", &ids[0]]);
     eventually("the lease ends", || text(&ctl.run_with(&["get", "lost"], "").stdout).is_empty());
     ctl.says(&["get", "kept"], "kept\nx");
     drop(keeper);
@@ -198,20 +209,21 @@ fn locks_and_elections(ctl: &mut Ctl) {
     let holder = ctl.start(&["lock", "m"]);
     eventually("the lock is taken", || !text(&ctl.run_with(&["get", "m/", "--prefix", "--keys-only"], "").stdout).is_empty());
     let waiter = ctl.start(&["lock", "m", "echo", "mine"]);
-    pause(500);
+    holder.wait_for("m/");
+    eventually("the second client waits", || ctl.run(&["get", "m/", "--prefix", "--keys-only"]).matches("m/").count() == 2);
+    assert_eq!(waiter.printed(), "", "the lock is still held");
     assert!(holder.stop().starts_with("m/"));
-    let mut said = String::new();
-    let mut waiter = waiter;
-    use std::io::Read;
-    waiter.0.stdout.take().unwrap().read_to_string(&mut said).unwrap();
-    assert_eq!(said.trim(), "mine");
+    assert_eq!(waiter.finish().trim(), "mine");
     let leader = ctl.start(&["elect", "e", "first"]);
     eventually("there is a leader", || text(&ctl.run_with(&["get", "e/", "--prefix", "--print-value-only"], "").stdout).contains("first"));
     let observer = ctl.start(&["elect", "-l", "e"]);
     let second = ctl.start(&["elect", "e", "second"]);
-    pause(1000);
+    leader.wait_for("first");
+    observer.wait_for("first");
+    eventually("the second candidate waits", || ctl.run(&["get", "e/", "--prefix", "--print-value-only"]).contains("second"));
     assert!(leader.stop().contains("first"));
-    pause(1000);
+    second.wait_for("second");
+    observer.wait_for("second");
     assert!(second.stop().contains("second"));
     let observed = observer.stop();
     assert!(observed.find("first").is_some_and(|first| observed.find("second").is_some_and(|second| first < second)), "{observed}");
@@ -280,15 +292,13 @@ fn checks(program: PathBuf) {
 }
 
 #[test]
+#[ignore = "needs etcdctl 3.5; set SQUALL_ETCD_35"]
 fn etcdctl_3_5_finds_what_it_expects() {
-    if let Some(program) = program("etcdctl", "SQUALL_ETCD_35", "etcdctl_3_5_finds_what_it_expects") {
-        checks(program);
-    }
+    checks(program("etcdctl", "SQUALL_ETCD_35"));
 }
 
 #[test]
+#[ignore = "needs etcdctl 3.4; set SQUALL_ETCD_34"]
 fn etcdctl_3_4_finds_what_it_expects() {
-    if let Some(program) = program("etcdctl", "SQUALL_ETCD_34", "etcdctl_3_4_finds_what_it_expects") {
-        checks(program);
-    }
+    checks(program("etcdctl", "SQUALL_ETCD_34"));
 }

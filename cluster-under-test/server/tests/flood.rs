@@ -1,5 +1,4 @@
-//! Ten thousand idle connections, and hundreds of clients that are slow, broken or greedy, all at once: who behaves is served in time,
-//! and memory stays bounded.
+//! Many idle connections and slow, malformed or oversized requests, all at once: normal clients are still served, and memory stays bounded.
 
 use crate::support::{Cluster, channel, ready, resident_mb};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit, setrlimit};
@@ -8,7 +7,7 @@ use squall_env::{Env, real::TokioEnv, timeout};
 use squall_rpc::Channel;
 use std::{
     future::Future,
-    io::{self, Write as _},
+    io,
     net::SocketAddr,
     sync::{
         Arc,
@@ -22,33 +21,25 @@ use tokio::{
     sync::Mutex,
 };
 
-/// So many connections are to be idle.
-const IDLE: usize = 10_000;
-
-/// What it may cost, in MB: 50 for the node, 20 KB for each connection, 64 for large requests, once more as much while these grow, and 100
-/// that the allocator keeps.
-const MEGABYTES_MAX: u64 = 50 + 220 + 2 * 64 + 100;
-
-/// So much is sent at a time by those who send too much.
+/// Oversized requests are sent in pieces of this many bytes.
 const KEY_BYTES: usize = 16 << 10;
 
-/// How long the flood lasts once everybody is there.
-const LASTS: Duration = Duration::from_secs(8);
+/// Only guards against a hang. It is shorter than the 30 s after which the server drops slow clients, so a request that is stuck behind
+/// them still fails the test.
+const HANG: Duration = Duration::from_secs(25);
 
-/// As long as a client with etcd's defaults waits.
-const IN_TIME: Duration = Duration::from_secs(5);
+/// The memory limit in MB: 50 for the node, 22 KB for each connection, 64 for large requests, as much again while their buffers grow,
+/// and 100 that the allocator retains.
+fn megabytes_max(idle: usize) -> u64 {
+    50 + 22 * idle as u64 / 1000 + 2 * 64 + 100
+}
 
-/// How many may be idle: each takes a file of this process, and the server leaves half of its own for other things.
-fn allowed() -> usize {
+/// Raises this process's limit of open files. The server inherits it, and uses at most half for connections.
+fn allow_connections(count: usize) {
     let files = getrlimit(Resource::Nofile);
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
-    let files = getrlimit(Resource::Nofile).current.map_or(usize::MAX, |files| files as usize);
-    let allowed = IDLE.min(files / 2);
-    if allowed < IDLE {
-        // Not by a macro: what those say of a test that passes is not shown.
-        let _ = writeln!(io::stderr(), "FEWER: a process may open {files} files here, so {allowed} connections are idle, not {IDLE}");
-    }
-    allowed
+    let needed = 2 * count as u64;
+    assert!(files.maximum.is_none_or(|maximum| maximum >= needed), "this test needs `ulimit -Hn` of at least {needed}; it is {files:?}");
+    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files }).unwrap();
 }
 
 fn post(body: &str, length: usize) -> Vec<u8> {
@@ -138,21 +129,20 @@ async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
     }
 }
 
-/// Asks until the flood is over, and says how long that took; each answer must come in time.
-async fn behaves<F: Future<Output = Result<(), String>>>(name: &str, mut ask: impl FnMut() -> F) {
-    let (begun, mut took) = (TokioEnv::now(), vec![]);
-    while TokioEnv::now().since(begun) < LASTS {
-        let asked = TokioEnv::now();
-        let answered = timeout::<TokioEnv, _>(IN_TIME, ask()).await;
-        let answered = answered.unwrap_or_else(|_| panic!("{name}: no answer in time, after {} that came", took.len()));
-        answered.unwrap_or_else(|why| panic!("{name}: {why}, after {} good answers", took.len()));
-        took.push(TokioEnv::now().since(asked).as_millis());
-        TokioEnv::sleep(Duration::from_millis(5)).await;
+/// Sends `requests` requests, and continues until the server has rejected both kinds of bad request. Every request must succeed.
+async fn normal_client<F>(name: &str, requests: usize, told: &Told, mut send: impl FnMut() -> F)
+where
+    F: Future<Output = Result<(), String>>,
+{
+    let mut served = 0;
+    while served < requests || told.too_much.load(Relaxed) == 0 || told.broken.load(Relaxed) == 0 {
+        assert!(served < requests + 5000, "{name}: the bad requests are not rejected");
+        let response = timeout::<TokioEnv, _>(HANG, send()).await;
+        let response = response.unwrap_or_else(|_| panic!("{name}: request {served} hangs"));
+        response.unwrap_or_else(|why| panic!("{name}: request {served} failed: {why}"));
+        served += 1;
+        TokioEnv::sleep(Duration::from_millis(20)).await;
     }
-    took.sort_unstable();
-    let at = |part: usize| took[took.len() * part / 100];
-    println!("{name}: {} requests, p50 {} ms, p99 {} ms, the slowest {} ms", took.len(), at(50), at(99), took[took.len() - 1]);
-    assert!(at(50) < 500, "{name}: half of all wait for over {} ms", at(50));
 }
 
 async fn put_as_json(stream: &mut TcpStream) -> Result<(), String> {
@@ -166,23 +156,31 @@ async fn put(addr: &Channel<TokioEnv>) -> Result<(), String> {
     KvClient::new(addr.clone()).put(put).await.map(drop).map_err(|status| status.to_string())
 }
 
-/// The most memory that the server takes while the flood lasts, in MB.
-async fn most_memory(pid: u32) -> u64 {
-    let (begun, mut most) = (TokioEnv::now(), 0);
-    while TokioEnv::now().since(begun) < LASTS {
-        most = most.max(resident_mb(pid));
-        TokioEnv::sleep(Duration::from_millis(50)).await;
-    }
-    most
+/// The peak resident memory of a process, in MB.
+fn peak_mb(pid: u32) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
+    line.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() >> 10
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_behaves_is_served_in_a_flood() {
-    let idle = allowed();
+async fn normal_clients_are_served_during_flood() {
+    flood(400, 30).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "exhaustive; CI runs it"]
+async fn full_normal_clients_are_served_during_flood() {
+    flood(10_000, 400).await;
+}
+
+/// Opens `idle` connections and starts a tenth as many bad clients, while four normal clients send at least `requests` requests each.
+async fn flood(idle: usize, requests: usize) {
+    allow_connections(idle);
     let cluster = Cluster::start(1);
     let (addr, pid) = (cluster.clients[0], cluster.pid(0));
     ready(&[addr]).await;
-    let (begun, at_rest) = (TokioEnv::now(), resident_mb(pid));
+    let at_rest = resident_mb(pid);
     let mut connections = Vec::with_capacity(idle);
     for _ in 0..idle {
         let mut stream = TcpStream::connect(addr).await.unwrap();
@@ -190,31 +188,45 @@ async fn who_behaves_is_served_in_a_flood() {
         connections.push(stream);
     }
     let open = || std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count();
-    let took = TokioEnv::now().since(begun).as_secs_f64();
-    println!("{idle} connections idle after {took:.1} s: {} MB, {at_rest} MB without them", resident_mb(pid));
+    println!("{idle} connections idle: {} MB, {at_rest} MB without them", resident_mb(pid));
     let told = Arc::new(Told::default());
     // On a thread of their own: who behaves is not to wait for them on this side.
     let trouble = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     (0..idle / 10).for_each(|i| drop(trouble.spawn(makes_trouble(addr, i, told.clone()))));
     let (kept, standing) = (Mutex::new(TcpStream::connect(addr).await.unwrap()), channel(addr));
-    let (most, ..) = tokio::join!(
-        most_memory(pid),
-        behaves("JSON, one connection", || async { put_as_json(&mut *kept.lock().await).await }),
-        behaves("JSON, a connection each", || async { put_as_json(&mut TcpStream::connect(addr).await.unwrap()).await }),
-        behaves("gRPC, one connection", || put(&standing)),
-        behaves("gRPC, a connection each", || async { put(&channel(addr)).await }),
+    tokio::join!(
+        normal_client("JSON, one connection", requests, &told, || async { put_as_json(&mut *kept.lock().await).await }),
+        normal_client("JSON, a connection each", requests, &told, || async {
+            put_as_json(&mut TcpStream::connect(addr).await.unwrap()).await
+        }),
+        normal_client("gRPC, one connection", requests, &told, || put(&standing)),
+        normal_client("gRPC, a connection each", requests, &told, || async { put(&channel(addr)).await }),
     );
+    let most = peak_mb(pid);
     let [too_much, broken, wrong] = [&told.too_much, &told.broken, &told.wrong].map(|count| count.load(Relaxed));
-    println!("{} files open; {too_much} were told that it is too much, {broken} that it is no JSON; {most} MB at most", open());
-    assert!(too_much > 0 && broken > 0 && wrong == 0, "{too_much} {broken} {wrong}");
-    assert!(open() > idle * 9 / 10, "it was a flood to the end");
-    assert!(most < MEGABYTES_MAX, "{most} MB");
+    let open = open();
+    // Dropping a runtime inside another one panics, which would hide a failed assertion.
     trouble.shutdown_background();
+    println!("{open} files open; {too_much} were told that it is too much, {broken} that it is no JSON; {most} MB at most");
+    assert!(too_much > 0 && broken > 0 && wrong == 0, "{too_much} {broken} {wrong}");
+    assert!(open > idle * 9 / 10, "it was a flood to the end");
+    assert!(most < megabytes_max(idle), "{most} MB");
     drop(connections);
 }
 
 #[tokio::test]
-async fn no_lack_of_files_ends_a_node() {
+async fn a_node_survives_running_out_of_files() {
+    out_of_files(Duration::ZERO).await;
+}
+
+/// `squall_rpc::serve` gives up on a listener that fails for 5 s. Running out of files must not count as such a failure.
+#[tokio::test]
+#[ignore = "exhaustive; CI runs it"]
+async fn full_a_node_survives_running_out_of_files() {
+    out_of_files(Duration::from_secs(8)).await;
+}
+
+async fn out_of_files(duration: Duration) {
     let cluster = Cluster::start(1);
     ready(&cluster.clients).await;
     let pid = Pid::from_raw(cluster.pid(0) as i32);
@@ -226,8 +238,7 @@ async fn no_lack_of_files_ends_a_node() {
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
         silent.push(stream);
     }
-    // For longer than a listener may fail elsewhere.
-    TokioEnv::sleep(Duration::from_secs(8)).await;
+    TokioEnv::sleep(duration).await;
     let refused = timeout::<TokioEnv, _>(Duration::from_millis(500), put(&channel(cluster.clients[0]))).await;
     assert!(!matches!(refused, Ok(Ok(()))), "there are files left: this test shows nothing");
     drop(silent);

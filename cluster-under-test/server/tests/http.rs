@@ -11,13 +11,16 @@ use std::{
     time::Duration,
 };
 
-/// Sends bytes, and answers the status and what comes behind the head, until the server has no more or a moment has passed.
+/// Sends a request, and returns the status and the body. A stream never ends, so it is read until it has been silent for a second.
 fn raw(addr: SocketAddr, request: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(addr).unwrap();
-    stream.set_read_timeout(Some(Duration::from_millis(700))).unwrap();
+    stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
     stream.write_all(request.as_bytes()).unwrap();
-    let mut read = vec![];
-    // What lasts is cut off.
+    let mut read = vec![0];
+    stream.read_exact(&mut read).unwrap_or_else(|e| panic!("no response to {request}: {e}"));
+    if request.starts_with("POST /v3/watch ") {
+        stream.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
+    }
     let _ = stream.read_to_end(&mut read);
     let text = String::from_utf8_lossy(&read).into_owned();
     // 0: nothing was answered.
@@ -65,7 +68,7 @@ fn what_one_watch_says_keeps_its_order() {
 
 #[allow(clippy::disallowed_methods, reason = "a server that really runs takes real time to start")]
 fn ready(addr: SocketAddr) {
-    for _ in 0..300 {
+    for _ in 0..1200 {
         if TcpStream::connect(addr).is_ok() && ask(addr, "GET", "/health", "").0 == 200 {
             return;
         }
@@ -122,8 +125,9 @@ const SAME: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "needs etcd 3.4; set SQUALL_ETCD_34"]
 fn json_is_answered_as_etcd_answers_it() {
-    let Some(etcd) = program("etcd", "SQUALL_ETCD_34", "json_is_answered_as_etcd_answers_it") else { return };
+    let etcd = program("etcd", "SQUALL_ETCD_34");
     let (dir, ports) = (tempfile::tempdir().unwrap(), free_ports(2));
     let [client, peer] = [ports[0], ports[1]].map(|addr| format!("http://{addr}"));
     let theirs = Command::new(etcd)

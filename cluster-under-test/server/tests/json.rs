@@ -316,7 +316,7 @@ impl Both {
             if let Some(CreateRequest(create)) = &mut ask.request_union {
                 // A deletion there is gone from etcd's history, and not from ours.
                 let is_at_floor = create.start_revision == self.floor;
-                // See DIFFERENCES.md about a compaction at 0.
+                // See docs/reference/etcd-differences.md about a compaction at 0.
                 let is_below_all = self.floor == 0 && create.start_revision < 0;
                 // etcd looks at history 100 ms later; this one may be cancelled by then.
                 let is_known = create.watch_id != 0;
@@ -348,7 +348,7 @@ async fn same_watches(mut theirs: Watching, mut mine: Watching, last: &str) {
     // etcd answers that only where every watch of the stream has caught up.
     let progress = |watching: &mut Watching| watching.told.remove("progress").map_or(0, |(_, answers)| answers.len());
     let (mut by_theirs, mut by_mine) = (0, 0);
-    for _ in 0..100 {
+    for _ in 0..1000 {
         while theirs.heard(Duration::from_millis(20)).await {}
         while mine.heard(Duration::from_millis(20)).await {}
         by_theirs += progress(&mut theirs);
@@ -407,8 +407,9 @@ async fn compare(program: &Path, seed: u64, requests: usize) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
 async fn json_gets_the_same_answers_as_from_etcd() {
-    let Some(program) = program("etcd", "SQUALL_ETCD_35", "json_gets_the_same_answers_as_from_etcd") else { return };
+    let program = program("etcd", "SQUALL_ETCD_35");
     let asked = std::env::var("SQUALL_DIFFERENTIAL_JSON").unwrap_or_else(|_| "1x5000".to_string());
     let (seeds, requests) = asked.split_once('x').expect("SEEDSxREQUESTS");
     let (seeds, requests): (u64, usize) = (seeds.parse().unwrap(), requests.parse().unwrap());
@@ -420,7 +421,8 @@ async fn json_gets_the_same_answers_as_from_etcd() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
 async fn so_it_does_from_three_nodes_in_turn() {
-    let Some(program) = program("etcd", "SQUALL_ETCD_35", "so_it_does_from_three_nodes_in_turn") else { return };
+    let program = program("etcd", "SQUALL_ETCD_35");
     compare(&program, 0, 1000).await;
 }

@@ -27,7 +27,7 @@ async fn serves(cluster: &Cluster) {
 
 fn within<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
-    request.set_timeout(Duration::from_secs(5));
+    request.set_timeout(Duration::from_secs(30));
     request
 }
 

@@ -36,8 +36,8 @@ struct Etcd {
 }
 
 impl Etcd {
-    fn of(dir_variable: &str, test: &str) -> Option<Etcd> {
-        Some(Etcd { etcd: program("etcd", dir_variable, test)?, etcdctl: program("etcdctl", dir_variable, test)? })
+    fn of(dir_variable: &str) -> Etcd {
+        Etcd { etcd: program("etcd", dir_variable), etcdctl: program("etcdctl", dir_variable) }
     }
 
     /// What etcdctl prints; it must succeed.
@@ -231,15 +231,13 @@ async fn there_is_none_of_data_in_shards() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and etcdctl 3.4; set SQUALL_ETCD_34"]
 async fn an_etcd_3_4_goes_on_with_our_data() {
-    if let Some(etcd) = Etcd::of("SQUALL_ETCD_34", "an_etcd_3_4_goes_on_with_our_data") {
-        moves_to(etcd, 34).await;
-    }
+    moves_to(Etcd::of("SQUALL_ETCD_34"), 34).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and etcdctl 3.5; set SQUALL_ETCD_35"]
 async fn an_etcd_3_5_goes_on_with_our_data() {
-    if let Some(etcd) = Etcd::of("SQUALL_ETCD_35", "an_etcd_3_5_goes_on_with_our_data") {
-        moves_to(etcd, 35).await;
-    }
+    moves_to(Etcd::of("SQUALL_ETCD_35"), 35).await;
 }

@@ -205,7 +205,7 @@ mod tests {
 
     #[tokio::test]
     async fn it_is_asked_again_only_while_it_is_certain_that_nothing_happened() {
-        let (long, short) = (Duration::from_secs(10), Duration::from_millis(60));
+        let long = Duration::from_secs(3600);
         let not_leader = || Err(Status::failed_precondition("ours: not leader"));
         let reset = || Err(Status::unavailable("connection reset"));
         let of_the_past = || Err(Status::out_of_range("ours: the past is gone"));
@@ -218,8 +218,10 @@ mod tests {
             // It would be refused again, and another node would say the same.
             (true, long, vec![of_the_past(), Ok(1)], "failed", vec![0]),
             (true, long, vec![unhealthy(), Ok(1)], "ok", vec![0, 0]),
-            // All around, until time is up.
-            (false, short, vec![reset()], "failed", vec![0, 1, 2]),
+            // It goes through all nodes, and starts over.
+            (false, long, vec![reset(), reset(), reset(), Ok(1)], "ok", vec![0, 1, 2, 0]),
+            // No time is left for the pause before a retry.
+            (false, RETRY, vec![reset(), Ok(1)], "failed", vec![0]),
         ] {
             let mut client = client(0, patience, 0.0, answers);
             let ended = match client.persist(&Question(may_write)).await {
@@ -227,17 +229,23 @@ mod tests {
                 Err(Unanswered::Failed(_)) => "failed",
                 Err(Unanswered::Unknown(_)) => "unknown",
             };
-            let whom = client.stub.asked;
-            assert_eq!((ended, &whom[..asked.len().min(whom.len())]), (word, &asked[..]), "writes: {may_write}");
-            assert!(whom.len() == asked.len() || patience == short, "{whom:?}");
+            assert_eq!((ended, client.stub.asked), (word, asked), "writes: {may_write}");
         }
+    }
+
+    #[tokio::test]
+    async fn retries_stop_at_the_deadline() {
+        let mut client = client(0, 3 * RETRY, 0.0, vec![Err(Status::unavailable("connection reset"))]);
+        assert!(matches!(client.persist(&Question(false)).await, Err(Unanswered::Failed(_))));
+        // Only two pauses fit. A slow machine makes fewer attempts, never more.
+        assert!([0, 1, 2].starts_with(&client.stub.asked), "{:?}", client.stub.asked);
     }
 
     #[tokio::test]
     async fn it_is_asked_again_as_often_as_it_may_be() {
         let refused = Err(Status::failed_precondition("ours: not leader"));
         for (retries, asked) in [(0, vec![0]), (2, vec![0, 1, 2])] {
-            let mut client = client(0, Duration::from_secs(10), 0.0, vec![refused.clone()]);
+            let mut client = client(0, Duration::from_secs(3600), 0.0, vec![refused.clone()]);
             client.retries = Some(retries);
             assert!(matches!(client.persist(&Question(true)).await, Err(Unanswered::Failed(_))));
             assert_eq!(client.stub.asked, asked);
@@ -246,8 +254,8 @@ mod tests {
 
     #[tokio::test]
     async fn who_had_too_little_time_is_asked_first_the_next_time() {
-        // The first one takes most of the time.
-        let mut client = client(1, Duration::from_millis(200), 0.7, vec![Err(Status::deadline_exceeded("no answer"))]);
+        // The first node takes most of the time. If the machine is slow it takes all of it, with the same result.
+        let mut client = client(1, Duration::from_millis(500), 0.7, vec![Err(Status::deadline_exceeded("no answer"))]);
         assert!(matches!(client.persist(&Question(false)).await, Err(Unanswered::Failed(_))));
         // The first one had all of it, and the second one too little.
         assert_eq!(client.nodes.position(), 2);

@@ -5,16 +5,21 @@ use squall_env::{
     real::{RealDisk, RealNet, TokioEnv},
 };
 
-async fn bed() -> NetBed<RealNet> {
-    // A port that was just free and that nothing listens on: bound, read, dropped.
-    let closed = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-    NetBed { net: RealNet, addr: "127.0.0.1:0".parse().unwrap(), closed }
+/// The returned socket is bound but does not listen. It keeps the closed port from being assigned to another test.
+fn bed() -> (NetBed<RealNet>, tokio::net::TcpSocket) {
+    let addr = "127.0.0.1:0".parse().unwrap();
+    let reserved = tokio::net::TcpSocket::new_v4().unwrap();
+    reserved.bind(addr).unwrap();
+    (NetBed { net: RealNet, addr, closed: reserved.local_addr().unwrap() }, reserved)
 }
 
 macro_rules! on_sockets {
     ($($case:ident),*) => {$(
         #[tokio::test]
-        async fn $case() { conformance::$case::<TokioEnv>(bed().await).await }
+        async fn $case() {
+            let (bed, _reserved) = bed();
+            conformance::$case::<TokioEnv>(bed).await
+        }
     )*};
 }
 on_sockets!(

@@ -9,42 +9,37 @@ use squall_env::{Env, real::TokioEnv};
 use squall_rpc::{Channel, ChannelOptions};
 use std::{
     collections::BTreeMap,
-    net::{SocketAddr, TcpListener},
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::atomic::{AtomicU32, Ordering},
     time::Duration,
 };
 use tonic::Status;
 
-/// Ports that are free now. Each is given out once, and none is of those that the system gives to whoever connects: between now and the
-/// start of a server it would.
+/// Reserves loopback ports for the rest of this process.
+///
+/// Each port stays bound to a socket that never listens, so the kernel assigns it to no other test, process or outgoing connection, even
+/// while its server is down. Servers can still listen on it, because they set `SO_REUSEADDR` too.
 pub fn free_ports(count: usize) -> Vec<SocketAddr> {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    let first = std::process::id().wrapping_mul(61);
-    let mut ports = std::iter::repeat_with(|| 10_000 + (first.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % 20_000) as u16);
-    let mut free = || ports.find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()?.local_addr().ok());
-    (0..count).map(|_| free().expect("one of twenty thousand is free")).collect()
+    let reserve = |_| {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.set_reuseaddr(true).unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let addr = socket.local_addr().unwrap();
+        std::mem::forget(socket);
+        addr
+    };
+    (0..count).map(reserve).collect()
 }
 
-/// A program of etcd's that is there, in the version that the variable is named for: in the directory
-/// that the variable names, or on the PATH. Where it is not, the test says so and is skipped; with
-/// `SQUALL_REQUIRE_ETCD` set that is a failure.
-pub fn program(name: &str, dir_variable: &str, test: &str) -> Option<PathBuf> {
-    let named = std::env::var_os(dir_variable).map(|dir| PathBuf::from(dir).join(name));
-    let dirs = std::env::var_os("PATH").unwrap_or_default();
-    let found = match named {
-        Some(path) => path.is_file().then_some(path),
-        None => std::env::split_paths(&dirs).map(|dir| dir.join(name)).find(|path| path.is_file()),
-    };
-    // The versions answer differently.
+/// Finds `etcd` or `etcdctl` in the directory that `dir_variable` names or, if that is not set, on the `PATH`.
+///
+/// Panics if the program is missing, or is not of the version that the variable's name ends with.
+pub fn program(name: &str, dir_variable: &str) -> PathBuf {
     let version = if dir_variable.ends_with("34") { "3.4." } else { "3.5." };
-    let found = found.filter(|path| says_version(path, name, version));
-    if found.is_none() {
-        assert!(std::env::var_os("SQUALL_REQUIRE_ETCD").is_none(), "{test} needs {name} (on the PATH, or where {dir_variable} says)");
-        eprintln!("SKIPPED {test}: there is no {name} (on the PATH, or where {dir_variable} says)");
-    }
-    found
+    let dirs = std::env::var_os(dir_variable).or_else(|| std::env::var_os("PATH")).unwrap_or_default();
+    let found = std::env::split_paths(&dirs).map(|dir| dir.join(name)).find(|path| says_version(path, name, version));
+    found.unwrap_or_else(|| panic!("this test needs {name} {version}x, which is not in {dirs:?}: set {dir_variable} to its directory"))
 }
 
 fn says_version(path: &PathBuf, name: &str, version: &str) -> bool {
@@ -134,13 +129,13 @@ impl Cluster {
     /// Waits until a node ends by itself, and says how it did.
     pub async fn ended(&mut self, i: usize) -> std::process::ExitStatus {
         let mut process = self.running.remove(&i).unwrap();
-        for _ in 0..400 {
+        for _ in 0..1200 {
             if let Some(status) = process.0.try_wait().unwrap() {
                 return status;
             }
             TokioEnv::sleep(Duration::from_millis(50)).await;
         }
-        panic!("it goes on");
+        panic!("n{} did not exit within a minute", i + 1);
     }
 
     pub fn pid(&self, i: usize) -> u32 {
@@ -163,7 +158,9 @@ pub fn resident_mb(pid: u32) -> u64 {
 /// A channel to a server.
 pub fn channel(addr: SocketAddr) -> Channel<TokioEnv> {
     // etcd ends a connection that pings more often than every five seconds.
-    let options = ChannelOptions { ping_after: Duration::from_secs(30), ..Default::default() };
+    // The deadline only guards against a hang.
+    let options =
+        ChannelOptions { ping_after: Duration::from_secs(30), default_deadline: Some(Duration::from_secs(30)), ..Default::default() };
     Channel::new(squall_env::real::RealNet, addr, options)
 }
 
