@@ -1,18 +1,74 @@
-//! scenarios/README.md is what the code says, and every scenario and example in it runs.
+//! The scenario reference in `docs/reference/scenario/` is current and complete, and its examples run.
 
-use crate::support::parse;
-use crate::support::{ends, scenarios, squall};
+use crate::support::{ends, parse, scenarios, squall, text};
 use squall_etcd_model::checks::ALL as CHECKERS;
 use squall_history::View;
 use squall_judge::check_all;
+use squall_run::Pack;
 use squall_scenario::{faults, plan};
-use std::{fs, sync::Arc};
+use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
+
+/// Reads every file of a directory, by name.
+fn pages(dir: &Path) -> BTreeMap<String, String> {
+    let entries = fs::read_dir(dir).unwrap().map(Result::unwrap);
+    entries.map(|entry| (entry.file_name().into_string().unwrap(), fs::read_to_string(entry.path()).unwrap())).collect()
+}
+
+fn committed() -> BTreeMap<String, String> {
+    pages(&scenarios().join("../docs/reference/scenario"))
+}
 
 #[test]
-fn the_reference_in_the_repository_is_fresh() {
-    let fresh = ends(&squall(&scenarios(), &["list", "reference"]), 0);
-    let kept = fs::read_to_string(scenarios().join("README.md")).unwrap();
-    assert!(fresh == kept, "scenarios/README.md is stale: `squall list reference > scenarios/README.md`");
+fn the_committed_reference_is_current() {
+    let dir = tempfile::tempdir().unwrap();
+    ends(&squall(dir.path(), &["list", "reference", "--out", "new/pages"]), 0);
+    let (fresh, committed) = (pages(&dir.path().join("new/pages")), committed());
+    let obsolete: Vec<&String> = committed.keys().filter(|name| !fresh.contains_key(*name)).collect();
+    assert!(obsolete.is_empty(), "no longer generated; delete from docs/reference/scenario: {obsolete:?}");
+    let stale: Vec<&String> = fresh.keys().filter(|name| fresh.get(*name) != committed.get(*name)).collect();
+    assert!(stale.is_empty(), "{stale:?} are stale; run `cargo run -- list reference --out docs/reference/scenario`");
+}
+
+#[test]
+fn both_forms_of_the_reference_cover_the_whole_language() {
+    let etcd = squall_etcd::Etcd;
+    let parts = squall_scenario::parts().into_iter().map(|(path, _)| path).filter(|path| !path.is_empty());
+    let kinds = faults::REGISTRY.iter().map(|kind| kind.name).chain(etcd.workloads().iter().map(|kind| kind.name));
+    let mut expected: Vec<String> = parts.chain(kinds).map(|name| format!("# `{name}`\n")).collect();
+    expected.extend(etcd.bugs().iter().map(|bug| format!("| `{}` |", bug.name)));
+    expected.extend(etcd.failpoints().iter().map(|point| format!("| `{}` |", point.name)));
+    expected.extend(CHECKERS.iter().map(|checker| format!("| `{}` |", checker.name)));
+    for reference in [ends(&squall(&scenarios(), &["list", "reference"]), 0), committed().into_values().collect()] {
+        let missing: Vec<&String> = expected.iter().filter(|entry| !reference.contains(entry.as_str())).collect();
+        assert!(missing.is_empty(), "not in the reference: {missing:?}");
+        assert!(!reference.contains("{{"), "a placeholder was not replaced");
+    }
+}
+
+#[test]
+fn out_replaces_generated_pages_but_no_other_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let (readme, args) = (dir.path().join("README.md"), ["list", "reference", "--out", "."]);
+    fs::write(&readme, "# My project\n").unwrap();
+    let rejected = squall(dir.path(), &args);
+    ends(&rejected, 2);
+    assert!(text(&rejected.stderr).contains("README.md exists and is not a generated page"), "{}", text(&rejected.stderr));
+    assert_eq!(pages(dir.path()).into_values().collect::<Vec<_>>(), ["# My project\n"]);
+
+    fs::remove_file(&readme).unwrap();
+    ends(&squall(dir.path(), &args), 0);
+    let generated = fs::read_to_string(&readme).unwrap();
+    fs::write(&readme, format!("{generated}outdated\n")).unwrap();
+    ends(&squall(dir.path(), &args), 0);
+    assert_eq!(fs::read_to_string(&readme).unwrap(), generated);
+}
+
+#[test]
+fn out_is_rejected_for_other_topics() {
+    let dir = tempfile::tempdir().unwrap();
+    let rejected = squall(dir.path(), &["list", "faults", "--out", "pages"]);
+    ends(&rejected, 2);
+    assert!(text(&rejected.stderr).contains("only to `list reference`"), "{}", text(&rejected.stderr));
 }
 
 fn runs_valid(name: &str, text: &str, seed: u64) -> squall_run::Run {
@@ -27,12 +83,16 @@ fn runs_valid(name: &str, text: &str, seed: u64) -> squall_run::Run {
 
 #[test]
 fn every_scenario_in_the_reference_runs() {
-    let text = fs::read_to_string(scenarios().join("README.md")).unwrap();
-    let blocks: Vec<&str> = text.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap()).collect();
-    assert!(blocks.len() >= 4, "{}", blocks.len());
-    for (i, block) in blocks.iter().enumerate() {
-        runs_valid(&format!("block {}", i + 1), block, 1);
+    let mut count = 0;
+    for (name, page) in committed() {
+        let blocks = page.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+        // A block that is a list entry is the example of one fault or workload. Those are tested from their registries.
+        for (index, block) in blocks.filter(|block| !block.starts_with("- ")).enumerate() {
+            runs_valid(&format!("{name}, scenario {}", index + 1), block, 1);
+            count += 1;
+        }
     }
+    assert!(count >= 5, "found only {count} scenarios");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! `squall list`: what there is.
+//! `squall list`: prints the registries of faults, workloads, checkers and other names, or the scenario reference.
 
 use crate::{Exit, Systems, failure::Failure};
 use squall_history::Event;
@@ -6,7 +6,7 @@ use squall_judge::Checker;
 use squall_report::{Format, Kind, REGISTRY};
 use squall_run::Pack;
 use squall_scenario::{TARGET_WORDS, faults, language::Argument};
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 use tabled::{
     builder::Builder,
     settings::{Style, Width, object::Columns},
@@ -14,9 +14,12 @@ use tabled::{
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Of what
+    /// The topic to list
     #[arg(value_enum)]
     what: What,
+    /// With `reference`: write one Markdown file per topic into this directory instead of printing
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, clap::ValueEnum)]
@@ -31,21 +34,21 @@ enum What {
     Events,
     Failpoints,
     Formats,
-    /// All of the scenario language, as scenarios/README.md has it
+    /// The complete reference of the scenario language, in Markdown
     Reference,
 }
 
-/// What every fault has, whatever its kind.
-const WHEN: &str = "\
-Each fault of `faults` has one kind and one time:
+/// The keys that all kinds of fault share.
+const TRIGGERS: &str = "\
+Each entry of `faults` has one kind and one trigger:
   at: 3s            once, this long after the start
-  between: 3s..9s   once, at a random moment
-  every: 2s..6s     again and again, from one start to the next; `repeat: 3`: at most three times
+  between: 3s..9s   once, at a random time in the range
+  every: 2s..6s     repeatedly, with this interval between starts; `repeat: 3`: at most three times
   when: { event: leader-changed, count: 2, after: 5ms }
-                    after something happened for the second time; `repeat: 3`: up to three times
-with `within: 5s..10s`, `every` and `when` keep to that part of the run. It may have an `id`, which names
-it in reports and keeps its random choices when others change, and `as: victim`, so that another fault can
-say `target: { as: victim }` and mean the same ones.
+                    5 ms after the second occurrence of the event; `repeat: 3`: up to three times
+`within: 5s..10s` restricts `every` and `when` to that part of the run. `id` names a fault in reports and
+keeps its random choices stable when other faults are edited. `as: victim` names its target, so that a
+later fault can select the same nodes with `target: { as: victim }`.
 ";
 
 fn print(rows: Vec<[String; 2]>) {
@@ -61,19 +64,19 @@ fn print(rows: Vec<[String; 2]>) {
     );
 }
 
-/// The heading of what only one system has.
-fn of(pack: &Arc<dyn Pack>) -> String {
-    format!("Of the system `{}`:", pack.name())
+/// Returns the heading for the entries that belong to one system.
+fn heading(pack: &Arc<dyn Pack>) -> String {
+    format!("System `{}`:", pack.name())
 }
 
-/// What every system has, and what each has besides.
+/// Prints the entries that all systems share, then those of each system.
 fn by_system(systems: &Systems, general: Vec<[String; 2]>, own: impl Fn(&Arc<dyn Pack>) -> Vec<[String; 2]>) {
     if !general.is_empty() {
-        println!("Of any system:");
+        println!("All systems:");
         print(general);
     }
     for (pack, rows) in systems.all().iter().map(|pack| (pack, own(pack))).filter(|(_, rows)| !rows.is_empty()) {
-        println!("{}", of(pack));
+        println!("{}", heading(pack));
         print(rows);
     }
 }
@@ -83,17 +86,25 @@ fn row(name: &str, about: &str) -> [String; 2] {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+    if let Some(dir) = &args.out {
+        if !matches!(args.what, What::Reference) {
+            return Err(Failure::Usage("`--out` applies only to `list reference`".to_string()));
+        }
+        let count = crate::reference::write(systems, dir)?;
+        println!("Wrote {count} pages to {}", dir.display());
+        return Ok(Exit::Ok);
+    }
     match args.what {
         What::Systems => print(systems.all().iter().map(|s| row(s.name(), s.about())).collect()),
         What::Faults => {
-            println!("{WHEN}");
+            println!("{TRIGGERS}");
             for kind in faults::REGISTRY {
                 documented(kind.name, &kind.about(), &kind.arguments(), kind.example);
             }
         }
         What::Workloads => {
             for pack in systems.all().iter().filter(|pack| !pack.workloads().is_empty()) {
-                println!("{}\n", of(pack));
+                println!("{}\n", heading(pack));
                 pack.workloads().iter().for_each(|kind| documented(kind.name, &kind.about(), &kind.arguments(), kind.example));
             }
         }
@@ -111,27 +122,27 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             by_system(systems, general, |pack| pack.holder().map(|holder| row(holder.name, holder.about)).into_iter().collect());
         }
         What::Events => {
-            let told = |event: Event| row(event.name(), event.about());
-            let general = Event::ALL.iter().copied().map(told).collect();
-            by_system(systems, general, |pack| pack.events().iter().map(|own| told(own.event)).collect());
+            let event_row = |event: Event| row(event.name(), event.about());
+            let general = Event::ALL.iter().copied().map(event_row).collect();
+            by_system(systems, general, |pack| pack.events().iter().map(|own| event_row(own.event)).collect());
         }
         What::Failpoints => {
             by_system(systems, vec![], |pack| pack.failpoints().iter().map(|point| row(point.name, point.about)).collect());
         }
         What::Reference => print!("{}", crate::reference::text(systems)),
         What::Formats => {
-            println!("What --format NAME prints, and of what:\n");
+            println!("Formats for --format NAME, and the results that each can write:\n");
             print(REGISTRY.iter().map(|f| row(f.name, &format!("{}. Writes {}", f.about, writes(f)))).collect());
         }
     }
     Ok(Exit::Ok)
 }
 
-/// What a format can write, in words.
+/// Lists the kinds of result that a format can write, and the name of its file in a saved run.
 fn writes(format: &Format) -> String {
     let kinds: Vec<String> = Kind::ALL.iter().filter(|kind| format.can_write(**kind).is_ok()).map(Kind::to_string).collect();
-    let kept = format.kept_as().map_or(String::new(), |(file, _)| format!("; kept as {file}"));
-    format!("{}{kept}", kinds.join(", "))
+    let saved = format.kept_as().map_or(String::new(), |(file, _)| format!("; saved as {file}"));
+    format!("{}{saved}", kinds.join(", "))
 }
 
 fn documented(name: &str, about: &str, args: &[Argument], example: &str) {
