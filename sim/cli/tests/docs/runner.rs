@@ -1,0 +1,158 @@
+//! Runs the commands of every page and compares their exit codes and output with the page.
+
+use super::{
+    markdown::Page,
+    pattern::first_mismatch,
+    repository::{Problem, Repository, assert_none, assert_reported},
+    shell::{Outcome, Shell},
+    steps::{Step, steps},
+};
+use std::{fs, process::Command, sync::Mutex, thread, time::Duration};
+
+/// A guard against hangs, not a performance check: a page should need a few seconds.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The number of lines of each output stream that a failure shows.
+const LINES_SHOWN: usize = 80;
+
+fn run_page(page: &Page, mut shell: Shell, timeout: Duration) -> Vec<Problem> {
+    let steps = steps(page);
+    let mut problems = Vec::new();
+    for (step, outcome) in steps.iter().zip(shell.run(&steps, timeout)) {
+        let (line, action, exit_code, expected) = match step {
+            Step::Write { line, path, .. } => (*line, format!("write {path}"), 0, Vec::new()),
+            Step::Run(run) => {
+                let expected = run.output.iter().map(|line| shell.ports.replace(line)).collect();
+                (run.line, format!("$ {}", run.source), run.exit_code, expected)
+            }
+        };
+        if let Some(difference) = difference(exit_code, &expected, &outcome, timeout) {
+            let streams = [("expected output", &expected.join("\n")), ("actual output", &outcome.stdout), ("stderr", &outcome.stderr)];
+            let details: String = streams.iter().map(|(name, text)| section(name, text)).collect();
+            problems.push(Problem::new(&page.path, line, format!("{difference}\n  {action}\n{details}")));
+        }
+    }
+    problems
+}
+
+/// Describes how `outcome` differs from what the page shows.
+fn difference(exit_code: i32, expected: &[String], outcome: &Outcome, timeout: Duration) -> Option<String> {
+    match outcome.exit_code {
+        None => Some(format!("did not finish: the shell exited, or the page ran for more than {timeout:?}")),
+        Some(actual) if actual != exit_code => Some(format!("exit code {actual}, expected {exit_code}")),
+        Some(_) if expected.is_empty() => None,
+        Some(_) => first_mismatch(expected, &outcome.stdout).map(|index| match expected.get(index) {
+            Some(line) => format!("output does not match at {line:?}"),
+            None => "output has more lines than expected".to_string(),
+        }),
+    }
+}
+
+fn section(name: &str, text: &str) -> String {
+    let shown: String = text.lines().take(LINES_SHOWN).map(|line| format!("    |{line}\n")).collect();
+    match text.lines().count() {
+        0 => String::new(),
+        count if count > LINES_SHOWN => format!("  {name} (first {LINES_SHOWN} of {count} lines):\n{shown}"),
+        _ => format!("  {name}:\n{shown}"),
+    }
+}
+
+#[test]
+fn commands_behave_as_documented() {
+    let filter = std::env::var("SQUALL_DOCS").unwrap_or_default();
+    let mut pages = Repository::checkout().manual();
+    pages.retain(|page| !steps(page).is_empty());
+    let parts: Vec<&str> = filter.split(',').collect();
+    for part in &parts {
+        assert!(pages.iter().any(|page| page.path.contains(part)), "no page with commands matches SQUALL_DOCS={part}");
+    }
+    pages.retain(|page| parts.iter().any(|part| page.path.contains(part)));
+
+    let (queue, problems) = (Mutex::new(pages.iter()), Mutex::new(Vec::new()));
+    let next = || queue.lock().unwrap().next();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(2, usize::from) {
+            scope.spawn(|| {
+                while let Some(page) = next() {
+                    let found = run_page(page, Shell::with_squall(), PAGE_TIMEOUT);
+                    problems.lock().unwrap().extend(found);
+                }
+            });
+        }
+    });
+    assert_none(problems.into_inner().unwrap());
+}
+
+fn run_source(source: &str) -> Vec<Problem> {
+    run_page(&Page::parse("p.md", source), Shell::bare(), PAGE_TIMEOUT)
+}
+
+#[test]
+fn blocks_share_one_shell_and_titled_blocks_become_files() {
+    let source = r#"
+```console
+$ mkdir project && cd project && name=world
+$ echo hello \
+    "$name"
+hello w...
+
+$ false  # exits 1
+$ echo $?
+1
+$ echo not compared
+```
+
+```yaml title="conf/a.yaml"
+listen: 127.0.0.1:2379
+```
+
+```console
+$ cat ../project/conf/a.yaml
+listen: 127.0.0.1:2379
+$ grep -c :2379 conf/a.yaml  # exits 1
+0
+```
+"#;
+    assert_eq!(steps(&Page::parse("p.md", source)).len(), 8);
+    assert_none(run_source(source));
+}
+
+#[test]
+fn wrong_output_is_reported_with_both_versions() {
+    let problems = run_source("```console\n$ echo actual\nexpected\n$ echo only-stderr >&2\nonly-stderr\n$ seq 2\n1\n```\n");
+    let first = "p.md:2: output does not match at \"expected\"\n  $ echo actual\n  expected output:\n    |expected\n  actual output:\n    |actual\n";
+    assert_reported(&problems, &[first, "p.md:4: output does not match", "p.md:6: output has more lines"]);
+}
+
+#[test]
+fn wrong_exit_codes_are_reported() {
+    let problems = run_source("```console\n$ false\n$ true # exits 1\n$ (exit 2) # exits 1\n$ echo 'unclosed\n$ exit 0\n$ true\n```\n");
+    assert_reported(
+        &problems,
+        &[
+            "p.md:2: exit code 1, expected 0",
+            "p.md:3: exit code 0, expected 1",
+            "p.md:4: exit code 2, expected 1",
+            "p.md:5: exit code",
+            "p.md:6: did not finish",
+        ],
+    );
+}
+
+#[test]
+fn a_page_that_hangs_is_stopped() {
+    let page = Page::parse("p.md", "```console\n$ sleep 600\n$ true\n```\n");
+    assert_reported(&run_page(&page, Shell::bare(), Duration::from_millis(200)), &["p.md:2: did not finish"]);
+}
+
+#[test]
+fn background_jobs_are_stopped_at_the_end_of_the_page() {
+    let dir = tempfile::tempdir().unwrap();
+    let fifo = dir.path().join("fifo");
+    assert!(Command::new("mkfifo").arg(&fifo).status().unwrap().success());
+    let source = format!("```console\n$ trap - EXIT; exec 3>'{}'\n$ (sleep 120; echo survived >&3) &\n```\n", fifo.display());
+    // Reading ends when the last process that has the pipe open is gone.
+    let reader = thread::spawn(move || fs::read_to_string(fifo).unwrap());
+    assert_none(run_source(&source));
+    assert_eq!(reader.join().unwrap(), "");
+}

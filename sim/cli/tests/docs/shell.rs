@@ -1,0 +1,141 @@
+//! Runs the steps of one page in one bash process, in a temporary directory.
+
+use super::{ports::Ports, steps::Step};
+use crate::support::{binary, ends, squall};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
+use std::{
+    fs,
+    os::unix::{
+        fs::{PermissionsExt, symlink},
+        process::CommandExt,
+    },
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    sync::mpsc,
+    thread,
+    time::Duration,
+};
+use tempfile::TempDir;
+
+/// Sources `N.sh` for each step and records its output and exit code. A step sees the previous one's exit code in `$?`.
+/// The trap stops background jobs even if the test program itself is interrupted.
+const DRIVER: &str = r#"
+trap '((BASHPID == $$)) && kill -KILL 0' EXIT
+docs_dir=$1 docs_count=$2 docs_code=0
+set --
+for ((docs_step = 0; docs_step < docs_count; docs_step++)); do
+    (exit "$docs_code")
+    source "$docs_dir/$docs_step.sh" >"$docs_dir/$docs_step.out" 2>"$docs_dir/$docs_step.err"
+    docs_code=$?
+    echo "$docs_code" >"$docs_dir/$docs_step.code"
+done
+"#;
+
+/// Stands in for cargo. The harness gets the `argv[0]` that it has in a project made by `squall init`.
+const CARGO: &str = r#"#!/usr/bin/env bash
+if [[ ${1-} != harness ]]; then
+    echo "the docs test runs only 'cargo harness'; put <!-- run by: .ci/stages/NAME.sh --> before this block" >&2
+    exit 127
+fi
+exec -a harness/target/release/harness "$(dirname "$0")/../ledger" "${@:2}"
+"#;
+
+/// The result of one step.
+pub struct Outcome {
+    /// `None` if the step did not finish: the page timed out, or the shell exited.
+    pub exit_code: Option<i32>,
+    pub stdout: String,
+    pub stderr: String,
+}
+
+/// A temporary directory with `work/` (where the page runs), `bin/` (first on its `PATH`), `home/` and `steps/`.
+pub struct Shell {
+    dir: TempDir,
+    pub ports: Ports,
+}
+
+impl Shell {
+    /// Creates a shell with an empty working directory and without Squall's programs.
+    pub fn bare() -> Shell {
+        let dir = tempfile::tempdir().unwrap();
+        for name in ["work", "bin", "home", "steps"] {
+            fs::create_dir(dir.path().join(name)).unwrap();
+        }
+        Shell { dir, ports: Ports::default() }
+    }
+
+    /// Creates the environment that the manual assumes: the programs are installed and `squall examples` has run.
+    pub fn with_squall() -> Shell {
+        let shell = Shell::bare();
+        for name in ["squall", "squall-node", "squall-ctl"] {
+            symlink(built(name), shell.path("bin").join(name)).unwrap();
+        }
+        symlink(built("examples/ledger"), shell.path("ledger")).unwrap();
+        fs::write(shell.path("bin/cargo"), CARGO).unwrap();
+        fs::set_permissions(shell.path("bin/cargo"), fs::Permissions::from_mode(0o755)).unwrap();
+        ends(&squall(&shell.path("work"), &["examples"]), 0);
+        shell
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    /// Runs the steps and then kills every process that they started. Returns an outcome for each step that was reached.
+    pub fn run(&mut self, steps: &[Step], timeout: Duration) -> Vec<Outcome> {
+        let dir = self.path("steps");
+        let file = |index: usize, extension: &str| dir.join(format!("{index}.{extension}"));
+        for (index, step) in steps.iter().enumerate() {
+            let source = match step {
+                Step::Run(invocation) => self.ports.replace(&invocation.source),
+                Step::Write { path, content, .. } => {
+                    fs::write(file(index, "content"), self.ports.replace(content)).unwrap();
+                    let path = format!("'./{}'", path.replace('\'', r"'\''"));
+                    format!(r#"mkdir -p "$(dirname {path})" && cat "$docs_dir/{index}.content" >{path}"#)
+                }
+            };
+            fs::write(file(index, "sh"), source + "\n").unwrap();
+        }
+
+        let mut bash = Command::new("bash");
+        bash.args(["-c", DRIVER, "bash"]).arg(&dir).arg(steps.len().to_string()).current_dir(self.path("work"));
+        // Variables of the developer's shell or of a CI service must not change the output.
+        bash.env_clear().env("HOME", self.path("home")).env("TMPDIR", self.path("home")).env("LC_ALL", "C.UTF-8");
+        bash.env("PATH", format!("{}:{}", self.path("bin").display(), std::env::var("PATH").unwrap()));
+        run_process_group(bash, timeout);
+
+        let read = |index, extension| fs::read(file(index, extension)).ok().map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let mut outcomes: Vec<Outcome> = Vec::new();
+        for index in 0..steps.len() {
+            let exit_code = read(index, "code").and_then(|code| code.trim().parse().ok());
+            let [stdout, stderr] = ["out", "err"].map(|extension| read(index, extension).unwrap_or_default());
+            outcomes.push(Outcome { exit_code, stdout, stderr });
+            if exit_code.is_none() {
+                break;
+            }
+        }
+        outcomes
+    }
+}
+
+/// Runs `command` as the leader of a new process group, and kills the group when the leader exits or the time is up.
+fn run_process_group(mut command: Command, timeout: Duration) {
+    command.process_group(0).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    let mut leader = command.spawn().expect("bash is installed");
+    let pid = Pid::from_child(&leader);
+    let (exited, on_exit) = mpsc::channel();
+    thread::scope(|scope| {
+        // NOWAIT leaves the leader unreaped, so its id cannot belong to another group when the signal is sent.
+        scope.spawn(move || exited.send(waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT).is_ok()));
+        _ = on_exit.recv_timeout(timeout);
+        _ = kill_process_group(pid, Signal::KILL);
+    });
+    leader.wait().unwrap();
+}
+
+/// Returns the path of a program that Cargo builds into the same directory as `squall`.
+fn built(name: &str) -> PathBuf {
+    let path = binary().parent().unwrap_or(Path::new(".")).join(name);
+    assert!(path.is_file(), "{} is missing: the docs test needs the programs that `cargo test --workspace` builds", path.display());
+    path
+}
