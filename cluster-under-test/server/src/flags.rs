@@ -6,6 +6,7 @@ use crate::{
     metrics::Metrics,
     net::{ServerEnv, ServerNet},
     tls::{Tls, TlsError, TlsFiles},
+    urls::{with_scheme, without_scheme},
 };
 use clap::{Parser, ValueEnum};
 use sha2::{Digest, Sha256};
@@ -158,6 +159,9 @@ pub struct Setup {
     pub metrics: Arc<Metrics>,
 }
 
+/// A member's id, its cluster's id, and the peer URLs of the founding members by id.
+type Founded = (u64, u64, BTreeMap<u64, String>);
+
 fn flag(flag: &'static str) -> impl Fn(String) -> SetupError {
     move |why| SetupError::Flag { flag, why }
 }
@@ -174,14 +178,28 @@ fn id(parts: &[&str]) -> u64 {
 }
 
 impl Flags {
-    fn initial_cluster(&self) -> Result<BTreeMap<String, String>, SetupError> {
+    /// Completes URLs given as `host:port`, with a deprecation warning.
+    fn urls(&self, flag: &str, given: &str) -> String {
+        let urls = with_scheme(given, self.scheme());
+        if urls != given {
+            tracing::warn!("--{flag}: an address without a scheme is deprecated; write {urls}");
+        }
+        urls
+    }
+
+    fn scheme(&self) -> &'static str {
+        if self.cert.is_some() { "https://" } else { "http://" }
+    }
+
+    /// Every member's peer URLs, by name, after `spell` was applied to each.
+    fn initial_cluster(&self, spell: impl Fn(&str) -> String) -> Result<BTreeMap<String, String>, SetupError> {
         let wrong = flag("initial-cluster");
         let text = self.initial_cluster.clone().unwrap_or_else(|| format!("{}={}", self.name, self.listen_peer));
         let mut members: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for part in text.split(',') {
             let (name, url) = part.split_once('=').ok_or_else(|| wrong(format!("{part:?} is not NAME=URL")))?;
-            url_addr(url).map_err(&wrong)?;
-            members.entry(name.to_string()).or_default().push(url.to_string());
+            url_addr(&with_scheme(url, self.scheme())).map_err(&wrong)?;
+            members.entry(name.to_string()).or_default().push(spell(url));
         }
         // A member may have several URLs; etcd sorts them.
         Ok(members
@@ -196,7 +214,22 @@ impl Flags {
     }
 
     fn listen(&self, name: &'static str, url: &str) -> Result<SocketAddr, SetupError> {
-        url_addr(url).map_err(flag(name))
+        url_addr(&self.urls(name, url)).map_err(flag(name))
+    }
+
+    /// This member's id, the cluster's id and every member's URLs by id, in a cluster founded by these members. `stored` holds the first
+    /// two as the data directory has them.
+    fn founded(&self, cluster: &BTreeMap<String, String>, stored: Option<(u64, u64)>) -> Result<Founded, SetupError> {
+        let token = self.initial_cluster_token.as_str();
+        let derive = |spelled: &BTreeMap<String, String>| -> Founded {
+            let hashed: BTreeMap<u64, &str> = spelled.values().map(|urls| (id(&[token, urls]), urls.as_str())).collect();
+            let whole: Vec<&str> = std::iter::once(token).chain(hashed.into_values()).collect();
+            let members = spelled.iter().map(|(name, urls)| (id(&[token, urls]), cluster[name].clone())).collect();
+            (id(&[token, &spelled[&self.name]]), id(&whole), members)
+        };
+        // Release 1657bdb hashed `host:port` as written. A cluster founded that way keeps its ids, also once the flags have a scheme.
+        let older = [self.initial_cluster(str::to_string)?, self.initial_cluster(without_scheme)?];
+        Ok(older.iter().map(derive).find(|(member, cluster, _)| stored == Some((*member, *cluster))).unwrap_or_else(|| derive(cluster)))
     }
 
     /// Where the data is kept.
@@ -225,7 +258,10 @@ impl Flags {
         if self.snapshot_count == 0 {
             return Err(flag("snapshot-count")("must be at least 1".to_string()));
         }
-        let cluster = self.initial_cluster()?;
+        let cluster = self.initial_cluster(|url| match self.initial_cluster {
+            Some(_) => self.urls("initial-cluster", url),
+            None => with_scheme(url, self.scheme()),
+        })?;
         let Some(urls) = cluster.get(&self.name) else {
             let known = cluster.keys().cloned().collect::<Vec<_>>().join(", ");
             return Err(SetupError::UnknownMember { name: self.name.clone(), known });
@@ -236,15 +272,8 @@ impl Flags {
         let disk = ServerDisk::new(RealDisk::open(&dir).map_err(|e| SetupError::DataDir(dir.clone(), e))?, metrics.clone());
         let known = read_identity::<ServerEnv>(&disk).await.map_err(|e| SetupError::DataDir(dir, e))?;
 
-        let founded = || {
-            let members: BTreeMap<u64, String> =
-                cluster.values().map(|urls| (id(&[&self.initial_cluster_token, urls]), urls.clone())).collect();
-            let whole: Vec<&str> =
-                std::iter::once(self.initial_cluster_token.as_str()).chain(members.values().map(String::as_str)).collect();
-            (id(&[&self.initial_cluster_token, urls]), id(&whole), members)
-        };
         let (member_id, cluster_id, members) = match (self.initial_cluster_state, known) {
-            (State::New, _) => founded(),
+            (State::New, known) => self.founded(&cluster, known.map(|known| (known.member_id, known.cluster_id)))?,
             (State::Existing, Some(known)) => (known.member_id, known.cluster_id, [(known.member_id, urls.clone())].into()),
             (State::Existing, None) => {
                 let (reply, mine) = self.ask_who_i_am(&net, &cluster, urls).await?;
@@ -252,6 +281,10 @@ impl Flags {
             }
         };
         let election = Duration::from_millis(self.election_ms);
+        let client_urls = match &self.advertise_client {
+            Some(urls) => self.urls("advertise-client", urls),
+            None => with_scheme(&self.listen_client, self.scheme()),
+        };
         let config = NodeConfig {
             name: self.name.clone(),
             cluster_id,
@@ -259,7 +292,7 @@ impl Flags {
             founding: self.initial_cluster_state == State::New,
             listen_peers: self.listen("listen-peer", &self.listen_peer)?,
             listen_clients: self.listen("listen-client", &self.listen_client)?,
-            client_urls: self.advertise_client.as_ref().unwrap_or(&self.listen_client).split(',').map(str::to_string).collect(),
+            client_urls: client_urls.split(',').map(str::to_string).collect(),
             heartbeat: Duration::from_millis(self.heartbeat_ms),
             election_timeout_min: election,
             election_timeout_max: 2 * election,
@@ -310,5 +343,35 @@ impl Flags {
             true => Err(SetupError::NotAdded { peers, url: urls.to_string(), name: self.name.clone() }),
             false => Err(SetupError::Nobody { peers, why }),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn founded(members: &str, stored: Option<(u64, u64)>) -> Founded {
+        let flags = Flags::parse_from(["squall-node", "--name", "a", "--initial-cluster", members]);
+        flags.founded(&flags.initial_cluster(|url| with_scheme(url, "http://")).unwrap(), stored).unwrap()
+    }
+
+    const BARE: &str = "a=127.0.0.1:1,b=127.0.0.1:2";
+    const FULL: &str = "a=http://127.0.0.1:1,b=http://127.0.0.1:2";
+
+    #[test]
+    fn a_new_cluster_has_the_same_ids_with_and_without_a_scheme() {
+        assert_eq!(founded(BARE, None), founded(FULL, None));
+    }
+
+    #[test]
+    fn a_cluster_founded_without_a_scheme_by_1657bdb_keeps_its_ids() {
+        let mut members = ["127.0.0.1:1", "127.0.0.1:2"].map(|url| (id(&["squall-cluster", url]), url));
+        let member = members[0].0;
+        members.sort_unstable();
+        let cluster = id(&["squall-cluster", members[0].1, members[1].1]);
+        let expected = (member, cluster, members.iter().map(|(id, url)| (*id, format!("http://{url}"))).collect());
+        assert_eq!(founded(BARE, Some((member, cluster))), expected);
+        assert_eq!(founded(FULL, Some((member, cluster))), expected);
+        assert_eq!(founded(BARE, Some((member, 7))), founded(FULL, None), "another cluster's directory lends no ids");
     }
 }

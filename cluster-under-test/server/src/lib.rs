@@ -13,6 +13,7 @@ mod net;
 mod places;
 mod stream;
 mod tls;
+mod urls;
 
 pub use disk::{ServerDisk, ServerFile};
 pub use flags::{Flags, LogFormat, Setup, SetupError, State};
