@@ -29,12 +29,11 @@ impl TypedValueParser for FormatOf {
         let text = value.to_string_lossy();
         let wrong = |why: String| command.clone().error(ErrorKind::InvalidValue, why);
         if let Some(format) = Format::named(&text) {
-            let exports = if self.0 == Kind::Check && EXPORTS.contains(&&*text) {
-                format!("; for the history itself write `--export {text}`")
-            } else {
-                String::new()
-            };
-            return format.can_write(self.0).map(|()| format).map_err(|e| wrong(format!("{e}{exports}")));
+            // `check --format edn` is a deprecated spelling of `check --export edn`. The help does not list it.
+            if self.0 == Kind::Check && EXPORTS.contains(&format.name) {
+                return Ok(format);
+            }
+            return format.can_write(self.0).map(|()| format).map_err(|e| wrong(e.to_string()));
         }
         // It says what there is, and what is nearly the same.
         let name = PossibleValuesParser::new(self.names()).parse_ref(command, arg, value)?;

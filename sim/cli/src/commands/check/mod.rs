@@ -1,5 +1,6 @@
 //! `squall check`: judges a history that somebody recorded, ours or another tool's.
 
+mod deprecated;
 mod limits;
 mod render;
 mod source;
@@ -141,6 +142,7 @@ fn lock(so_far: &Shared) -> MutexGuard<'_, SoFar> {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+    let args = &deprecated::upgraded(args)?;
     // Models that only histories of one system have.
     let own = || systems.all().iter().filter_map(|pack| pack.model());
     if let Some(model) = &args.model

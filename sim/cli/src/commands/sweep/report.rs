@@ -20,7 +20,7 @@ pub(crate) struct Output {
     #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Sweep))]
     format: &'static Format,
     /// Short for --format wide: more columns
-    #[arg(long, conflicts_with_all = ["format", "json"])]
+    #[arg(long, conflicts_with = "format")]
     wide: bool,
     /// Short for --format json: one object for the sweep
     #[arg(long, conflicts_with = "format")]
@@ -46,8 +46,8 @@ pub(super) fn write_page(sweep: &Sweep, dir: &Path) -> Result<(), Failure> {
 /// Prints the report, and writes it where else it is asked for.
 pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Failure> {
     let format = match (args.wide, args.json) {
-        (true, _) => Format::WIDE,
         (_, true) => Format::JSON,
+        (true, _) => Format::WIDE,
         _ => args.format,
     };
     let text = format.sweep(sweep)?;
