@@ -6,10 +6,12 @@
 
 mod asked;
 mod checks;
+mod kv;
 #[cfg(test)]
 mod tests;
 
 pub use asked::{Ask, Ticket};
+pub use kv::PrimaryBackupKv;
 
 use asked::{DIALECT, WORKLOADS};
 use squall_client::{Nodes, Retrying, Stub, within};

@@ -10,6 +10,7 @@ mod misfit;
 mod names;
 mod phases;
 mod read;
+mod renamed;
 mod scenario;
 mod schedule;
 mod swarm;

@@ -8,6 +8,7 @@ use super::{
     misfit::{self, Bounds},
     names::{Names, Placed},
     phases,
+    renamed::with_current_system,
     scenario::Scenario,
     schedule::ScheduledFault,
 };
@@ -22,15 +23,16 @@ use std::{sync::Arc, time::Duration};
 
 /// Reads a scenario, or a plan.
 pub(crate) fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result<Scenario, Diagnostics> {
-    let mut decoder = Decoder { scope: Scope { vocabulary: vocabulary.clone(), service: None }, ..Decoder::default() };
-    let read = match parse_tree(source) {
-        Ok(tree) => read(&mut decoder, &tree),
-        Err(mistake) => decoder.wrong(mistake),
+    let decode = |tree: &Node| {
+        let mut decoder = Decoder { scope: Scope { vocabulary: vocabulary.clone(), service: None }, ..Decoder::default() };
+        read(&mut decoder, tree).filter(|_| decoder.mistakes.is_empty()).ok_or(decoder.mistakes)
     };
-    match read {
-        Some(scenario) if decoder.mistakes.is_empty() => Ok(scenario),
-        _ => Err(Diagnostics::new(name, source, decoder.mistakes)),
-    }
+    let tree = parse_tree(source).map_err(|mistake| Diagnostics::new(name, source, vec![mistake]))?;
+    // A document that is invalid for the system it names may predate that system. If it is invalid either way, the errors refer to the
+    // system that has the name today.
+    decode(&tree).or_else(|mistakes| {
+        with_current_system(&tree).and_then(|tree| decode(&tree).ok()).ok_or_else(|| Diagnostics::new(name, source, mistakes))
+    })
 }
 
 /// The system that this document names, or the one of who names none; `None` where there is no such system.

@@ -99,6 +99,7 @@ pub type Decoder = yaml::Decoder<Scope>;
 pub(crate) type ReadWorkload = dyn Fn(&mut Decoder, &Node) -> Option<Box<dyn Workload>> + Send + Sync;
 
 /// A kind of workload, in the registry.
+#[derive(Clone, Copy)]
 pub struct WorkloadKind {
     /// The key under which it is written.
     pub name: &'static str,

@@ -1,0 +1,17 @@
+//! Systems whose name was later given to a different system.
+
+use crate::yaml::{Kind, Node};
+
+/// The name in release 1657bdb, and the current name.
+const RENAMED: [(&str, &str); 1] = [("primary-backup", "primary-backup-kv")];
+
+/// Returns the document with the current name of its system, or `None` if the system was never renamed.
+pub(super) fn with_current_system(document: &Node) -> Option<Node> {
+    let mut document = document.clone();
+    let Kind::Map(entries) = &mut document.kind else { return None };
+    let is = |node: &Node, text: &str| matches!(&node.kind, Kind::Scalar(scalar) if scalar == text);
+    let (_, system) = entries.iter_mut().find(|(key, _)| is(key, "system"))?;
+    let (_, current) = RENAMED.iter().find(|(old, _)| is(system, old))?;
+    system.kind = Kind::Scalar((*current).to_string());
+    Some(document)
+}
