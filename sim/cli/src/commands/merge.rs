@@ -6,6 +6,7 @@ use crate::{
     bundle::unzip,
     commands::sweep::{
         item::{Item, expected, items},
+        legacy,
         report::{Output, exit, report, small},
         state::{Asked, record, record_files},
     },
@@ -67,9 +68,6 @@ fn find(dir: &Path, depth: u32, into: &mut Vec<PathBuf>) -> Result<(), Failure> 
 impl Part {
     fn read(dir: PathBuf) -> Result<Part, Failure> {
         let (asked, files) = (Asked::read(&dir)?, record_files(&dir)?);
-        if asked.scenarios.is_empty() {
-            return Err(Failure::Usage(format!("{} is of an older squall, which did not say what it was to run", dir.display())));
-        }
         let mut first = String::new();
         if let Some(file) = files.first() {
             let opened = fs::File::open(file).map_err(Failure::io(file))?;
@@ -91,10 +89,23 @@ impl Part {
     }
 }
 
+/// Gives the parts written by release 1657bdb, which list no scenarios, those of an earlier merge or those that their records imply.
+fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Failure> {
+    let scenarios = match parts.iter().find(|part| !part.asked.scenarios.is_empty()) {
+        Some(part) => part.asked.scenarios.clone(),
+        None => legacy::infer_scenarios(&parts[0].asked, &parts.iter().flat_map(|part| part.files.clone()).collect::<Vec<_>>())?,
+    };
+    parts.iter_mut().filter(|part| part.asked.scenarios.is_empty()).for_each(|part| part.asked.scenarios.clone_from(&scenarios));
+    Ok(())
+}
+
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     let (mut found, mut unpacked): (Vec<PathBuf>, Vec<TempDir>) = Default::default();
     for given in &args.parts {
-        let dir = if given.is_dir() {
+        let dir = if given.is_dir() && given.ancestors().any(Path::is_symlink) {
+            // `latest` is about to point at the directory that this command creates.
+            fs::canonicalize(given).map_err(Failure::io(given))?
+        } else if given.is_dir() {
             given.clone()
         } else {
             unpacked.push(unzip(given)?);
@@ -108,6 +119,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     }
     let mut parts = found.into_iter().map(Part::read).collect::<Result<Vec<_>, _>>()?;
     parts.sort_by(|a, b| (a.asked.shard, &a.first).cmp(&(b.asked.shard, &b.first)));
+    complete_legacy_parts(&mut parts)?;
     let one = &parts[0];
     if let Some((other, what)) = parts.iter().find_map(|part| Some((part, part.differs(one)?))) {
         return Err(Failure::Usage(format!(
@@ -184,6 +196,9 @@ fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Re
         let (over, batches) = sync_channel::<Batch>(4);
         let reads = scope.spawn(move || part.files.iter().try_for_each(|file| read(file, &over)));
         for (mut line, mut record) in batches.iter().flatten() {
+            if legacy::upgrade(&mut record, &part.asked.scenarios) {
+                line = record.to_line().into_bytes();
+            }
             if let Some(moved) = kept_here(&record, part, dir)? {
                 line = with_kept(&line, &moved)?;
                 record.kept = Some(moved);

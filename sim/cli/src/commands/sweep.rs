@@ -2,6 +2,7 @@
 
 mod args;
 pub(crate) mod item;
+pub(crate) mod legacy;
 mod part;
 pub(crate) mod report;
 mod running;

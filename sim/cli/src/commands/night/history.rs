@@ -89,6 +89,12 @@ fn append(path: &Path, line: &NightLine) -> Result<(), Failure> {
     file.write_all(line.as_bytes()).map_err(Failure::io(path))
 }
 
+/// When a file was last written, in milliseconds since 1970.
+fn modified_ms(path: &Path) -> Option<u64> {
+    let since_epoch = fs::metadata(path).ok()?.modified().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+    u64::try_from(since_epoch.as_millis()).ok()
+}
+
 pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
     let known = if args.nights.exists() { read(std::slice::from_ref(&args.nights))?.0 } else { vec![] };
     for given in &args.sweeps {
@@ -105,7 +111,12 @@ pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
         if night.scenarios.is_empty() {
             return Err(Failure::Usage(format!("{}: nothing was run in it", dir.display())));
         }
-        if known.iter().any(|other| (other.at, &other.digest) == (night.at, &night.digest)) {
+        // Records of release 1657bdb have no timestamp. The file's is the best substitute, but a copy has a different one.
+        let is_undated = night.at == 0;
+        if is_undated {
+            night.at = modified_ms(&dir.join("sweep.json")).unwrap_or(0);
+        }
+        if known.iter().any(|other| other.digest == night.digest && (is_undated || other.at == night.at)) {
             eprintln!("{} is in {} already", dir.display(), args.nights.display());
         } else {
             append(&args.nights, &NightLine::Night(night))?;

@@ -3,7 +3,10 @@
 //! A record is one write of one line, in a file that only one process writes. Whatever kills the sweep, at most the last line is torn, and a
 //! torn line is a run that was not done. Several processes may run one sweep: each hears what the others have done.
 
-use super::item::{Chosen, Item, expected, items};
+use super::{
+    item::{Chosen, Item, expected, items},
+    legacy,
+};
 use crate::{artifacts::code, failure::Failure};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -32,7 +35,7 @@ pub(crate) struct Asked {
     pub(crate) seeds: (u64, u64),
     pub(crate) shard: Option<(u64, u64)>,
     pub(crate) bugs: Vec<String>,
-    /// What is known of each file's scenario. (Older sweeps do not say.)
+    /// What is known of each file's scenario. Empty in sweeps of release 1657bdb: see [`legacy`].
     #[serde(default)]
     pub(crate) scenarios: Vec<Chosen>,
     /// Why it ended before its end, if that was wanted: what it did not run is not missing.
@@ -145,15 +148,24 @@ pub(crate) fn record(line: &[u8], path: &Path) -> Result<Option<Record>, Failure
 
 /// What a sweep was to do and has done, by its directory.
 pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
-    let asked = Asked::read(dir)?;
+    let (mut asked, files) = (Asked::read(dir)?, record_files(dir)?);
+    let is_legacy = asked.scenarios.is_empty();
+    if is_legacy {
+        asked.scenarios = legacy::infer_scenarios(&asked, &files)?;
+    }
     let mut sweep = Sweep::default();
-    for path in record_files(dir)? {
+    for path in files {
         let text = fs::read(&path).map_err(Failure::io(&path))?;
         for line in text.split(|b| *b == b'\n').filter(|line| !line.is_empty()) {
-            _ = record(line, &path)?.map(|record| sweep.add(record));
+            let Some(mut record) = record(line, &path)? else { continue };
+            legacy::upgrade(&mut record, &asked.scenarios);
+            sweep.add(record);
         }
     }
-    sweep.selected = expected(&items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard));
+    // Inferred scenarios do not show how the runs were dealt to shards, so every scenario with a record is selected.
+    let mut selected = expected(&items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard.filter(|_| !is_legacy)));
+    selected.retain(|one| !is_legacy || sweep.runs_of(&one.scenario) > 0);
+    sweep.selected = selected;
     Ok((asked, sweep))
 }
 

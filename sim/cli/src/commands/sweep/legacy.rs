@@ -1,0 +1,109 @@
+//! Sweep directories of release 1657bdb.
+//!
+//! Their `sweep.json` lists files but not scenarios, and their records (format 1) do not mark canaries. Both are inferred from the records,
+//! because the scenario files may be gone.
+
+use super::{item::Chosen, state::Asked};
+use crate::failure::Failure;
+use squall_report::{Canary, Ending, Meaning, Record, Selected};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The last record format without a `canary` field.
+const OLD_FORMAT: u32 = 1;
+
+/// Stands for the checker of a canary that was never caught: no old record names it.
+const UNKNOWN_CHECKER: &str = "its checker";
+
+/// What the records show of one scenario.
+#[derive(Default)]
+struct Observed {
+    seeds: BTreeSet<String>,
+    canary: Option<String>,
+    sometimes: BTreeSet<String>,
+}
+
+impl Observed {
+    fn add(&mut self, record: Record) {
+        // In format 1, `met` means "caught" for a canary and "valid" for any other scenario.
+        match (record.verdict, record.met) {
+            (Ending::Invalid, true) => {
+                let checker = record.fingerprint.as_deref().and_then(|fingerprint| fingerprint.split('/').next());
+                self.canary = Some(checker.unwrap_or(UNKNOWN_CHECKER).to_string());
+            }
+            (Ending::Valid, false) => _ = self.canary.get_or_insert_with(|| UNKNOWN_CHECKER.to_string()),
+            _ => {}
+        }
+        self.seeds.insert(record.seed);
+        self.sometimes.extend(record.sometimes.into_keys());
+    }
+}
+
+/// Infers the scenarios of an old sweep from the record files of all its parts.
+pub(crate) fn infer_scenarios(asked: &Asked, record_files: &[PathBuf]) -> Result<Vec<Chosen>, Failure> {
+    let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
+    for path in record_files {
+        let text = fs::read(path).map_err(Failure::io(path))?;
+        for record in text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice::<Record>(line).ok()) {
+            observed.entry(record.scenario.clone()).or_default().add(record);
+        }
+    }
+    Ok(match_files(asked.files.iter().map(|(path, _)| path.as_path()).collect(), asked.seeds, observed))
+}
+
+/// Pairs scenarios with files: by name where the file is named after its scenario, otherwise in order.
+fn match_files(files: Vec<&Path>, (first, end): (u64, u64), observed: BTreeMap<String, Observed>) -> Vec<Chosen> {
+    let stem = |path: &Path| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let is_regression = |path: &Path| path.parent().is_some_and(|dir| dir.ends_with("regressions"));
+    let chosen = |path: &Path, scenario: &str, seen: &Observed, plan: Option<String>| Chosen {
+        path: path.to_path_buf(),
+        within_seeds: seen.canary.as_ref().map(|_| seen.seeds.len() as u64),
+        expected: Selected {
+            scenario: scenario.to_string(),
+            file: (path.display().to_string(), plan.is_some()),
+            canary: seen.canary.clone(),
+            sometimes: seen.sometimes.iter().cloned().collect(),
+            checkers: vec![],
+            faults: vec![],
+            seeds: 0,
+        },
+        plan,
+        may_share_process: false,
+    };
+    let mut unnamed = files.iter().copied().filter(|path| !observed.contains_key(&stem(path)));
+    let mut all = vec![];
+    for (name, seen) in &observed {
+        let path = files.iter().copied().find(|path| stem(path) == *name).or_else(|| unnamed.next()).unwrap_or(Path::new(""));
+        // A canary runs its own number of seeds, counted from the sweep's first one.
+        let end = if seen.canary.is_some() { first.saturating_add(seen.seeds.len() as u64) } else { end };
+        let is_foreign = |seed: &String| !seed.parse().is_ok_and(|seed| (first..end).contains(&seed));
+        if is_regression(path) || seen.seeds.iter().all(is_foreign) {
+            // Several plans may share a name; each has its own file.
+            for (i, seed) in seen.seeds.iter().enumerate() {
+                let path = if i == 0 { path } else { unnamed.next().unwrap_or(path) };
+                all.push(chosen(path, name, seen, Some(seed.clone())));
+            }
+        } else {
+            all.push(chosen(path, name, seen, None));
+        }
+    }
+    // A file without any record still counts, so that `merge` reports its runs as missing.
+    all.extend(unnamed.map(|path| chosen(path, &stem(path), &Observed::default(), is_regression(path).then(String::new))));
+    all.sort_by_key(|one| files.iter().position(|path| *path == one.path));
+    all
+}
+
+/// Converts an old record of a canary to the current format. Returns whether the record changed.
+pub(crate) fn upgrade(record: &mut Record, scenarios: &[Chosen]) -> bool {
+    if record.format > OLD_FORMAT || record.canary.is_some() {
+        return false;
+    }
+    let scenario = scenarios.iter().find(|one| one.expected.scenario == record.scenario);
+    let Some(checker) = scenario.and_then(|one| one.expected.canary.clone()) else { return false };
+    record.canary = Some(Canary { checker, caught: record.met });
+    (record.format, record.met) = (squall_report::RECORD_FORMAT, record.meaning() != Meaning::Failed);
+    true
+}
