@@ -89,6 +89,11 @@ mod brute;
 mod by_need;
 mod call;
 mod compact;
+#[deprecated(note = "the interface of release 1657bdb; use the items at the crate root")]
+#[doc(hidden)]
+pub mod compat;
+#[cfg(test)]
+mod compat_tests;
 mod decision;
 mod erased;
 mod explain;
@@ -112,6 +117,9 @@ mod txn;
 
 pub use brute::{replay, some_order_exists};
 pub use call::{Call, CallId, NEVER, Settled};
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use compat::Parse;
 pub use decision::{Decision, Progress, Stuck, unlimited};
 pub use erased::{Case, Opaque};
 pub use explain::{Counterexample, Effort, Surviving, explain, has_no_order, minimal, why};

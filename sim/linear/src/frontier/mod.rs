@@ -33,12 +33,11 @@ mod foresight;
 mod happen;
 mod returns;
 
-pub use crate::decision::{Progress, Watchdog, unlimited};
+pub use crate::decision::{Decision, Progress, Stuck, Watchdog, unlimited};
 use crate::{
     by_need::by_need,
     call::{CallId, NEVER},
     compact,
-    decision::{Decision, Stuck},
     model::{CallOf, Context, Model},
 };
 use engine::is_harmless;

@@ -31,6 +31,12 @@ pub struct MultiRegister {
     only: Option<BTreeSet<Value>>,
 }
 
+/// Registers that start empty. `MultiRegister` was a unit struct in release 1657bdb, and this keeps such expressions compiling. It is not
+/// marked deprecated because the warning would also hit every import of the type.
+#[doc(hidden)]
+#[allow(non_upper_case_globals, reason = "it stands in for a unit struct")]
+pub const MultiRegister: MultiRegister = MultiRegister { initial: Initial::Default, only: None };
+
 impl MultiRegister {
     /// Registers that hold this at first.
     pub fn new(initial: Initial) -> Self {
