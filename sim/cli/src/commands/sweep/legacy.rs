@@ -15,10 +15,10 @@ use std::{
 /// The last record format without a `canary` field.
 const OLD_FORMAT: u32 = 1;
 
-/// Stands for the checker of a canary that was never caught: no old record names it.
+/// Placeholder for the checker of a canary that was never caught: no old record names it.
 const UNKNOWN_CHECKER: &str = "its checker";
 
-/// What the records show of one scenario.
+/// The seeds and expectations of one scenario, as its records show them.
 #[derive(Default)]
 struct Observed {
     seeds: BTreeSet<String>,
