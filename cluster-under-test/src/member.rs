@@ -118,7 +118,8 @@ pub fn url_addr(url: &str) -> Result<SocketAddr, String> {
 
 /// Where a member with these peer URLs is dialled.
 pub(crate) fn peer_addr(urls: &str) -> Option<SocketAddr> {
-    urls.split(',').next().and_then(|url| url_addr(url).ok())
+    // A membership stored by release 1657bdb may hold `host:port` without a scheme.
+    urls.split(',').next().and_then(|url| url_addr(url).or_else(|_| url_addr(&format!("http://{url}"))).ok())
 }
 
 /// A member's peer URLs, as Raft keeps them. Cheap to clone: a follower's core clones its leader's at every step.
@@ -157,5 +158,11 @@ mod tests {
         {
             assert!(url_addr(url).is_err(), "{url}");
         }
+    }
+
+    #[test]
+    fn a_stored_peer_without_a_scheme_can_be_dialled() {
+        assert_eq!(peer_addr("127.0.0.1:80"), Some(([127, 0, 0, 1], 80).into()));
+        assert_eq!(peer_addr("ftp://127.0.0.1:80"), None);
     }
 }

@@ -111,6 +111,12 @@ fn check(check: &CheckReport<'_>) -> String {
         JudgedBy::Checkers { verdicts, stopped, cpu } => {
             object["format"] = "squall".into();
             object["checkers"] = verdicts.iter().map(|(name, v)| ((*name).to_string(), verdict_json(v))).collect();
+            // `at`, in seconds, is the deprecated predecessor of `at_ns`.
+            for (name, verdict) in *verdicts {
+                if let Verdict::Invalid(witness) = verdict {
+                    object["checkers"][*name]["at"] = witness.at.as_secs_f64().into();
+                }
+            }
             object["cpu_ms"] = ms(*cpu).into();
             if let Some(why) = stopped {
                 object["why"] = (*why).into();
