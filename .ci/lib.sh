@@ -1,0 +1,88 @@
+# shellcheck shell=bash
+# Settings and helpers for the stages. Sourcing this file changes to the top directory and creates the scratch directory $work.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+root=$PWD
+tools=$root/target/ci-tools
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# These would replace the flags in .cargo/config.toml.
+unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS RUSTDOCFLAGS CARGO_BUILD_RUSTFLAGS
+# Every workspace shares one target directory. Nothing is edited and rebuilt here, so incremental state would be wasted.
+export CARGO_TARGET_DIR=$root/target CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+
+fail() {
+  echo "error: $*" >&2
+  exit 1
+}
+
+# Ends the stage because a tool is missing. .ci/run shows the reason and fails.
+skip() {
+  echo "SKIPPED: $*" >&2
+  exit 77
+}
+
+# expect_exit CODE COMMAND...: runs a command with its output in $work/output, and fails unless it exits with exactly CODE.
+expect_exit() {
+  local expected=$1 status=0
+  shift
+  "$@" >"$work/output" 2>&1 || status=$?
+  [ "$status" = "$expected" ] || { cat "$work/output"; fail "expected exit code $expected, got $status: $*"; }
+}
+
+# expect_output TEXT: fails unless the last `expect_exit` printed TEXT.
+expect_output() {
+  grep -qF -- "$1" "$work/output" || { cat "$work/output"; fail "the output does not contain: $1"; }
+}
+
+# Runs a command with an empty RUSTFLAGS, so that cargo builds as it does for production.
+without_flags() {
+  RUSTFLAGS='' "$@"
+}
+
+# Builds the release binary and sets $squall to a copy that later builds cannot replace.
+build_release() {
+  cargo build --release --locked
+  squall=$work/bin/squall
+  install -D target/release/squall "$squall"
+}
+
+# Builds the release server and sets $node to a copy of squall-node, with squall-ctl next to it.
+build_release_server() {
+  cargo build --release --locked --package squall-server
+  node=$work/bin/squall-node
+  install -D -t "$(dirname "$node")" target/release/squall-{node,ctl}
+}
+
+# Builds target/debug/{squall,squall-node,squall-ctl} with the features of the test build, so that its artifacts are reused.
+build_debug() {
+  cargo test --workspace --locked --no-run --quiet
+}
+
+# Sets SQUALL_ETCD_34 and SQUALL_ETCD_35 to directories with the etcd of two Debian releases.
+fetch_etcd() {
+  unpack_etcd bookworm "$tools/etcd34"
+  unpack_etcd trixie "$tools/etcd35"
+  export SQUALL_ETCD_34=$tools/etcd34/usr/bin SQUALL_ETCD_35=$tools/etcd35/usr/bin
+}
+
+# unpack_etcd RELEASE DIR: downloads from the mirror that this machine uses, without installing anything.
+unpack_etcd() {
+  local release=$1 dir=$2 mirror package
+  [ ! -x "$dir/usr/bin/etcd" ] || return 0
+  mirror=$(etcd_mirror)
+  [ -n "$mirror" ] || { apt-get update >/dev/null && mirror=$(etcd_mirror); } || true
+  [ -n "$mirror" ] || skip "apt does not offer etcd-server"
+  mkdir -p "$dir/apt/lists/partial" "$dir/apt/cache/archives/partial"
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $release main" >"$dir/apt/sources"
+  local apt=(apt-get -o Dir::Etc::SourceList="$dir/apt/sources" -o Dir::Etc::SourceParts=/dev/null -o Dir::State::Lists="$dir/apt/lists"
+    -o Dir::Cache="$dir/apt/cache" -o APT::Sandbox::User=root)
+  (cd "$dir" && "${apt[@]}" update >/dev/null && "${apt[@]}" download etcd-client etcd-server >/dev/null) ||
+    skip "cannot download etcd from Debian $release"
+  for package in "$dir"/*.deb; do dpkg -x "$package" "$dir"; done
+}
+
+etcd_mirror() {
+  { apt-cache policy etcd-server || true; } | sed -n 's/.* \(http[^ ]*\) .*/\1/p' | sed -n 1p
+}

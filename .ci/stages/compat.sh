@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Files and programs of earlier releases still work.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../lib.sh"
+
+expect_exit 0 cargo test --workspace --locked --tests compat::
+grep '^test result: ok. [1-9]' "$work/output" || fail "no compatibility test ran"
+
+# Only the manifests change: their paths point to this checkout, and their profiles are dropped so that artifacts are shared.
+frozen=$root/target/frozen
+rm -rf "$frozen"
+cp -r .ci/fixtures/6ceb66f/programs "$frozen"
+find "$frozen" -name Cargo.toml -exec sed -i "s|\"SQUALL/|\"$root/|; s|\"\.\./\.\./|\"$root/sim/|; /^\[profile/,\$d" {} +
+for program in template pack linear-docs; do cp Cargo.lock "$frozen/$program"; done
+
+for program in template worked pack; do
+  echo "checking the frozen $program"
+  cargo check --quiet --manifest-path "$frozen/$program/Cargo.toml" --workspace --bins --examples
+done
+echo "checking the frozen services for production"
+without_flags cargo check --quiet --manifest-path "$frozen/template/Cargo.toml" --package ledger
+without_flags cargo check --quiet --manifest-path "$frozen/worked/Cargo.toml" --package raftkv --package quorumkv
+cargo test --quiet --manifest-path "$frozen/linear-docs/Cargo.toml" --doc

@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# Every scenario passes lint, and an independent validator agrees with the schema.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../lib.sh"
+
+build_debug
+target/debug/squall lint scenarios
+target/debug/squall schema | diff - scenarios/schema.json
+# This test leaves its invalid scenarios in target/tmp, where the validator reads them.
+expect_exit 0 cargo test --workspace --locked --test etcd mistakes::
+.ci/schema

@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# The ignored tests: exhaustive sets, and comparisons with etcd 3.4 and 3.5.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../lib.sh"
+
+fetch_etcd
+cargo test --workspace --locked -- --ignored --skip tune_
