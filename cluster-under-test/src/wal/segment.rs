@@ -156,7 +156,17 @@ mod tests {
 
     #[test]
     fn every_single_flipped_bit_is_refused_or_harmless_also_in_what_was_written_last() {
-        for size in [3, 700] {
+        flip_bits(&[3, 100]);
+    }
+
+    #[test]
+    #[ignore = "exhaustive; CI runs it"]
+    fn full_every_single_flipped_bit_is_refused_or_harmless_also_in_what_was_written_last() {
+        flip_bits(&[3, 700]);
+    }
+
+    fn flip_bits(sizes: &[usize]) {
+        for &size in sizes {
             let (file, ends) = segment(7, 8, 8, size);
             let whole = outcome(&file, true);
             for at in 0..place(*ends.last().unwrap() as u64) as usize {
@@ -183,8 +193,18 @@ mod tests {
     /// Sectors after the last sync are kept, lost or torn, each on its own, as by a power loss.
     #[test]
     fn no_power_loss_is_taken_for_damage_and_nothing_durable_is_lost() {
+        lose_power(2_000);
+    }
+
+    #[test]
+    #[ignore = "exhaustive; CI runs it"]
+    fn full_no_power_loss_is_taken_for_damage_and_nothing_durable_is_lost() {
+        lose_power(20_000);
+    }
+
+    fn lose_power(rounds: u32) {
         let mut draws = Draws(1);
-        for round in 0..20_000 {
+        for round in 0..rounds {
             let size = [1, 60, 200, 700][draws.below(4) as usize];
             let synced = draws.below(7);
             let (after, ends) = segment(7, 6, synced, size);

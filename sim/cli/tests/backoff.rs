@@ -26,8 +26,18 @@ fn a_leader_pauses_before_it_sends_to_a_full_disk_again() {
 
 #[test]
 fn requests_that_wait_for_a_leader_go_on_as_soon_as_there_is_one() {
+    wait_for_a_leader(1);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_requests_that_wait_for_a_leader_go_on_as_soon_as_there_is_one() {
+    wait_for_a_leader(4);
+}
+
+fn wait_for_a_leader(seeds: u64) {
     let rest = "clients: { sticky: n3, timeout: 4s }\nfaults: [ { at: 1ms, kill: { target: [n1, n2], restart_after: 1s..2s } } ]";
-    for seed in 0..4 {
+    for seed in 0..seeds {
         let history = run(&plan_with(rest, seed), Arc::new(squall_etcd::Etcd)).unwrap().history;
         let view = View::new(&history);
         let mut of_n3 = view.observations().filter(|(_, node, _)| *node == NodeId(3));

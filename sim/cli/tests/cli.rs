@@ -1,6 +1,6 @@
 //! The command line, as its users meet it: answers, exit codes, machine-readable output.
 
-use crate::support::{ends, quick, scenario, scenarios, squall, text};
+use crate::support::{broken_store, ends, quick, scenario, scenarios, squall, text, write_short_first};
 use squall_primary_backup::PrimaryBackup;
 use squall_run::Pack as _;
 use std::{fs, path::Path, process::Command};
@@ -84,10 +84,10 @@ fn lists_name_what_there_is() {
         ("checkers", "replicas-equal"),
         ("models", "store"),
         ("bugs", "ack-before-sync"),
-        ("bugs", "Of the system `etcd`:"),
-        ("checkers", "Of any system:"),
-        ("failpoints", "Of the system `etcd`:"),
-        ("workloads", "Of the system `primary-backup`:"),
+        ("bugs", "System `etcd`:"),
+        ("checkers", "All systems:"),
+        ("failpoints", "System `etcd`:"),
+        ("workloads", "System `primary-backup`:"),
         ("targets", "followers"),
         ("events", "leader-changed"),
         ("formats", "json"),
@@ -102,10 +102,11 @@ fn lists_name_what_there_is() {
 #[test]
 fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("smoke/first.yaml"), "--seed", "3", "--keep"]), 0);
+    write_short_first(dir.path());
+    ends(&squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]), 0);
     let kept = "reports/latest/first/3";
-    let shown = ends(&squall(dir.path(), &["replay", kept, "--until", "6.5s"]), 0);
-    for expect in ["at 6.500000s", "leader", "log ends", "faults in force:", "open operations:", "on the wire:", " keys k"] {
+    let shown = ends(&squall(dir.path(), &["replay", kept, "--until", "1.5s"]), 0);
+    for expect in ["at 1.500000s", "leader", "log ends", "faults in force:", "open operations:", "on the wire:", " keys k"] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
     assert_eq!(
@@ -114,8 +115,8 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
         "five nodes:\n{shown}"
     );
     let shown: serde_json::Value =
-        serde_json::from_str(&ends(&squall(dir.path(), &["replay", kept, "--until", "6.5s", "--json"]), 0)).unwrap();
-    assert!(shown["at_ns"] == 6_500_000_000u64 && shown["nodes"]["n1"]["holds"]["keys"].is_object(), "{shown}");
+        serde_json::from_str(&ends(&squall(dir.path(), &["replay", kept, "--until", "1.5s", "--json"]), 0)).unwrap();
+    assert!(shown["at_ns"] == 1_500_000_000u64 && shown["nodes"]["n1"]["holds"]["keys"].is_object(), "{shown}");
     let out = squall(dir.path(), &["replay", kept, "--until", "1h"]);
     assert!(text(&out.stderr).contains("the run ends at"), "{}", text(&out.stderr));
     let steps = ends(&squall(dir.path(), &["replay", kept, "--step", "write-acknowledged"]), 0);
@@ -131,7 +132,7 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
         let out = squall(dir.path(), &["replay", kept, "--trace", window]);
         assert!(text(&out.stderr).contains(why), "{window}: {}", text(&out.stderr));
     }
-    let led = ends(&squall(dir.path(), &["replay", kept, "--trace", "0s..3s", "--led-to", "c1"]), 0);
+    let led = ends(&squall(dir.path(), &["replay", kept, "--trace", "0s..1500ms", "--led-to", "c1"]), 0);
     assert!(led.lines().count() > 1 && led.lines().last().is_some_and(|last| last.contains(" > c1 ")), "{led}");
     assert!(ends(&squall(dir.path(), &["replay", kept, "--diff", kept]), 0).contains("the same run"));
     // Another world seed is another run, from some entry on.
@@ -210,15 +211,13 @@ fn the_schema_in_the_repository_is_fresh() {
 #[test]
 fn a_failure_is_explained_by_experiment() {
     let dir = tempfile::tempdir().unwrap();
-    let partition = "partition: { isolate: n1, links: all, for: 2s }";
-    let source = fs::read_to_string(scenario("tutorial/00-broken-store.yaml")).unwrap();
-    let more = format!("{partition}\n  - at: 5s\n    pause: {{ target: n3, for: 50ms }}");
-    fs::write(dir.path().join("two.yaml"), source.replace(partition, &more)).unwrap();
-    ends(&squall(dir.path(), &["run", "two.yaml", "--keep"]), 0);
-    let shown = ends(&squall(dir.path(), &["explain", "reports/latest/00-broken-store/0", "--budget", "60"]), 0);
+    let source = broken_store("two", "  - { at: 100ms, pause: { target: n2, for: 50ms } }\n");
+    fs::write(dir.path().join("two.yaml"), source).unwrap();
+    ends(&squall(dir.path(), &["run", "two.yaml"]), 1);
+    let shown = ends(&squall(dir.path(), &["explain", "reports/latest/two/0", "--budget", "60"]), 0);
     let line = |begins: &str| shown.lines().find(|line| line.starts_with(begins)).unwrap_or_else(|| panic!("no {begins:?}:\n{shown}"));
-    assert!(line("partition-1, at 2s").ends_with("enough by itself"), "{shown}");
-    assert!(line("pause-1, at 5s").ends_with("plays no part"), "{shown}");
+    assert!(line("partition-1, at 500ms").ends_with("enough by itself"), "{shown}");
+    assert!(line("pause-1, at 100ms").ends_with("plays no part"), "{shown}");
     assert!(line("Faults hit 1 host and ").contains("spare: "), "{shown}");
     assert!(shown.contains("it fails whatever is drawn"), "{shown}");
     let out = squall(dir.path(), &["explain", &scenario("tutorial/02-partition.yaml")]);
@@ -273,7 +272,8 @@ fn the_harm_is_done_when_the_answer_comes_not_when_it_is_asked_for() {
 #[test]
 fn a_kept_run_goes_to_another_machine_in_one_file() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("smoke/first.yaml"), "--seed", "3", "--keep"]), 0);
+    write_short_first(dir.path());
+    ends(&squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]), 0);
     let digest = |out: &str| serde_json::from_str::<serde_json::Value>(out).unwrap()["digest"].clone();
     let ours = digest(&ends(&squall(dir.path(), &["replay", "reports/latest/first/3", "--json"]), 0));
     let said = ends(&squall(dir.path(), &["export", "reports/latest/first/3"]), 0);
@@ -297,9 +297,10 @@ fn a_kept_run_goes_to_another_machine_in_one_file() {
 #[test]
 fn colours_come_where_they_are_asked_for() {
     let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
     for (name, value, coloured) in [("CLICOLOR_FORCE", "1", true), ("NO_COLOR", "1", false)] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
-        let out = command.args(["run", &scenario("smoke/first.yaml")]).env(name, value).current_dir(dir.path()).output().unwrap();
+        let out = command.args(["run", "quick.yaml"]).env(name, value).current_dir(dir.path()).output().unwrap();
         assert_eq!(text(&out.stdout).contains("\u{1b}["), coloured, "{name}: {}", text(&out.stdout));
     }
 }

@@ -1,7 +1,7 @@
 //! The same plan gives the same run, bit for bit: again in this process, from its printed form, in
 //! another thread beside others, and in another process.
 
-use crate::support::parse;
+use crate::support::{in_parallel, parse};
 use squall_history::{Entry, EntryKind, SimTime, digest_of};
 use squall_run::{Otherwise, To, run, run_otherwise, run_to, run_traced};
 use squall_scenario::{Plan, Scenario, plan};
@@ -22,29 +22,36 @@ fn digest(plan: &Plan) -> String {
 
 #[test]
 fn the_same_plan_gives_the_same_digest_everywhere() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut all = std::collections::BTreeSet::new();
-    for seed in 0..3 {
-        let plan = plan(&scenario(), seed);
-        let first = digest(&plan);
-        assert_eq!(digest(&plan), first, "seed {seed}: again");
-        let printed = plan.to_yaml_text();
-        assert_eq!(digest(&Plan::try_from(parse("plan", &printed).unwrap()).unwrap()), first, "seed {seed}: from its printed form");
-        let beside: Vec<String> = std::thread::scope(|scope| {
-            let running: Vec<_> = (0..2).map(|_| scope.spawn(|| digest(&plan))).collect();
-            running.into_iter().map(|r| r.join().unwrap()).collect()
-        });
-        assert_eq!(beside, [first.clone(), first.clone()], "seed {seed}: beside another run");
+    same_digest_everywhere(1);
+}
 
-        let file = dir.path().join(format!("plan-{seed}.yaml"));
-        std::fs::write(&file, printed).unwrap();
-        let out =
-            Command::new(env!("CARGO_BIN_EXE_squall")).args(["replay", "--json"]).arg(&file).current_dir(dir.path()).output().unwrap();
-        let json: serde_json::Value = serde_json::from_slice(&out.stdout).unwrap_or_else(|e| panic!("{e}: {out:?}"));
-        assert_eq!(json["digest"], first.as_str(), "seed {seed}: in another process, another directory");
-        all.insert(first);
-    }
-    assert_eq!(all.len(), 3, "different seeds are different runs");
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_the_same_plan_gives_the_same_digest_everywhere() {
+    let digests: std::collections::BTreeSet<String> = in_parallel(0..3, same_digest_everywhere).into_iter().collect();
+    assert_eq!(digests.len(), 3, "different seeds are different runs");
+}
+
+/// Runs the plan of `seed` in every way, and returns the digest that all runs share.
+fn same_digest_everywhere(seed: u64) -> String {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = plan(&scenario(), seed);
+    let first = digest(&plan);
+    assert_eq!(digest(&plan), first, "seed {seed}: again");
+    let printed = plan.to_yaml_text();
+    assert_eq!(digest(&Plan::try_from(parse("plan", &printed).unwrap()).unwrap()), first, "seed {seed}: from its printed form");
+    let beside: Vec<String> = std::thread::scope(|scope| {
+        let running: Vec<_> = (0..2).map(|_| scope.spawn(|| digest(&plan))).collect();
+        running.into_iter().map(|r| r.join().unwrap()).collect()
+    });
+    assert_eq!(beside, [first.clone(), first.clone()], "seed {seed}: beside another run");
+
+    let file = dir.path().join(format!("plan-{seed}.yaml"));
+    std::fs::write(&file, printed).unwrap();
+    let out = Command::new(env!("CARGO_BIN_EXE_squall")).args(["replay", "--json"]).arg(&file).current_dir(dir.path()).output().unwrap();
+    let json: serde_json::Value = serde_json::from_slice(&out.stdout).unwrap_or_else(|e| panic!("{e}: {out:?}"));
+    assert_eq!(json["digest"], first.as_str(), "seed {seed}: in another process, another directory");
+    first
 }
 
 #[test]

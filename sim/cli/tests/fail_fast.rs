@@ -1,12 +1,16 @@
 //! A run that is stopped at its first violation: it is the same run up to there, and what was found there is found at the end.
 
 use crate::support::parse;
-use crate::support::{ends, scenario, scenarios, squall};
+use crate::support::{ends, in_parallel, scenario, scenarios, squall};
 use squall_etcd_model::checks::ALL as CHECKERS;
 use squall_history::{Entry, EntryKind, View, read_jsonl};
 use squall_judge::{Verdict, check_all, violations_so_far};
 use squall_scenario::plan;
-use std::{collections::BTreeSet, path::Path, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 /// The checkers that find a violation in the beginning of a history, up to its final reads.
 fn so_far(history: &[Entry]) -> BTreeSet<&'static str> {
@@ -15,12 +19,23 @@ fn so_far(history: &[Entry]) -> BTreeSet<&'static str> {
 
 #[test]
 fn what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
+    let sample = ["canary/txn-revision-per-op.yaml", "canary/watch-resume-off-by-one.yaml", "smoke/first.yaml"];
+    check_prefixes(sample.map(|name| scenarios().join(name)), 4, &["revisions", "watch"]);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
     let canaries = std::fs::read_dir(scenarios().join("canary")).unwrap().map(|entry| entry.unwrap().path());
     let nightly = ["everything.yaml", "swarm-kv.yaml"].map(|name| scenarios().join("nightly").join(name));
-    let mut files: Vec<_> = canaries.chain(nightly).collect();
-    files.sort();
-    let (mut early, mut green) = (BTreeSet::new(), 0);
-    for file in files {
+    let checkers = ["linearizable", "revisions", "watch", "lease", "mutual-exclusion", "replicas-equal", "raft", "no-panic"];
+    check_prefixes(canaries.chain(nightly), 12, &checkers);
+}
+
+/// Runs each scenario and checks `parts` prefixes of its history. Each of `checkers` must find a violation in some prefix.
+fn check_prefixes(files: impl IntoIterator<Item = PathBuf>, parts: usize, checkers: &[&str]) {
+    let results = in_parallel(files, |file| {
+        let mut early = BTreeSet::new();
         let text = std::fs::read_to_string(&file).unwrap();
         let plan = plan(&parse("scenario", &text).unwrap(), 1);
         let system: Arc<dyn squall_run::Pack> = Arc::new(squall_etcd::Etcd);
@@ -28,15 +43,16 @@ fn what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
         let whole = check_all(&View::new(&history), &[], CHECKERS);
         let invalid: BTreeSet<&str> = whole.iter().filter(|(_, v)| matches!(v, Verdict::Invalid(_))).map(|(name, _)| *name).collect();
         let end = history.iter().position(|entry| entry.what == EntryKind::FinalReads).unwrap_or(history.len());
-        for part in 1..=12 {
-            let found = so_far(&history[..end * part / 12]);
-            assert!(found.is_subset(&invalid), "{}: {found:?} in {part}/12, and {invalid:?} in the whole", file.display());
+        for part in 1..=parts {
+            let found = so_far(&history[..end * part / parts]);
+            assert!(found.is_subset(&invalid), "{}: {found:?} in {part}/{parts}, and {invalid:?} in the whole", file.display());
             early.extend(found);
         }
-        green += usize::from(invalid.is_empty());
-    }
-    assert!(green > 0, "all of them fail");
-    for checker in ["linearizable", "revisions", "watch", "lease", "mutual-exclusion", "replicas-equal", "raft", "no-panic"] {
+        (early, invalid.is_empty())
+    });
+    assert!(results.iter().any(|(_, is_valid)| *is_valid), "no run is valid, so false alarms would go unnoticed");
+    let early: BTreeSet<&str> = results.into_iter().flat_map(|(early, _)| early).collect();
+    for checker in checkers {
         assert!(early.contains(checker), "{checker} finds nothing before the end: {early:?}");
     }
 }

@@ -1,6 +1,6 @@
 //! Faults of plans, as the history tells them: when they fire, whom they hit, and that they end.
 
-use crate::support::parse;
+use crate::support::{in_parallel, parse};
 use squall_etcd_model::checks::ALL as CHECKERS;
 use squall_history::{ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, Event, NodeId, Observation, Party, Role, SimTime};
 use squall_run::run;
@@ -363,7 +363,18 @@ fn the_lease_holder_and_the_subject_of_a_lock_are_clients() {
 
 #[test]
 fn every_failpoint_is_somewhere_on_the_way() {
-    for point in squall_run::Pack::failpoints(&squall_etcd::Etcd) {
+    let all = squall_run::Pack::failpoints(&squall_etcd::Etcd);
+    pass_failpoints([false, true].map(|only_moves| all.iter().find(|point| point.only_moves == only_moves).unwrap()));
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_every_failpoint_is_somewhere_on_the_way() {
+    pass_failpoints(squall_run::Pack::failpoints(&squall_etcd::Etcd));
+}
+
+fn pass_failpoints<'a>(points: impl IntoIterator<Item = &'a squall_run::Failpoint>) {
+    in_parallel(points, |point| {
         let (shards, moves) = if point.only_moves { (2, "\x20 - { every: 500ms, move-shard: {} }\n") } else { (1, "") };
         // A snapshot is installed by who was away for long enough.
         let history = run_valid(&format!(
@@ -375,7 +386,7 @@ fn every_failpoint_is_somewhere_on_the_way() {
             point.name
         ));
         assert!(!events(&history, Event::FailpointHit).is_empty(), "{} is never passed", point.name);
-    }
+    });
 }
 
 #[test]

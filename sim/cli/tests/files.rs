@@ -16,15 +16,11 @@ fn root() -> PathBuf {
 
 /// The directories of sources, by room.
 fn rooms() -> Vec<(String, PathBuf)> {
-    let (mut found, mut todo) = (vec![], vec![root().join("sim"), root().join("cluster-under-test")]);
-    while let Some(dir) = todo.pop() {
-        let src = dir.join("src");
-        if dir.join("Cargo.toml").exists() && src.is_dir() {
-            found.push((dir.strip_prefix(root()).unwrap().display().to_string(), src));
-        }
-        let below = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().path());
-        todo.extend(below.filter(|path| path.is_dir() && !path.ends_with("src")));
-    }
+    let files = ["sim", "cluster-under-test"].into_iter().flat_map(|top| support::files_below(&root().join(top)));
+    let crates = files.filter(|path| path.ends_with("Cargo.toml")).map(|manifest| manifest.parent().unwrap().to_path_buf());
+    let with_sources = crates.filter(|dir| dir.join("src").is_dir());
+    let found: Vec<_> = with_sources.map(|dir| (dir.strip_prefix(root()).unwrap().display().to_string(), dir.join("src"))).collect();
+    assert!(found.iter().any(|(name, _)| name == "sim/packs/etcd/model"), "the search misses crates: {found:?}");
     found
 }
 
@@ -32,22 +28,18 @@ fn rooms() -> Vec<(String, PathBuf)> {
 type Modules = BTreeMap<String, String>;
 
 fn modules(src: &Path) -> Modules {
-    let (mut found, mut todo) = (Modules::new(), vec![src.to_path_buf()]);
-    while let Some(dir) = todo.pop() {
-        for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
-            if path.is_dir() {
-                todo.push(path);
-            } else if path.extension().is_some_and(|e| e == "rs") && path.file_name().is_some_and(|name| name != "tests.rs") {
-                let mut parts: Vec<String> =
-                    path.strip_prefix(src).unwrap().with_extension("").iter().map(|part| part.to_str().unwrap().to_string()).collect();
-                if parts.last().is_some_and(|last| last == "mod") || parts == ["lib"] || parts == ["main"] {
-                    parts.pop();
-                }
-                let text = fs::read_to_string(&path).unwrap();
-                let product = support::product(&text);
-                let code: Vec<&str> = product.lines().map(|line| line.split("//").next().unwrap()).collect();
-                found.insert(parts.join("::"), code.join("\n"));
+    let mut found = Modules::new();
+    for path in support::files_below(src) {
+        if path.extension().is_some_and(|e| e == "rs") && path.file_name().is_some_and(|name| name != "tests.rs") {
+            let mut parts: Vec<String> =
+                path.strip_prefix(src).unwrap().with_extension("").iter().map(|part| part.to_str().unwrap().to_string()).collect();
+            if parts.last().is_some_and(|last| last == "mod") || parts == ["lib"] || parts == ["main"] {
+                parts.pop();
             }
+            let text = fs::read_to_string(&path).unwrap();
+            let product = support::product(&text);
+            let code: Vec<&str> = product.lines().map(|line| line.split("//").next().unwrap()).collect();
+            found.insert(parts.join("::"), code.join("\n"));
         }
     }
     found

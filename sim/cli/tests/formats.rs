@@ -1,6 +1,6 @@
 //! `--format NAME`: one registry, from which `run`, `replay`, `check` and `sweep` choose.
 
-use crate::support::{binary, ends, quick, scenario, squall, text};
+use crate::support::{binary, broken_store, ends, quick, squall, text, write_short_first};
 use squall_report::{Kind, REGISTRY};
 use std::{
     fs,
@@ -13,7 +13,8 @@ fn prepared() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
     fs::write(dir.path().join("plan.yaml"), squall(dir.path(), &["plan", "quick.yaml"]).stdout).unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("smoke/first.yaml"), "--history", "h.jsonl"]), 0);
+    write_short_first(dir.path());
+    ends(&squall(dir.path(), &["run", "first.yaml", "--history", "h.jsonl"]), 0);
     dir
 }
 
@@ -40,6 +41,10 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
     let dir = prepared();
     for (kind, args) in COMMANDS {
         for format in REGISTRY {
+            // A deprecated spelling of `--export edn`, which compat.rs tests.
+            if (kind, format.name) == (Kind::Check, "edn") {
+                continue;
+            }
             let out = with_format(dir.path(), args, format.name);
             if let Err(why) = format.can_write(offered(kind)).and_then(|()| format.can_write(kind)) {
                 assert!(ends(&out, 2).is_empty(), "{args:?} {}: nothing is run", format.name);
@@ -108,7 +113,7 @@ fn help_lists_the_formats_of_a_command_and_a_mistake_is_answered_with_the_neares
         assert!(row.is_some(), "{} is not listed:\n{shown}", format.name);
     }
     let flat = shown.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(flat.contains("on a terminal. Writes a run, many runs, a sweep, a check; kept as report.txt"), "{flat}");
+    assert!(flat.contains("on a terminal. Writes a run, many runs, a sweep, a check; saved as report.txt"), "{flat}");
     assert!(flat.contains("as text, with more columns. Writes a sweep json"), "{flat}");
 }
 
@@ -135,13 +140,11 @@ fn short_forms_are_the_same_formats() {
 #[test]
 fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
     let dir = tempfile::tempdir().unwrap();
-    let source = fs::read_to_string(scenario("tutorial/00-broken-store.yaml")).unwrap();
-    let hopeful = source.replace("expect: { violation: tickets, within_seeds: 1 }", "").replace("00-broken-store", "hopeful");
-    fs::write(dir.path().join("hopeful.yaml"), hopeful).unwrap();
+    fs::write(dir.path().join("hopeful.yaml"), broken_store("hopeful", "")).unwrap();
     let out = with_format(dir.path(), &["run", "hopeful.yaml"], "junit");
     let xml = ends(&out, 1);
     assert!(xml.starts_with("<?xml") && xml.contains("<failure") && xml.trim_end().ends_with("</testsuites>"), "{xml}");
-    assert!(text(&out.stderr).contains("replay      cargo run --release -- replay reports/"), "{}", text(&out.stderr));
+    assert!(text(&out.stderr).contains("replay      squall replay reports/"), "{}", text(&out.stderr));
     let out = with_format(dir.path(), &["run", "hopeful.yaml", "--seeds", "0..9"], "junit");
     let xml = ends(&out, 1);
     assert!(xml.contains("tests=\"1\"") && xml.contains("squall replay reports/runs/"), "it ends at the first, which is kept: {xml}");
@@ -180,8 +183,7 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
 #[test]
 fn on_a_runner_nothing_is_annotated_twice() {
     let dir = tempfile::tempdir().unwrap();
-    let source = fs::read_to_string(scenario("tutorial/00-broken-store.yaml")).unwrap();
-    fs::write(dir.path().join("s.yaml"), source.replace("expect: { violation: tickets, within_seeds: 1 }", "")).unwrap();
+    fs::write(dir.path().join("s.yaml"), broken_store("s", "")).unwrap();
     let annotated = |format: &str| {
         let mut command = Command::new(binary());
         command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", dir.path().join("summary.md")).current_dir(dir.path());
@@ -200,8 +202,8 @@ fn on_a_runner_nothing_is_annotated_twice() {
 fn a_check_exports_the_history_in_its_own_formats() {
     let dir = prepared();
     let out = with_format(dir.path(), &["check", "h.jsonl"], "edn");
-    ends(&out, 2);
-    assert!(text(&out.stderr).contains("for the history itself write `--export edn`"), "{}", text(&out.stderr));
+    ends(&out, 0);
+    assert!(text(&out.stderr).contains("deprecated; use `check --export edn`"), "{}", text(&out.stderr));
     assert!(ends(&squall(dir.path(), &["check", "h.jsonl", "--export", "edn"]), 0).contains(":type :invoke"));
     for (more, value) in [("--model", "kv"), ("--format", "json"), ("--time-limit", "1s"), ("--memory-limit", "1GB")] {
         let out = squall(dir.path(), &["check", "h.jsonl", "--export", "edn", more, value]);

@@ -1,6 +1,6 @@
 //! What the product once said badly, each case with what it says now; and forms that no text for people may have.
 
-use crate::support::{scenario, squall, text};
+use crate::support::{in_parallel, scenario, squall, text};
 use std::{fs, path::Path};
 
 /// A form that only programmers read, if the text has one.
@@ -105,12 +105,20 @@ fn files_of_others_are_told_of_in_words() {
 /// Reports of violations of several checkers have no such forms, and a picture each.
 #[test]
 fn reports_are_for_people() {
-    for canary in ["forget-vote", "truncate-one-too-many", "txn-revision-per-op", "watch-splits-revision", "lease-revives"] {
-        let dir = tempfile::tempdir().unwrap();
-        let name = scenario(&format!("canary/{canary}.yaml"));
-        let run = |seed: u32| text(&squall(dir.path(), &["run", &name, "--seed", &seed.to_string()]).stdout);
-        let report = (0..40).map(run).find(|shown| shown.contains("INVALID")).unwrap_or_else(|| panic!("{canary}: no violation"));
-        assert_eq!(not_for_people(&report), None, "{canary}:\n{report}");
-        assert!(report.contains('█') || report.contains("L leads") || report.contains('├'), "{canary}: no picture in\n{report}");
-    }
+    check_report("txn-revision-per-op");
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_reports_are_for_people() {
+    in_parallel(["forget-vote", "truncate-one-too-many", "txn-revision-per-op", "watch-splits-revision", "lease-revives"], check_report);
+}
+
+fn check_report(canary: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    let name = scenario(&format!("canary/{canary}.yaml"));
+    let run = |seed: u32| text(&squall(dir.path(), &["run", &name, "--seed", &seed.to_string()]).stdout);
+    let report = (0..40).map(run).find(|shown| shown.contains("INVALID")).unwrap_or_else(|| panic!("{canary}: no violation"));
+    assert_eq!(not_for_people(&report), None, "{canary}:\n{report}");
+    assert!(report.contains('█') || report.contains("L leads") || report.contains('├'), "{canary}: no picture in\n{report}");
 }

@@ -1,11 +1,13 @@
 //! Sweeps: whatever happens to one seed, or to the sweep, what is done is kept.
 
-use crate::support::{binary, ends, misbehaving, quick, run, scenario, squall, text};
+use crate::support::{binary, broken_store, ends, in_parallel, misbehaving, quick, run, scenario, squall, text};
+use rustix::process::{Pid, Signal, kill_process};
 use std::{
     collections::BTreeSet,
     fs,
+    os::unix::process::ExitStatusExt as _,
     path::Path,
-    process::{Command, Stdio},
+    process::{Child, Command, Stdio},
     time::Duration,
 };
 
@@ -60,13 +62,7 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
 #[test]
 fn failures_are_grouped_kept_and_counted_and_the_exit_code_says_so() {
     let dir = tempfile::tempdir().unwrap();
-    // The broken store, expected to be a good one.
-    let source = fs::read_to_string(scenario("tutorial/00-broken-store.yaml")).unwrap();
-    write(
-        dir.path(),
-        "hopeful.yaml",
-        &source.replace("expect: { violation: tickets, within_seeds: 1 }", "").replace("00-broken-store", "hopeful"),
-    );
+    write(dir.path(), "hopeful.yaml", &broken_store("hopeful", ""));
     let out =
         squall(dir.path(), &["sweep", "hopeful.yaml", "--count", "6", "--max-fail", "2", "--jobs", "1", "--github", "--junit", "j.xml"]);
     let shown = ends(&out, 1);
@@ -85,30 +81,20 @@ fn a_crash_a_hang_and_a_memory_hog_are_that_seeds_result() {
     for system in ["crashes", "hangs", "eats"] {
         write(dir.path(), &format!("{system}.yaml"), &quick(system, "").replace("primary-backup", system));
     }
-    let args = [
-        "sweep",
-        "quick.yaml",
-        "crashes.yaml",
-        "hangs.yaml",
-        "eats.yaml",
-        "--count",
-        "2",
-        "--timeout",
-        "3s",
-        "--memory-limit",
-        "300MiB",
-        "--recheck",
-        "0%",
-    ];
-    let shown = ends(&run(&misbehaving(), dir.path(), &args), 70);
-    let all = records(&dir.path().join("reports/latest"));
+    // The short timeout applies only to the runs that hang, so that a slow machine cannot trigger it for the others.
+    let (mut shown, mut all) = (String::new(), vec![]);
+    for args in ["quick.yaml crashes.yaml eats.yaml --timeout 120s --memory-limit 300MiB", "hangs.yaml --timeout 1s"] {
+        let args: Vec<&str> = ["sweep", "--count", "2", "--recheck", "0%"].into_iter().chain(args.split(' ')).collect();
+        shown += &ends(&run(&misbehaving(), dir.path(), &args), 70);
+        all.extend(records(&dir.path().join("reports/latest")));
+    }
     let verdicts =
         |scenario: &str| all.iter().filter(|r| r["scenario"] == scenario).map(|r| r["verdict"].as_str().unwrap()).collect::<Vec<_>>();
     assert_eq!(verdicts("quick"), ["valid", "valid"], "{shown}");
     assert_eq!(verdicts("crashes"), ["crashed", "crashed"], "{shown}");
     assert_eq!(verdicts("hangs"), ["timed-out", "timed-out"], "{shown}");
     assert_eq!(verdicts("eats"), ["out-of-memory", "out-of-memory"], "{shown}");
-    for expect in ["harness/crashed: 2 runs", "harness/timed-out: 2 runs", "it took longer than 3s", "it took more than 300 MiB"] {
+    for expect in ["harness/crashed: 2 runs", "harness/timed-out: 2 runs", "it took longer than 1s", "it took more than 300 MiB"] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
 }
@@ -163,7 +149,8 @@ fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found(
 }
 
 #[test]
-fn a_program_is_built_again_by_a_profile_of_its_runs() {
+#[ignore = "needs llvm-profdata; run `rustup component add llvm-tools`"]
+fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     // It does what this one does, and is built in a moment.
@@ -180,16 +167,10 @@ fn a_program_is_built_again_by_a_profile_of_its_runs() {
         command.args(["tune", "quick.yaml", "--count", "2", "--build", "sh build"]).env("SQUALL", binary()).current_dir(dir.path());
         command.output().unwrap()
     };
-    let out = tune();
-    if text(&out.stderr).contains("rustup component add llvm-tools") {
-        ends(&out, 2);
-        eprintln!("NOT RUN: this compiler is without llvm-tools");
-        return;
-    }
+    let shown = ends(&tune(), 0);
     let mistaken = squall(dir.path(), &["tune", "build", "--build", "touch built"]);
     assert!(text(&mistaken.stderr).contains("build:1:"), "{}", text(&mistaken.stderr));
     assert!(!dir.path().join("built").exists(), "a mistake is told before anything is built");
-    let shown = ends(&out, 0);
     assert!(shown.contains("target/tuned/release/squall\nthe same runs in "), "{shown}");
     let flags = fs::read_to_string(dir.path().join("flags")).unwrap();
     let (first, second) = flags.trim().split_once('\n').unwrap();
@@ -215,43 +196,52 @@ fn two_runs_of_one_plan_that_differ_are_shown_where_they_part() {
     assert_ne!(fs::read(twice.join("a.jsonl")).unwrap(), fs::read(twice.join("b.jsonl")).unwrap());
 }
 
+/// Waits until the sweep in `dir` has begun and has recorded `count` runs, or until `child` has exited.
+fn wait_for_records(dir: &Path, count: usize, child: &mut Child) {
+    while !(dir.join("sweep.json").exists() && records(dir).len() >= count) && child.try_wait().unwrap().is_none() {
+        std::thread::park_timeout(Duration::from_millis(2));
+    }
+}
+
 #[test]
 fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
+    const RUNS: usize = 16;
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    let args = ["sweep", "quick.yaml", "--count", "24", "--jobs", "2"];
+    let args = ["sweep", "quick.yaml", "--count", &RUNS.to_string(), "--jobs", "2"];
     ends(&squall(dir.path(), &[&args[..], &["--reports", "whole"]].concat()), 0);
     let whole = runs(&dir.path().join("whole/latest"));
-    assert_eq!(whole.len(), 24);
-    for (i, (signal, after)) in [("-KILL", 150), ("-KILL", 600), ("-INT", 400)].into_iter().enumerate() {
-        let reports = format!("part-{i}");
-        let mut child = Command::new(binary())
-            .args(args)
-            .args(["--reports", &reports])
-            .current_dir(dir.path())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap();
-        // It is killed some time, wherever it is then.
-        std::thread::park_timeout(Duration::from_millis(after));
-        Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap();
-        let status = child.wait().unwrap();
-        if signal == "-INT" && !status.success() {
-            assert_eq!(status.code(), Some(130), "interrupted");
-        }
-        let latest = dir.path().join(&reports).join("latest");
-        if !latest.join("sweep.json").exists() {
-            continue;
-        }
-        // The end of a write that never came to its end.
-        let mut torn = fs::read(latest.join("records.jsonl")).unwrap();
-        let done = torn.iter().filter(|b| **b == b'\n').count();
+    assert_eq!(whole.len(), RUNS);
+    for (signal, after) in [(Signal::KILL, 0), (Signal::KILL, 8), (Signal::INT, 4)] {
+        // Returns the reports directory if the signal hit a sweep in progress. If this thread stalls, the sweep may finish first.
+        let interrupt = |attempt: u32| {
+            let reports = format!("part-{after}-{attempt}");
+            let latest = dir.path().join(&reports).join("latest");
+            let mut command = Command::new(binary());
+            command.args(args).args(["--reports", &reports]).current_dir(dir.path()).stdout(Stdio::null()).stderr(Stdio::null());
+            let mut child = command.spawn().unwrap();
+            wait_for_records(&latest, after, &mut child);
+            if child.try_wait().unwrap().is_none() {
+                kill_process(Pid::from_child(&child), signal).unwrap();
+            }
+            let status = child.wait().unwrap();
+            let done = records(&latest).len();
+            if done == RUNS {
+                return None;
+            }
+            let expected = if signal == Signal::INT { (Some(130), None) } else { (None, Some(9)) };
+            assert_eq!((status.code(), status.signal()), expected, "{signal:?} after {done} runs");
+            assert!(done >= after, "{signal:?} lost records: {done} are left of at least {after}");
+            Some((reports, latest, done))
+        };
+        let (reports, latest, done) = (0..20).find_map(interrupt).expect("the sweep always finished before the signal arrived");
+        // Simulate a write that the kill cut short.
+        let mut torn = fs::read(latest.join("records.jsonl")).unwrap_or_default();
         torn.extend_from_slice(b"{\"format\":1,\"scen");
         fs::write(latest.join("records.jsonl"), torn).unwrap();
         ends(&squall(dir.path(), &["sweep", "--resume", "--reports", &reports]), 0);
-        assert_eq!(runs(&latest), whole, "after {signal} with {done} runs done");
-        assert_eq!(records(&latest).len(), 24, "none twice");
+        assert_eq!(runs(&latest), whole, "after {signal:?} with {done} runs done");
+        assert_eq!(records(&latest).len(), RUNS, "no run is recorded twice");
     }
     // Another scenario, or another code, is another sweep.
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));
@@ -262,6 +252,17 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
 
 #[test]
 fn two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
+    kill_one_of_two_processes(4..5);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
+    kill_one_of_two_processes(0..10);
+}
+
+/// Round `n` kills one of the two processes once `3 * n` of 30 runs are recorded: the first process if `n` is even, else the second.
+fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let digest = |out: &std::process::Output| {
@@ -272,25 +273,23 @@ fn two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
     let start = |args: &[&str]| {
         Command::new(binary()).args(args).current_dir(dir.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     };
-    for nth in 0..10 {
+    in_parallel(rounds, |nth| {
         let reports = format!("two-{nth}");
         let mut first = start(&["sweep", "quick.yaml", "--count", "30", "--jobs", "1", "--json", "--reports", &reports]);
         let latest = dir.path().join(&reports).join("latest");
-        while !latest.join("sweep.json").exists() && first.try_wait().unwrap().is_none() {
-            std::thread::park_timeout(Duration::from_millis(5));
-        }
+        wait_for_records(&latest, 0, &mut first);
         let latest = latest.to_str().unwrap();
         // As when a scheduler starts a task again that still runs.
         let second = start(&["sweep", "--resume", latest, "--jobs", "1", "--json"]);
-        let killed_after = 40 + 100 * nth;
-        std::thread::park_timeout(Duration::from_millis(killed_after));
+        let killed_after = 3 * nth;
+        wait_for_records(Path::new(latest), killed_after, &mut first);
         // Either of them, at any moment.
         let (mut dies, lives) = if nth % 2 == 0 { (first, second) } else { (second, first) };
         dies.kill().unwrap();
         dies.wait().unwrap();
-        assert_eq!(digest(&lives.wait_with_output().unwrap()), whole, "killed after {killed_after} ms");
-        assert_eq!(digest(&squall(dir.path(), &["merge", latest, "--json", "--reports", "merged"])), whole);
-    }
+        assert_eq!(digest(&lives.wait_with_output().unwrap()), whole, "killed after {killed_after} runs");
+        assert_eq!(digest(&squall(dir.path(), &["merge", latest, "--json", "--reports", &format!("merged-{nth}")])), whole);
+    });
 }
 
 /// A set of signals that a process tells of itself in /proc: `SigCgt`, those that it handles; `SigIgn`, those that it ignores.
@@ -381,8 +380,6 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     assert_eq!(parts.len(), 7);
     write(dir.path(), "twin.yaml", &quick("quick", ""));
     fs::create_dir(dir.path().join("empty")).unwrap();
-    let long = quick("long", "").replace("duration: 500ms", "duration: 60s");
-    write(dir.path(), "long.yaml", &long);
     let cases: [(&[&str], i32, &str); 9] = [
         (&["sweep", "empty"], 3, "nothing is selected"),
         (&["sweep", "quick.yaml", "--seeds", "0..4", "--shard", "auto"], 2, "no scheduler says which task this is"),
@@ -404,9 +401,8 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     write(dir.path(), "quiet.yaml", &quick("quiet", "sometimes: [outcome-unknown]\n"));
     let shown = ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--strict"]), 4);
     assert!(shown.contains("quiet: `outcome-unknown` never happened, although the scenario says sometimes"), "{shown}");
-    ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20"]), 0);
-    // The broken store breaks under some seed before long: under none of the first few of these.
-    let shown = ends(&squall(dir.path(), &["sweep", "long.yaml", "--seeds", "3..10000", "--jobs", "1", "--time-budget", "1s"]), 0);
+    ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--recheck", "0%"]), 0);
+    let shown = ends(&squall(dir.path(), &["sweep", "quick.yaml", "--seeds", "3..10000", "--jobs", "1", "--time-budget", "300ms"]), 0);
     assert!(shown.contains("cut short: the time budget is spent"), "{shown}");
 }
 
@@ -414,10 +410,8 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
 fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    let broken = fs::read_to_string(scenario("tutorial/00-broken-store.yaml")).unwrap();
-    let hopeful = broken.replace("expect: { violation: tickets, within_seeds: 1 }", "").replace("00-broken-store", "hopeful");
-    write(dir.path(), "hopeful.yaml", &hopeful);
-    write(dir.path(), "canary.yaml", &broken);
+    write(dir.path(), "hopeful.yaml", &broken_store("hopeful", ""));
+    write(dir.path(), "canary.yaml", &broken_store("canary", "expect: { violation: tickets, within_seeds: 1 }\n"));
     let sweep = |more: &[&str]| {
         squall(dir.path(), &[&["sweep", "quick.yaml", "hopeful.yaml", "canary.yaml", "--count", "6", "--json"], more].concat())
     };
@@ -527,8 +521,7 @@ fn a_scheduler_gets_files_that_run_and_nothing_is_overwritten() {
 #[test]
 fn nights_say_what_is_new_what_is_over_and_what_is_back() {
     let dir = tempfile::tempdir().unwrap();
-    let broken = fs::read_to_string(scenario("tutorial/00-broken-store.yaml")).unwrap();
-    let bad = broken.replace("expect: { violation: tickets, within_seeds: 1 }", "").replace("00-broken-store", "store");
+    let bad = broken_store("store", "");
     let night = |text: &str, commit: &str, expect: i32| {
         write(dir.path(), "store.yaml", text);
         squall(dir.path(), &["sweep", "store.yaml", "--count", "4", "--seeds-from", commit, "--recheck", "0%"]);
@@ -581,7 +574,8 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
         git(&["add", "."]);
         git(&["commit", "-qm", &format!("{nth}: {store}")]);
     }
-    write(dir.path(), "plan.yaml", &ends(&squall(dir.path(), &["plan", &scenario("tutorial/00-broken-store.yaml"), "--seed", "0"]), 0));
+    write(dir.path(), "store.yaml", &broken_store("store", "expect: { violation: tickets, within_seeds: 1 }\n"));
+    write(dir.path(), "plan.yaml", &ends(&squall(dir.path(), &["plan", "store.yaml", "--seed", "0"]), 0));
     let find = |good: &str| {
         let range = ["bisect", "plan.yaml", "--good", good, "--build", "sh build", "--binary", "program"];
         squall(dir.path(), &range)
@@ -595,7 +589,8 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
 #[test]
 fn what_is_kept_is_run_first_by_every_sweep() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("tutorial/00-broken-store.yaml"), "--keep"]), 0);
+    write(dir.path(), "store.yaml", &broken_store("00-broken-store", "expect: { violation: tickets, within_seeds: 1 }\n"));
+    ends(&squall(dir.path(), &["run", "store.yaml", "--keep"]), 0);
     let failing = "reports/latest/00-broken-store/0";
     let shown = ends(&squall(dir.path(), &["shrink", failing, "--budget", "20"]), 0);
     assert!(shown.contains("tickets/") && shown.contains("fresh world seeds fail too"), "{shown}");
@@ -617,7 +612,8 @@ fn what_is_kept_is_run_first_by_every_sweep() {
 }
 
 #[test]
-fn the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
+#[ignore = "exhaustive; CI runs it"]
+fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
     let dir = tempfile::tempdir().unwrap();
     ends(&squall(dir.path(), &["run", &scenario("tutorial/06-a-bug.yaml"), "--seed", "5", "--keep"]), 0);
     let failing = "reports/latest/06-a-bug/5";
@@ -667,8 +663,11 @@ fn what_cannot_be_told_apart_or_done_is_refused_before_anything_runs() {
 #[test]
 fn a_planted_bug_that_is_kept_must_go_on_failing() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("tutorial/02-partition.yaml"), "--bug", "stale-read", "--seeds", "0..60"]), 1);
-    let failed = fs::read_dir(dir.path().join("reports/latest/02-partition")).unwrap().next().unwrap().unwrap().path();
+    let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\nworkloads: [ register: { clients: 5, keys: 1, think: 10ms } ]\nduration: 3s\n\
+                  faults: [ { at: 1s, partition: { isolate: leader, for: 2s } } ]\n";
+    write(dir.path(), "planted.yaml", source);
+    ends(&squall(dir.path(), &["run", "planted.yaml", "--bug", "stale-read", "--seeds", "0..60", "--jobs", "1"]), 1);
+    let failed = fs::read_dir(dir.path().join("reports/latest/planted")).unwrap().next().unwrap().unwrap().path();
     ends(&squall(dir.path(), &["keep", failed.to_str().unwrap(), "--name", "stale"]), 0);
     let shown = ends(&squall(dir.path(), &["sweep", "scenarios/regressions"]), 0);
     assert!(shown.contains("stale: failed by `linearizable`, as it must"), "{shown}");

@@ -7,10 +7,12 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
+    sync::LazyLock,
 };
 
 /// The floors: an arrow may only point down.
 const FLOORS: &[(&str, i32)] = &[
+    ("xtask", 8),
     ("squall-harness", 7),
     ("squall", 6),
     ("squall-etcd", 5),
@@ -34,12 +36,16 @@ const FLOORS: &[(&str, i32)] = &[
     ("squall-linear", 0),
     ("squall-protogen", 0),
     ("squall-env", 0),
+    ("squall-build", -1),
     ("squall-collections", -1),
 ];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
 }
+
+/// The output of `cargo metadata`. It is resolved with the flags of .cargo/config.toml, so `cfg(madsim)` dependencies are included.
+pub(crate) static METADATA: LazyLock<serde_json::Value> = LazyLock::new(metadata);
 
 fn metadata() -> serde_json::Value {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
@@ -71,17 +77,16 @@ fn reachable(edges: &BTreeMap<String, Vec<String>>, names: &BTreeMap<String, Str
     let start = names.iter().find(|(_, name)| *name == from).unwrap_or_else(|| panic!("no package {from}")).0;
     let (mut seen, mut todo) = (BTreeSet::new(), vec![start.clone()]);
     while let Some(id) = todo.pop() {
-        if seen.insert(names[&id].clone()) {
+        if seen.insert(id.clone()) {
             todo.extend(edges[&id].iter().cloned());
         }
     }
-    seen
+    seen.iter().map(|id| names[id].clone()).collect()
 }
 
 #[test]
 fn arrows_point_down() {
-    let metadata = metadata();
-    let (edges, names) = graph(&metadata);
+    let (edges, names) = graph(&METADATA);
     let floor: BTreeMap<&str, i32> = FLOORS.iter().copied().collect();
     for (id, deps) in &edges {
         let Some(from) = floor.get(names[id].as_str()) else { continue };
@@ -91,14 +96,18 @@ fn arrows_point_down() {
             }
         }
     }
-    let members: BTreeSet<&str> = names.values().map(String::as_str).filter(|n| n.starts_with("squall")).collect();
-    assert_eq!(members, floor.keys().copied().collect(), "every room has its floor");
+    let members: BTreeSet<&str> =
+        METADATA["workspace_members"].as_array().unwrap().iter().map(|id| names[id.as_str().unwrap()].as_str()).collect();
+    assert_eq!(members, floor.keys().copied().collect(), "FLOORS must list exactly the members of the workspace");
+    for conditional in ["squall", "squall-harness"] {
+        let dependencies = reachable(&edges, &names, conditional);
+        assert!(dependencies.contains("squall-run"), "the graph lacks the `cfg(madsim)` dependencies of {conditional}");
+    }
 }
 
 #[test]
 fn rooms_do_not_know_what_they_must_not() {
-    let metadata = metadata();
-    let (edges, names) = graph(&metadata);
+    let (edges, names) = graph(&METADATA);
     let knows = |room: &str| reachable(&edges, &names, room);
     for (room, forbidden) in [
         ("squall-server", "madsim"),
@@ -125,6 +134,7 @@ fn rooms_do_not_know_what_they_must_not() {
         ("squall-etcd-model", "tonic"),
         ("squall-etcd-model", "madsim"),
     ] {
+        assert!(names.values().any(|name| name == forbidden), "there is no package {forbidden}, so this rule checks nothing");
         assert!(!knows(room).contains(forbidden), "{room} must not know {forbidden}");
     }
     assert!(knows("squall-machine").contains("madsim"), "the test can see madsim where it is");
@@ -133,65 +143,56 @@ fn rooms_do_not_know_what_they_must_not() {
 #[test]
 fn the_library_without_features_links_no_pack() {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
-    let args = ["tree", "--offline", "--locked", "-p", "squall", "--no-default-features", "-e", "normal", "--prefix", "none"];
-    let out = Command::new(cargo).args(args).current_dir(root()).output().unwrap();
-    let tree = String::from_utf8(out.stdout).unwrap();
-    assert!(out.status.success() && tree.contains("squall-run"), "{tree}{}", String::from_utf8_lossy(&out.stderr));
+    let linked = |features: &[&str]| -> BTreeSet<String> {
+        let args = ["tree", "--offline", "--locked", "-p", "squall", "-e", "normal", "--prefix", "none"];
+        let out = Command::new(&cargo).args(args).args(features).current_dir(root()).output().unwrap();
+        support::ends(&out, 0).lines().filter_map(|line| line.split(' ').next()).map(str::to_string).collect()
+    };
+    let (default, bare) = (linked(&[]), linked(&["--no-default-features"]));
+    assert!(bare.contains("squall-run"), "{bare:?}");
     for of_a_pack in ["openraft", "squall-etcd", "squall-cluster", "squall-primary-backup"] {
-        assert!(!tree.contains(of_a_pack), "without features, squall links {of_a_pack}");
+        assert!(default.contains(of_a_pack), "squall never links {of_a_pack}, so this rule checks nothing");
+        assert!(!bare.contains(of_a_pack), "without features, squall links {of_a_pack}");
     }
 }
 
 fn sources() -> Vec<PathBuf> {
-    let (mut found, mut todo) = (Vec::new(), vec![root().join("sim"), root().join("cluster-under-test")]);
-    while let Some(dir) = todo.pop() {
-        for entry in fs::read_dir(dir).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                todo.extend(Some(path).filter(|path| !path.ends_with("target") && !path.ends_with("proto/generated")));
-            } else if path.extension().is_some_and(|e| e == "rs") {
-                found.push(path);
-            }
-        }
-    }
-    found.sort();
+    let files = ["sim", "cluster-under-test"].into_iter().flat_map(|top| support::files_below(&root().join(top)));
+    let is_written =
+        |path: &PathBuf| path.extension().is_some_and(|e| e == "rs") && !path.ancestors().any(|dir| dir.ends_with("proto/generated"));
+    let found: Vec<_> = files.filter(is_written).collect();
+    assert!(found.len() > 300, "only {} source files were found", found.len());
     found
 }
 
 #[test]
 fn only_the_machine_names_madsim() {
     let home = root().join("sim/machine");
-    for path in sources() {
-        let names_it = fs::read_to_string(&path).unwrap().lines().any(|line| line.contains("madsim::") || line.contains("use madsim"));
-        let allowed = path.starts_with(&home) || path.ends_with("tests/tidy.rs");
-        assert!(!names_it || allowed, "{} names madsim", path.display());
-    }
+    let names_it =
+        |path: &PathBuf| fs::read_to_string(path).unwrap().lines().any(|line| line.contains("madsim::") || line.contains("use madsim"));
+    let users = sources().into_iter().filter(|path| !path.ends_with("tests/tidy.rs")).filter(names_it);
+    let (inside, outside): (Vec<_>, Vec<_>) = users.partition(|path| path.starts_with(&home));
+    assert!(!inside.is_empty(), "the search does not find madsim in sim/machine");
+    assert!(outside.is_empty(), "only sim/machine may use madsim: {outside:?}");
 }
 
 #[test]
 fn yaml_has_one_reader() {
-    for path in sources() {
-        let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let source = fs::read_to_string(&path).unwrap();
-        let product = support::product(&source);
-        let reads = product.contains("saphyr_parser::") || product.contains("serde_yaml::from_");
-        let allowed = name == "sim/scenario/src/yaml/tree.rs" || name.contains("/tests/");
-        assert!(!reads || allowed, "{name} reads YAML: that is done in sim/scenario/src/yaml/tree.rs");
-    }
+    let reads = |name: &String| {
+        let product = support::product(&fs::read_to_string(root().join(name)).unwrap());
+        product.contains("saphyr_parser::") || product.contains("serde_yaml::from_")
+    };
+    let names = sources().into_iter().map(|path| path.strip_prefix(root()).unwrap().display().to_string());
+    let readers: Vec<String> = names.filter(|name| !name.contains("/tests/")).filter(reads).collect();
+    assert_eq!(readers, ["sim/scenario/src/yaml/tree.rs"], "exactly one file parses YAML");
 }
 
 #[test]
 fn every_source_file_says_what_it_is() {
     for path in sources() {
-        let first = fs::read_to_string(&path).unwrap().lines().next().unwrap_or_default().to_string();
-        assert!(first.starts_with("//!"), "{} begins without a //! doc", path.display());
-    }
-    // A list to look at, not a verdict.
-    for path in sources() {
-        let lines = fs::read_to_string(&path).unwrap().lines().count();
-        if lines > 450 {
-            println!("long: {} ({lines} lines)", path.strip_prefix(root()).unwrap().display());
-        }
+        let source = fs::read_to_string(&path).unwrap();
+        let summary = source.lines().next().and_then(|line| line.strip_prefix("//!"));
+        assert!(summary.is_some_and(|text| !text.trim().is_empty()), "{} does not begin with a //! summary", path.display());
     }
 }
 
@@ -205,6 +206,7 @@ const NAMES_A_SERVICE: &[(&str, &str)] = &[
     ("sim/cli/src/commands/mod.rs", "the feature `etcd`"),
     ("sim/cli/src/commands/bench_checker.rs", "behind the feature `etcd`"),
     ("sim/scenario/fuzz/src/main.rs", "a workspace of its own, which fuzzes the language with a real pack"),
+    ("sim/packs/primary-backup/src/kv.rs", "a pack that reuses the etcd model's register workload and checkers"),
     ("sim/history/src/entry.rs", "the name in files of a position"),
     ("sim/history/src/observe.rs", "the name in files of a position"),
     ("sim/effect/src/effect.rs", "what an administrator asks, as histories have it"),
@@ -295,6 +297,7 @@ fn lanes_over_time_are_drawn_in_one_place() {
 fn registry_entries_are_documented_and_their_examples_parse() {
     use squall_scenario::faults;
     let packs: [&dyn Pack; 2] = [&squall_etcd::Etcd, &squall_primary_backup::PrimaryBackup];
+    assert!(packs.iter().any(|pack| pack.gives() == squall_run::Gives::EVERYTHING), "no pack supports every fault, so none is checked");
     for pack in packs {
         let scenario = |workload: &str, fault: &str| {
             let system = pack.name();
@@ -324,7 +327,9 @@ fn registry_entries_are_documented_and_their_examples_parse() {
 fn every_planted_bug_has_a_canary_that_names_its_checker() {
     let etcd = squall_etcd::Etcd;
     // What a library does by default is planted, too, to be measured: docs/findings has a table of it. Most of it is no violation.
-    for bug in etcd.bugs().iter().filter(|bug| !bug.name.starts_with("openraft-")) {
+    let bugs: Vec<_> = etcd.bugs().into_iter().filter(|bug| !bug.name.starts_with("openraft-")).collect();
+    assert!(bugs.len() > 50, "only {} planted bugs were found", bugs.len());
+    for bug in bugs {
         let path = root().join(format!("scenarios/canary/{}.yaml", bug.name));
         let source = fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
         let scenario = support::parse(&path.display().to_string(), &source).unwrap_or_else(|e| panic!("{e}"));
@@ -336,21 +341,15 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
 
 #[test]
 fn every_scenario_of_the_repository_parses_and_plans_and_its_plan_prints_and_parses() {
-    let mut todo = vec![root().join("scenarios")];
-    let mut count = 0;
-    while let Some(dir) = todo.pop() {
-        for entry in fs::read_dir(dir).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                todo.push(path);
-            } else if path.extension().is_some_and(|e| e == "yaml") {
-                let scenario = support::parse(&path.display().to_string(), &fs::read_to_string(&path).unwrap());
-                let plan = squall_scenario::plan(&scenario.unwrap_or_else(|e| panic!("{e}")), 1).to_yaml_text();
-                let back = support::parse("plan", &plan).unwrap_or_else(|e| panic!("{e}"));
-                assert!(back.to_yaml_text() == plan && squall_scenario::Plan::try_from(back).is_ok());
-                count += 1;
-            }
-        }
+    let mut files = support::files_below(&root().join("scenarios"));
+    files.retain(|path| path.extension().is_some_and(|e| e == "yaml"));
+    assert!(files.len() >= 100, "only {} scenarios were found", files.len());
+    for path in files {
+        let name = path.display().to_string();
+        let scenario = support::parse(&name, &fs::read_to_string(&path).unwrap());
+        let plan = squall_scenario::plan(&scenario.unwrap_or_else(|e| panic!("{e}")), 1).to_yaml_text();
+        let back = support::parse("plan", &plan).unwrap_or_else(|e| panic!("{name}: {e}"));
+        assert!(back.to_yaml_text() == plan, "{name}: its plan changes when it is printed and parsed");
+        assert!(squall_scenario::Plan::try_from(back).is_ok(), "{name}: its printed plan is not a plan");
     }
-    assert!(count >= 6, "only {count} scenarios found");
 }

@@ -349,16 +349,41 @@ fn calls_that_do_the_same_have_an_order_however_many_are_open_and_wherever_they_
 }
 
 #[test]
-fn every_way_agrees_on_20_000_random_histories() {
-    let (mut legal, mut illegal, mut smaller) = (0, 0, 0);
-    for seed in 0..20_000 {
+fn every_way_agrees_on_random_histories() {
+    compare_engines(250);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_every_way_agrees_on_random_histories() {
+    compare_engines(20_000);
+}
+
+fn compare_engines(histories: u32) {
+    let round = |seed: u64| {
         let mut draws = stream(seed, "linear");
-        let round = fuzz::round(&mut |n| draws.below(n)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        fuzz::round(&mut |n| draws.below(n)).unwrap_or_else(|why| panic!("seed {seed}: {why}"))
+    };
+    let (mut legal, mut illegal, mut smaller) = (0, 0, 0);
+    for round in on_all_cores(histories.into(), round) {
         legal += u32::from(round.legal);
         illegal += u32::from(!round.legal);
         smaller += u32::from(!round.legal && round.minimal < round.calls);
     }
-    assert!(legal > 5_000 && illegal > 3_000 && smaller > 1_500, "legal {legal}, illegal {illegal}, smaller {smaller}: this proves little");
+    assert!(
+        legal > histories / 4 && illegal > histories * 3 / 20 && smaller > histories * 3 / 40,
+        "legal {legal}, illegal {illegal}, smaller {smaller}: this proves little"
+    );
+}
+
+/// Calls `round` with each seed below `seeds`, on all cores.
+fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> Vec<T> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| {
+        let share = |core: usize| scope.spawn(move || (core as u64..seeds).step_by(cores).map(round).collect::<Vec<T>>());
+        let workers: Vec<_> = (0..cores).map(share).collect();
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+    })
 }
 
 /// Of each step: whether it writes, where, and which value.
@@ -426,10 +451,19 @@ fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
 
 #[test]
 fn writes_of_unknown_outcome_that_left_few_values_are_judged_in_time() {
-    let (mut valid, mut invalid) = (0, 0);
-    for seed in 0..12 {
+    check_few_values(4, 200);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_writes_of_unknown_outcome_that_left_few_values_are_judged_in_time() {
+    check_few_values(12, 1_000);
+}
+
+fn check_few_values(seeds: u64, transactions: usize) {
+    let is_valid = on_all_cores(seeds, |seed| {
         let wrong = seed % 2 == 1;
-        let (_, history) = formats::read(&of_few_values(seed, 1_000, wrong), Default::default()).unwrap();
+        let (_, history) = formats::read(&of_few_values(seed, transactions, wrong), Default::default()).unwrap();
         let mut asked = 0;
         let may = |_| {
             asked += 1;
@@ -438,14 +472,16 @@ fn writes_of_unknown_outcome_that_left_few_values_are_judged_in_time() {
         let initial = Initial::Value(Value::Int(0));
         let judged = (model("multi-register").judge)(&history, &mut Options { initial, ..Options::with(may, |_| true, |_| {}) }).unwrap();
         match judged.verdict {
-            Found::Linearizable(_) => valid += 1,
+            Found::Linearizable(_) => true,
             Found::Not(why) => {
                 assert!(wrong, "seed {seed} has an order: {why:#?}");
                 assert!(why.minimal.len() < 100, "seed {seed}: {why:#?}");
-                invalid += 1;
+                false
             }
             other => panic!("seed {seed}: {other:?}"),
         }
-    }
-    assert!(valid >= 6 && invalid >= 3, "valid {valid}, invalid {invalid}: this proves little");
+    });
+    let valid = is_valid.into_iter().map(u64::from).sum::<u64>();
+    let invalid = seeds - valid;
+    assert!(valid * 2 >= seeds && invalid * 4 >= seeds, "valid {valid}, invalid {invalid}: this proves little");
 }

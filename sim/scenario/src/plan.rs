@@ -496,10 +496,21 @@ faults:
     /// A fuzzer found this: the plan was longer than what is read.
     #[test]
     fn the_longest_plan_can_be_read_back() {
+        read_back_a_long_plan(50);
+    }
+
+    #[test]
+    #[ignore = "exhaustive; CI runs it"]
+    fn full_the_longest_plan_can_be_read_back() {
+        read_back_a_long_plan(999);
+    }
+
+    fn read_back_a_long_plan(seconds: usize) {
         let head = SCENARIO[..SCENARIO.find("duration:").unwrap()].replace("nodes: [3, 5]", "nodes: 9");
-        let text = head + "duration: 999s\nfaults:\n  - every: 100ms\n    partition: { shape: majorities-ring, for: 99ms }\n";
+        let text =
+            head + &format!("duration: {seconds}s") + "\nfaults:\n  - every: 100ms\n    partition: { shape: majorities-ring, for: 99ms }\n";
         let planned = plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1);
-        assert!(planned.faults.len() > 9_000);
+        assert!(planned.faults.len() > 9 * seconds + 9);
         let text = planned.to_yaml_text();
         assert!(read(&text).is_ok());
         let too_many = SCENARIO.replace("every: 2s..4s", "every: 1ms");

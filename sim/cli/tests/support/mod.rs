@@ -7,7 +7,7 @@ use squall_scenario::{Diagnostics, Scenario, Vocabulary};
 use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
-    sync::Arc,
+    sync::{Arc, Mutex},
 };
 
 /// A source without its tests.
@@ -24,6 +24,35 @@ pub fn product(source: &str) -> String {
         }
     }
     kept + rest
+}
+
+/// Lists the files below `dir`, sorted. It skips symbolic links, and directories named `target`.
+pub fn files_below(dir: &Path) -> Vec<PathBuf> {
+    let (mut found, mut todo) = (Vec::new(), vec![dir.to_path_buf()]);
+    while let Some(dir) = todo.pop() {
+        for entry in std::fs::read_dir(&dir).unwrap_or_else(|e| panic!("{}: {e}", dir.display())) {
+            let entry = entry.unwrap();
+            let kind = entry.file_type().unwrap();
+            if kind.is_file() {
+                found.push(entry.path());
+            } else if kind.is_dir() && entry.file_name() != "target" {
+                todo.push(entry.path());
+            }
+        }
+    }
+    found.sort();
+    found
+}
+
+/// Applies `work` to every item, on all cores. The results are in no particular order.
+pub fn in_parallel<T: Send, R: Send>(items: impl IntoIterator<Item = T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {
+    let queue = Mutex::new(items.into_iter().collect::<Vec<_>>());
+    let worker = || std::iter::from_fn(|| queue.lock().unwrap().pop()).map(&work).collect::<Vec<R>>();
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..cores).map(|_| scope.spawn(worker)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+    })
 }
 
 /// Reads a scenario of the systems that we ship.
@@ -85,4 +114,20 @@ pub fn quick(name: &str, extra: &str) -> String {
         "format: 1\nname: {name}\nsystem: primary-backup\ncluster: {{ nodes: 3 }}\nworkloads: [ tickets: {{ clients: 2, think: 50ms }} ]\n\
          duration: 500ms\nliveness: {{ within: 2s }}\n{extra}"
     )
+}
+
+/// A small version of the tutorial's broken store. It violates `tickets`.
+pub fn broken_store(name: &str, extra: &str) -> String {
+    format!(
+        "format: 1\nname: {name}\nsystem: primary-backup\ncluster: {{ nodes: 2, network: {{ latency: 1ms..5ms }} }}\n\
+         workloads: [ tickets: {{ clients: 2, think: 100ms }} ]\nclients: {{ sticky: each }}\nduration: 2500ms\nliveness: {{ within: 2s }}\n\
+         checkers: [tickets]\nfaults:\n  - {{ at: 500ms, partition: {{ isolate: n1, links: all, for: 2s }} }}\n{extra}"
+    )
+}
+
+/// Writes `first.yaml`, a short version of scenarios/smoke/first.yaml: five nodes, with a partition from 1 s to 2 s.
+pub fn write_short_first(dir: &Path) {
+    let source = "format: 1\nname: first\ncluster: { nodes: 5 }\nworkloads: [ register: { clients: 3, keys: 3, think: 20ms } ]\n\
+                  duration: 2s\nfaults: [ { at: 1s, partition: { isolate: one, for: 1s } } ]\n";
+    std::fs::write(dir.join("first.yaml"), source).unwrap();
 }

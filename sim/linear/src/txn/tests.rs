@@ -279,8 +279,18 @@ fn drawn(draws: &mut SeededStream, lists: bool) -> String {
 
 #[test]
 fn every_order_of_small_histories_agrees() {
+    compare_with_every_order(600);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_every_order_of_small_histories_agrees() {
+    compare_with_every_order(6000);
+}
+
+fn compare_with_every_order(histories: usize) {
     let (mut illegal, mut missed) = ([0, 0], [0, 0]);
-    for n in 0..6000 {
+    for n in 0..histories {
         let lists = n % 2 == 0;
         let script = drawn(&mut stream(15, &n.to_string()), lists);
         let history = history(&script, lists);
@@ -303,6 +313,6 @@ fn every_order_of_small_histories_agrees() {
         }
     }
     eprintln!("illegal {illegal:?}, missed {missed:?}");
-    assert!(illegal[0] > 500 && illegal[1] > 500, "{illegal:?}");
+    assert!(illegal[0] > histories / 12 && illegal[1] > histories / 12, "{illegal:?}");
     assert!(missed[1] * 10 < illegal[1], "{missed:?} of {illegal:?}");
 }

@@ -75,7 +75,17 @@ async fn value(addr: SocketAddr, key: &str, revision: i64) -> Option<String> {
 
 #[test]
 fn a_shard_moves_while_it_is_written_to_and_loses_nothing() {
-    for seed in 0..5 {
+    move_under_writes(1);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_a_shard_moves_while_it_is_written_to_and_loses_nothing() {
+    move_under_writes(5);
+}
+
+fn move_under_writes(seeds: u64) {
+    for seed in 0..seeds {
         on_shards(seed, true, SHARDS, move |cluster| async move {
             as_client(&cluster, move |addrs| async move {
                 let writer = |client: usize, addr: SocketAddr| {

@@ -88,7 +88,17 @@ mod tests {
 
     #[test]
     fn wherever_it_is_stopped_what_is_known_by_then_is_told() {
-        let spec = Spec { ops: 40_000, clients: 10, keys: 10, unknown_per_mille: 50, ranges_per_mille: 10, seed: 0 };
+        stop_at_each_poll(12_000, 8);
+    }
+
+    #[test]
+    #[ignore = "exhaustive; CI runs it"]
+    fn full_wherever_it_is_stopped_what_is_known_by_then_is_told() {
+        stop_at_each_poll(40_000, 40);
+    }
+
+    fn stop_at_each_poll(ops: u64, polls: u32) {
+        let spec = Spec { ops, clients: 10, keys: 10, unknown_per_mille: 50, ranges_per_mille: 10, seed: 0 };
         let history: Vec<Entry> = generate(spec).collect();
         let good = View::new(&history).ops().to_vec();
         let mut bad = good.clone();
@@ -110,7 +120,7 @@ mod tests {
         };
         assert!(matches!(judge(&good, u32::MAX).0, Found::Linearizable(orders) if !orders[0].1.is_empty()));
         let (mut unknown, mut early) = (0, 0);
-        for n in 1..40 {
+        for n in 1..polls {
             let (verdict, told, asked) = judge(&good, n);
             match verdict {
                 Found::Unknown(why) => {
@@ -133,7 +143,17 @@ mod tests {
 
     #[test]
     fn a_long_history_is_made_small_by_the_keys_in_question() {
-        let spec = Spec { ops: 30_000, clients: 10, keys: 20, unknown_per_mille: 10, ranges_per_mille: 10, seed: 1 };
+        minimize_by_keys(400);
+    }
+
+    #[test]
+    #[ignore = "exhaustive; CI runs it"]
+    fn full_a_long_history_is_made_small_by_the_keys_in_question() {
+        minimize_by_keys(30_000);
+    }
+
+    fn minimize_by_keys(ops: u64) {
+        let spec = Spec { ops, clients: 10, keys: 20, unknown_per_mille: 10, ranges_per_mille: 10, seed: 1 };
         let history: Vec<Entry> = generate(spec).collect();
         let good = View::new(&history).ops().to_vec();
         let judge = |ops: &[CompletedOp]| match judge_kv(ops, &mut Options::default()).verdict {

@@ -320,8 +320,18 @@ mod tests {
 
     #[test]
     fn columns_say_what_the_checker_says() {
+        compare_with_the_checker((0..60).step_by(11));
+    }
+
+    #[test]
+    #[ignore = "exhaustive; CI runs it"]
+    fn full_columns_say_what_the_checker_says() {
+        compare_with_the_checker(0..60);
+    }
+
+    fn compare_with_the_checker(seeds: impl Iterator<Item = u64> + Clone) {
         let mut decided = 0;
-        for seed in 0..60 {
+        for seed in seeds.clone() {
             let mut history: Vec<Entry> = generate::generate(spec(seed, seed * 5)).collect();
             if seed % 3 == 2 {
                 // A stale answer.
@@ -341,7 +351,7 @@ mod tests {
                 StreamingVerdict::Undecided => assert!(seed % 3 == 2 || told != Verdict::Valid, "seed {seed}: the columns miss it"),
             }
         }
-        assert_eq!(decided, 40);
+        assert_eq!(decided, seeds.filter(|seed| seed % 3 != 2).count());
     }
 
     #[test]

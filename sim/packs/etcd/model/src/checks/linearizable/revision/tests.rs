@@ -11,11 +11,31 @@ use super::{
 use crate::ops::{Act, ClientId, Compare, KeyValue, SeededStream, stream};
 use squall_linear::unlimited;
 
+/// Calls `round` with each seed below `seeds`, on all cores.
+fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> Vec<T> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| {
+        let share = |core: usize| scope.spawn(move || (core as u64..seeds).step_by(cores).map(round).collect::<Vec<T>>());
+        let workers: Vec<_> = (0..cores).map(share).collect();
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+    })
+}
+
 #[test]
-fn every_way_agrees_on_50_000_random_histories() {
+fn every_way_agrees_on_random_histories() {
+    compare_engines(1_500);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_every_way_agrees_on_random_histories() {
+    compare_engines(50_000);
+}
+
+fn compare_engines(histories: u32) {
+    let round = |seed: u64| differential(&mut stream(seed, "revisions")).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let (mut valid, mut invalid, mut holes, mut quick, mut missed, mut refuted) = (0, 0, 0, 0, 0, 0);
-    for seed in 0..50_000 {
-        let round = differential(&mut stream(seed, "revisions")).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    for round in on_all_cores(histories.into(), round) {
         valid += u32::from(round.legal);
         invalid += u32::from(!round.legal);
         holes += u32::from(round.legal && round.gaps > 0);
@@ -26,8 +46,11 @@ fn every_way_agrees_on_50_000_random_histories() {
             (false, false) => {}
         }
     }
-    assert!(missed * 200 < quick && refuted > 1_500, "the quick way found {quick}, missed {missed}, refuted {refuted}");
-    assert!(valid > 15_000 && invalid > 5_000 && holes > 2_000, "valid {valid}, invalid {invalid}, with holes {holes}: this proves little");
+    assert!(missed * 200 < quick && refuted > histories * 3 / 100, "the quick way found {quick}, missed {missed}, refuted {refuted}");
+    assert!(
+        valid > histories * 3 / 10 && invalid > histories / 10 && holes > histories / 25,
+        "valid {valid}, invalid {invalid}, with holes {holes}: this proves little"
+    );
 }
 
 fn judge(ops: &[CompletedOp], out_of_model: &OutOfModel) -> Verdict {
@@ -160,10 +183,20 @@ fn stall(draws: &mut SeededStream) -> Vec<CompletedOp> {
 
 #[test]
 fn what_was_asked_during_a_stall_is_decided() {
-    for seed in 0..200 {
+    decide_stalls(5);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_what_was_asked_during_a_stall_is_decided() {
+    decide_stalls(200);
+}
+
+fn decide_stalls(seeds: u64) {
+    on_all_cores(seeds, |seed| {
         let ops = stall(&mut stream(seed, "stalls"));
         assert_eq!(judge(&ops, &OutOfModel::default()), Verdict::Valid, "seed {seed}");
-    }
+    });
 }
 
 /// Invoked at this place, and never answered.
@@ -338,23 +371,42 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
 
 #[test]
 fn what_was_asked_under_conditions_that_soon_do_not_hold_is_decided() {
-    for seed in 0..20 {
-        let (ops, out_of_model) = blind(&mut stream(seed, "blind"), 12, 60);
+    decide_blind_writes(4, 25);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_what_was_asked_under_conditions_that_soon_do_not_hold_is_decided() {
+    decide_blind_writes(20, 60);
+}
+
+fn decide_blind_writes(seeds: u64, writes: usize) {
+    on_all_cores(seeds, |seed| {
+        let (ops, out_of_model) = blind(&mut stream(seed, "blind"), 12, writes);
         assert_eq!(judge(&ops, &out_of_model), Verdict::Valid, "seed {seed}");
-    }
+    });
 }
 
 /// The same in small, answers spoilt: what is excluded from the search is so by the generic engine, too, which excludes nothing.
 #[test]
 fn what_cannot_have_happened_under_these_conditions_is_refused() {
-    let (mut legal, mut illegal) = (0, 0);
-    for seed in 0..6_000 {
+    compare_on_corrupted_reads(150);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_what_cannot_have_happened_under_these_conditions_is_refused() {
+    compare_on_corrupted_reads(6_000);
+}
+
+fn compare_on_corrupted_reads(seeds: u64) {
+    let verdicts = on_all_cores(seeds, |seed| {
         let mut draws = stream(seed, "blind and spoilt");
         let asked = draws.in_range(3..=8) as usize;
         let (mut ops, out_of_model) = blind(&mut draws, 3, asked);
         // The generic engine knows of no revisions but the store's.
         if out_of_model.unclaimed > 0 {
-            continue;
+            return None;
         }
         let written: Vec<Option<String>> =
             ops.iter().flat_map(|op| op.ask.changes(None)).map(|change| change.value.map(str::to_string)).collect();
@@ -368,7 +420,8 @@ fn what_cannot_have_happened_under_these_conditions_is_refused() {
         }
         let has_order = has_generic_order(&ops);
         assert_eq!(judge(&ops, &out_of_model) == Verdict::Valid, has_order, "seed {seed}: {ops:#?}");
-        (legal, illegal) = (legal + u32::from(has_order), illegal + u32::from(!has_order));
-    }
-    assert!(legal > 1_000 && illegal > 1_000, "legal {legal}, illegal {illegal}: this proves little");
+        Some(has_order)
+    });
+    let [legal, illegal] = [true, false].map(|has_order| verdicts.iter().filter(|verdict| **verdict == Some(has_order)).count() as u64);
+    assert!(legal > seeds / 6 && illegal > seeds / 6, "legal {legal}, illegal {illegal}: this proves little");
 }
