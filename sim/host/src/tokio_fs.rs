@@ -1,4 +1,4 @@
-//! `tokio::fs` on the node's simulated disk: as [`fs`](crate::fs), but while a sync lasts only the task that asked for it waits.
+//! `tokio::fs` on the node's simulated disk: as [`fs`], but while a sync lasts only the task that asked for it waits.
 
 use crate::{bell::outside, fs};
 pub use fs::Metadata;

@@ -1,6 +1,6 @@
 //! Checkers: each decides one promise, from what clients and nodes observed.
 //!
-//! **Architecture Invariant:** a checker sees a [`View`](squall_history::View): no plan, no effects. It
+//! **Architecture Invariant:** a checker sees a [`View`]: no plan, no effects. It
 //! says `valid`, `invalid` with a witness, or `unknown` with a reason; never nothing, never by default.
 
 mod available;

@@ -20,10 +20,10 @@
 //!   that used more and is otherwise no better.
 //! * A state from which an answer that is to come can never be had is dropped.
 //!
-//! Most histories fit machine words, and are decided by [`compact`], which does the same with less.
+//! Most histories fit machine words, and are decided by `compact`, which does the same with less.
 //!
 //! Nothing is limited silently: sets and counters grow. Where many calls are of unknown outcome that is exponential, and two searches
-//! of which each can tell one of the two verdicts are tried beside it ([`Reach`]): one *by need* ([`by_need`](crate::by_need)), which finds
+//! of which each can tell one of the two verdicts are tried beside it (`Reach`): one *by need* (`by_need`), which finds
 //! orders; and an *endless* one, in which such a call may happen any number of times, so that nobody counts them: what has no order even
 //! so has none.
 

@@ -9,7 +9,7 @@
 //!   a plan that a person reads
 //! ```
 //!
-//! A plan that fails by the luck of one world seed is worth little: between the passes it is made *steadier* ([`steadier`]): whom a fault
+//! A plan that fails by the luck of one world seed is worth little: between the passes it is made *steadier* (`steadier`): whom a fault
 //! hits is said by role instead of by name, windows are widened, and what fails under more world seeds is kept.
 //!
 //! What fails is the oracle's business: it runs candidates and says which one it takes. So this is pure, and as fast as what it is given. A
