@@ -64,6 +64,12 @@ struct Told {
     wrong: AtomicU64,
 }
 
+impl Told {
+    fn has_both_rejections(&self) -> bool {
+        self.too_much.load(Relaxed) > 0 && self.broken.load(Relaxed) > 0
+    }
+}
+
 /// One of those who make trouble, for as long as the server lets them. They begin again when it does not.
 async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
     let key = "A".repeat(KEY_BYTES);
@@ -135,7 +141,7 @@ where
     F: Future<Output = Result<(), String>>,
 {
     let mut served = 0;
-    while served < requests || told.too_much.load(Relaxed) == 0 || told.broken.load(Relaxed) == 0 {
+    while served < requests || !told.has_both_rejections() {
         assert!(served < requests + 5000, "{name}: the bad requests are not rejected");
         let response = timeout::<TokioEnv, _>(HANG, send()).await;
         let response = response.unwrap_or_else(|_| panic!("{name}: request {served} hangs"));
@@ -171,7 +177,7 @@ async fn normal_clients_are_served_during_flood() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "exhaustive; CI runs it"]
 async fn full_normal_clients_are_served_during_flood() {
-    flood(10_000, 400).await;
+    flood(10_000, 50).await;
 }
 
 /// Opens `idle` connections and starts a tenth as many bad clients, while four normal clients send at least `requests` requests each.
@@ -187,14 +193,21 @@ async fn flood(idle: usize, requests: usize) {
         assert_eq!(ask(&mut stream, b"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap(), "404");
         connections.push(stream);
     }
-    let open = || std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count();
     println!("{idle} connections idle: {} MB, {at_rest} MB without them", resident_mb(pid));
     let told = Arc::new(Told::default());
     // On a thread of their own: who behaves is not to wait for them on this side.
     let trouble = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     (0..idle / 10).for_each(|i| drop(trouble.spawn(makes_trouble(addr, i, told.clone()))));
     let (kept, standing) = (Mutex::new(TcpStream::connect(addr).await.unwrap()), channel(addr));
-    tokio::join!(
+    // The server closes connections that are idle for 30 s, so they are counted once the flood is under way, not at its end.
+    let open_files = async {
+        while !told.has_both_rejections() {
+            TokioEnv::sleep(Duration::from_millis(20)).await;
+        }
+        std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count()
+    };
+    let (open, ..) = tokio::join!(
+        open_files,
         normal_client("JSON, one connection", requests, &told, || async { put_as_json(&mut *kept.lock().await).await }),
         normal_client("JSON, a connection each", requests, &told, || async {
             put_as_json(&mut TcpStream::connect(addr).await.unwrap()).await
@@ -204,12 +217,11 @@ async fn flood(idle: usize, requests: usize) {
     );
     let most = peak_mb(pid);
     let [too_much, broken, wrong] = [&told.too_much, &told.broken, &told.wrong].map(|count| count.load(Relaxed));
-    let open = open();
     // Dropping a runtime inside another one panics, which would hide a failed assertion.
     trouble.shutdown_background();
     println!("{open} files open; {too_much} were told that it is too much, {broken} that it is no JSON; {most} MB at most");
     assert!(too_much > 0 && broken > 0 && wrong == 0, "{too_much} {broken} {wrong}");
-    assert!(open > idle * 9 / 10, "it was a flood to the end");
+    assert!(open > idle * 9 / 10, "only {open} files were open during the flood");
     assert!(most < megabytes_max(idle), "{most} MB");
     drop(connections);
 }

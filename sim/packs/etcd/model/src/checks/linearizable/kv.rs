@@ -143,37 +143,40 @@ mod tests {
 
     #[test]
     fn a_long_history_is_made_small_by_the_keys_in_question() {
-        minimize_by_keys(400);
+        minimize_an_unwritten_value(&valid_history(1_000));
     }
 
     #[test]
     #[ignore = "exhaustive; CI runs it"]
     fn full_a_long_history_is_made_small_by_the_keys_in_question() {
-        minimize_by_keys(30_000);
+        let good = valid_history(30_000);
+        minimize_an_unwritten_value(&good);
+        minimize_an_unwritten_key(&good);
     }
 
-    fn minimize_by_keys(ops: u64) {
+    fn valid_history(ops: u64) -> Vec<CompletedOp> {
         let spec = Spec { ops, clients: 10, keys: 20, unknown_per_mille: 10, ranges_per_mille: 10, seed: 1 };
         let history: Vec<Entry> = generate(spec).collect();
-        let good = View::new(&history).ops().to_vec();
-        let judge = |ops: &[CompletedOp]| match judge_kv(ops, &mut Options::default()).verdict {
-            Found::Not(why) => why,
-            other => panic!("{other:?}"),
-        };
-        // A value that nobody wrote; and a range that shows a key that nobody wrote.
-        let mut bad = good.clone();
+        View::new(&history).ops().to_vec()
+    }
+
+    fn minimize_an_unwritten_value(good: &[CompletedOp]) {
+        let mut bad = good.to_vec();
         let at = bad.iter().rposition(|op| matches!(op.output(), Some(Output::Got { value: Some(_) }))).unwrap();
         let OpEnd::Ok(_, Output::Got { value }) = &mut bad[at].end else { panic!() };
         *value = Some("nobody".into());
-        let why = judge(&bad);
+        let Found::Not(why) = judge_kv(&bad, &mut Options::default()).verdict else { panic!("the violation was not found") };
         assert_eq!((why.call, &why.minimal, why.one_minimal), (CallId(bad[at].id.0), &vec![CallId(bad[at].id.0)], true), "{why:#?}");
-        let mut bad = good.clone();
+    }
+
+    fn minimize_an_unwritten_key(good: &[CompletedOp]) {
+        let mut bad = good.to_vec();
         let at = bad.iter().rposition(|op| matches!(op.output(), Some(Output::Ranged { .. }))).unwrap();
         let OpEnd::Ok(_, Output::Ranged { kvs }) = &mut bad[at].end else { panic!() };
         let mut never = kvs[0].clone();
         never.key = "kz".into();
         kvs.push(never);
-        let why = judge(&bad);
+        let Found::Not(why) = judge_kv(&bad, &mut Options::default()).verdict else { panic!("the violation was not found") };
         assert_eq!((why.call, &why.minimal), (CallId(bad[at].id.0), &vec![CallId(bad[at].id.0)]), "{why:#?}");
     }
 }
