@@ -1,8 +1,8 @@
 //! The scenario reference in `docs/reference/scenario/` is current and complete, and its examples run.
 
-use crate::support::{ends, parse, scenarios, squall, text};
+use crate::support::{ends, in_parallel, parse, scenarios, squall, text};
 use squall_etcd_model::checks::ALL as CHECKERS;
-use squall_history::View;
+use squall_history::{Entry, EntryKind, View};
 use squall_judge::check_all;
 use squall_run::Pack;
 use squall_scenario::{faults, plan};
@@ -95,17 +95,25 @@ fn every_scenario_in_the_reference_runs() {
     assert!(count >= 5, "found only {count} scenarios");
 }
 
+fn assert_example_has_an_effect(kind: &faults::FaultKind) {
+    let when = if kind.example.contains("subject") { "when: { event: leader-changed }" } else { "at: 2s" };
+    let shards = if kind.family == faults::Family::Shards { 2 } else { 1 };
+    let text = format!(
+        "format: 1\nname: example\ncluster: {{ nodes: 5, shards: {shards} }}\nworkloads:\n  - kv: {{ clients: 3, keys: 4 }}\nduration: 5s\nfaults:\n  - {when}\n    {}\n",
+        kind.example
+    );
+    let ran = runs_valid(kind.name, &text, 3);
+    let is_effect = |entry: &Entry| matches!(&entry.what, EntryKind::Effect(effect) if effect.did_something() && !effect.fault.is_heal());
+    assert!(ran.history.iter().any(is_effect), "the example of `{}` had no effect", kind.name);
+}
+
 #[test]
-fn every_example_of_a_fault_does_something_when_it_is_run() {
-    for kind in faults::REGISTRY {
-        let when = if kind.example.contains("subject") { "when: { event: leader-changed }" } else { "at: 2s" };
-        let shards = if kind.family == faults::Family::Shards { 2 } else { 1 };
-        let text = format!(
-            "format: 1\nname: example\ncluster: {{ nodes: 5, shards: {shards} }}\nworkloads:\n  - kv: {{ clients: 3, keys: 4 }}\nduration: 5s\nfaults:\n  - {when}\n    {}\n",
-            kind.example
-        );
-        let ran = runs_valid(kind.name, &text, 3);
-        let did = |entry: &squall_history::Entry| matches!(&entry.what, squall_history::EntryKind::Effect(effect) if effect.did_something() && !effect.fault.is_heal());
-        assert!(ran.history.iter().any(did), "{}: nothing happened", kind.name);
-    }
+fn sampled_fault_examples_have_an_effect() {
+    faults::REGISTRY.iter().step_by(10).for_each(assert_example_has_an_effect);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_set_of_fault_examples_has_an_effect() {
+    in_parallel(faults::REGISTRY, assert_example_has_an_effect);
 }

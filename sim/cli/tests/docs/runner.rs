@@ -7,7 +7,8 @@ use super::{
     shell::{Outcome, Shell},
     steps::{Step, steps},
 };
-use std::{fs, process::Command, sync::Mutex, thread, time::Duration};
+use crate::support::in_parallel;
+use std::{fs, process::Command, thread, time::Duration};
 
 /// A guard against hangs, not a performance check: a page should need a few seconds.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -68,19 +69,8 @@ fn commands_behave_as_documented() {
     }
     pages.retain(|page| parts.iter().any(|part| page.path.contains(part)));
 
-    let (queue, problems) = (Mutex::new(pages.iter()), Mutex::new(Vec::new()));
-    let next = || queue.lock().unwrap().next();
-    thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(2, usize::from) {
-            scope.spawn(|| {
-                while let Some(page) = next() {
-                    let found = run_page(page, Shell::with_squall(), PAGE_TIMEOUT);
-                    problems.lock().unwrap().extend(found);
-                }
-            });
-        }
-    });
-    assert_none(problems.into_inner().unwrap());
+    let problems = in_parallel(&pages, |page| run_page(page, Shell::with_squall(), PAGE_TIMEOUT));
+    assert_none(problems.into_iter().flatten().collect());
 }
 
 fn run_source(source: &str) -> Vec<Problem> {
