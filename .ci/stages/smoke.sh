@@ -8,8 +8,19 @@ sweep=("$squall" sweep --reports "$work/reports")
 
 # --strict fails a scenario whose `sometimes` events never happen. That is checked from 20 runs on.
 "${sweep[@]}" scenarios/tutorial scenarios/smoke --count 20 --strict
-"${sweep[@]}" scenarios/nightly --count 20 --strict --recheck 20% --no-regressions
 "${sweep[@]}" scenarios/classics --count 20 --strict --recheck 0% --no-regressions
+
+# A swarm does not draw every fault in so few runs, which --strict would demand. Its other conditions are checked in the JSON report.
+check_swarms() {
+  "${sweep[@]}" "$@" --recheck 20% --no-regressions
+  "$squall" merge "$work/reports/latest" --json --reports "$work/merged" >"$work/report.json"
+  for gap in vacuous unjudged unanswered; do
+    grep -qF "\"$gap\":[]" "$work/report.json" || fail "the sweep has gaps in coverage, which are listed above (JSON key: $gap)"
+  done
+}
+mapfile -t swarms < <(find scenarios/nightly -name '*.yaml' ! -name everything.yaml | sort)
+check_swarms "${swarms[@]}" --count 20
+check_swarms scenarios/nightly/everything.yaml --count 50
 
 # The debug build has overflow checks in every crate.
 build_debug
