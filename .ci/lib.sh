@@ -9,8 +9,9 @@ trap 'rm -rf "$work"' EXIT
 
 # These would replace the flags in .cargo/config.toml.
 unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS RUSTDOCFLAGS CARGO_BUILD_RUSTFLAGS
-# Every workspace shares one target directory. Nothing is edited and rebuilt here, so incremental state would be wasted.
-export CARGO_TARGET_DIR=$root/target CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+# Every workspace shares one target directory and omits debug info, as the root does.
+# Nothing is edited and rebuilt here, so incremental state would be wasted.
+export CARGO_TARGET_DIR=$root/target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_TERM_COLOR=never
 
 fail() {
   echo "error: $*" >&2

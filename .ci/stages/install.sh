@@ -47,7 +47,7 @@ done
 
 echo "From the packages"
 # Packages have no profile settings. Unoptimised builds keep this stage short.
-export CARGO_INSTALL_ROOT=$work/packages CARGO_PROFILE_DEV_DEBUG=false
+export CARGO_INSTALL_ROOT=$work/packages
 rm -f target/package/*.crate
 cargo package --workspace --locked --allow-dirty
 # A directory with the packages and their dependencies stands in for the registry.
