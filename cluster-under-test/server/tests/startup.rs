@@ -29,7 +29,7 @@ fn mistakes_are_told_in_a_sentence() {
     has(&with(&["--name", "n1", "--initial-cluster", "n1"]), &["initial-cluster", "NAME=URL"]);
     has(&with(&["--name", "n1", "--initial-cluster", "n1=http://example"]), &["no address", "http://ADDRESS:PORT"]);
     // etcd refuses these, too; and whoever is told of such a member cannot dial it.
-    has(&with(&["--name", "n1", "--initial-cluster", "n1=127.0.0.1:2380"]), &["initial-cluster", "http://ADDRESS:PORT"]);
+    has(&with(&["--name", "n1", "--initial-cluster", "n1=ftp://127.0.0.1:2380"]), &["initial-cluster", "http://ADDRESS:PORT"]);
     has(&with(&["--election-ms", "10"]), &["election-ms"]);
     has(&with(&["--cert", "/nowhere.pem", "--key", "/nowhere.key"]), &["/nowhere.pem"]);
     has(&with(&["--name", "n1", "--initial-cluster", &format!("n1={peer}"), "--initial-cluster-state", "existing"]), &["initial-cluster"]);

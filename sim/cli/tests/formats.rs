@@ -165,7 +165,7 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
             "text" => shown.split("\ncost ").next() == written.split("\ncost ").next(),
             // One was kept there, the other is of what is there.
             "html" => {
-                assert!(written.contains("-- replay reports/runs/"), "a page says how to run it again");
+                assert!(written.contains("squall replay reports/runs/"), "a page says how to run it again");
                 shown.split("</header>").nth(1) == written.split("</header>").nth(1)
             }
             "nodes" => shown.starts_with(&format!("n1\n{written}")),

@@ -93,7 +93,11 @@ impl Part {
 fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Failure> {
     let scenarios = match parts.iter().find(|part| !part.asked.scenarios.is_empty()) {
         Some(part) => part.asked.scenarios.clone(),
-        None => legacy::infer_scenarios(&parts[0].asked, &parts.iter().flat_map(|part| part.files.clone()).collect::<Vec<_>>())?,
+        None => legacy::infer_scenarios(
+            &parts[0].asked.files,
+            parts[0].asked.seeds,
+            &parts.iter().flat_map(|part| part.files.clone()).collect::<Vec<_>>(),
+        )?,
     };
     parts.iter_mut().filter(|part| part.asked.scenarios.is_empty()).for_each(|part| part.asked.scenarios.clone_from(&scenarios));
     Ok(())

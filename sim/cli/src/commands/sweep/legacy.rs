@@ -3,7 +3,7 @@
 //! Their `sweep.json` lists files but not scenarios, and their records (format 1) do not mark canaries. Both are inferred from the records,
 //! because the scenario files may be gone.
 
-use super::{item::Chosen, state::Asked};
+use super::item::Chosen;
 use crate::failure::Failure;
 use squall_report::{Canary, Ending, Meaning, Record, Selected};
 use std::{
@@ -42,8 +42,8 @@ impl Observed {
     }
 }
 
-/// Infers the scenarios of an old sweep from the record files of all its parts.
-pub(crate) fn infer_scenarios(asked: &Asked, record_files: &[PathBuf]) -> Result<Vec<Chosen>, Failure> {
+/// Infers the scenarios of an old sweep from its scenario files, its range of seeds and the record files of all its parts.
+pub(crate) fn infer_scenarios(files: &[(PathBuf, String)], seeds: (u64, u64), record_files: &[PathBuf]) -> Result<Vec<Chosen>, Failure> {
     let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
     for path in record_files {
         let text = fs::read(path).map_err(Failure::io(path))?;
@@ -51,7 +51,7 @@ pub(crate) fn infer_scenarios(asked: &Asked, record_files: &[PathBuf]) -> Result
             observed.entry(record.scenario.clone()).or_default().add(record);
         }
     }
-    Ok(match_files(asked.files.iter().map(|(path, _)| path.as_path()).collect(), asked.seeds, observed))
+    Ok(match_files(files.iter().map(|(path, _)| path.as_path()).collect(), seeds, observed))
 }
 
 /// Pairs scenarios with files: by name where the file is named after its scenario, otherwise in order.

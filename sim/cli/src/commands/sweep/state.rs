@@ -151,7 +151,7 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
     let (mut asked, files) = (Asked::read(dir)?, record_files(dir)?);
     let is_legacy = asked.scenarios.is_empty();
     if is_legacy {
-        asked.scenarios = legacy::infer_scenarios(&asked, &files)?;
+        asked.scenarios = legacy::infer_scenarios(&asked.files, asked.seeds, &files)?;
     }
     let mut sweep = Sweep::default();
     for path in files {
