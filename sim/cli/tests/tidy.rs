@@ -13,6 +13,7 @@ use std::{
 /// The floors: an arrow may only point down.
 const FLOORS: &[(&str, i32)] = &[
     ("xtask", 8),
+    ("squall-tests", 8),
     ("squall-harness", 7),
     ("squall", 6),
     ("squall-etcd", 5),

@@ -50,9 +50,9 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
             existing::add_alias(&root)?.into_iter().chain(existing::exclude_from_workspace(&root.join("harness"))?).collect()
         }
     };
-    let mut summary = format!("Wrote {} files to {}.\n", files.len(), dir.display());
+    let mut summary = format!("Wrote {} files to {}\n", files.len(), root.display());
     for edit in &edits {
-        summary += &format!("{} {}.\n", if edit.path.exists() { "Updated" } else { "Created" }, edit.path.display());
+        summary += &format!("{} {}\n", if edit.path.exists() { "Updated" } else { "Created" }, edit.path.display());
     }
     for File { path, contents } in files.iter().chain(&edits) {
         let parent = path.parent().unwrap_or(&root);

@@ -58,9 +58,20 @@ fn section(name: &str, text: &str) -> String {
     }
 }
 
+/// Runs a sample of the pages, or those that `SQUALL_DOCS` selects.
 #[test]
 fn commands_behave_as_documented() {
-    let filter = std::env::var("SQUALL_DOCS").unwrap_or_default();
+    run_pages(&std::env::var("SQUALL_DOCS").unwrap_or_else(|_| "docs/install.md,docs/your-service.md,docs/reference/".to_string()));
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_set_of_commands_behaves_as_documented() {
+    run_pages("");
+}
+
+/// Runs the pages whose paths contain one of the comma-separated parts of `filter`.
+fn run_pages(filter: &str) {
     let mut pages = Repository::checkout().manual();
     pages.retain(|page| !steps(page).is_empty());
     let parts: Vec<&str> = filter.split(',').collect();

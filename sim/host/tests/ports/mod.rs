@@ -1,4 +1,4 @@
-//! The conformance suite of the ports on a node's own tokio runtime. `sim/env/tests/real.rs` and `sim/machine/tests` run it elsewhere.
+//! The conformance suite of the ports on a node's own tokio runtime. `sim/env/tests/real.rs` and `sim/tests/tests/machine` run it elsewhere.
 
 use crate::support::{n, on_machine, on_node, result_of};
 use squall_env::conformance::{self, NetBed};

@@ -1,4 +1,4 @@
-//! The harness of raftkv: `cargo run --release -p raftkv-harness -- sweep ../../scenarios`.
+//! The harness of raftkv: `cargo run --release -p raftkv-harness -- sweep scenarios/raftkv`.
 
 use raftkv::{
     Failed,

@@ -563,7 +563,7 @@ fn fixed_part(literal: &str) -> String {
 #[test]
 fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
     let corpus = corpus();
-    let sim = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let sim = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut missing = BTreeSet::new();
     let mut count = 0;
     let mut todo = vec![sim.join("scenario/src"), sim.join("packs/etcd/model/src/workloads")];
