@@ -7,3 +7,10 @@ build_release
 PATH=$(dirname "$squall"):$PATH
 squall bench world
 squall bench checker
+
+# The comparison scripts, each with its smallest workload.
+.ci/in-turns 'squall run scenarios/smoke/first.yaml >/dev/null' 'squall run scenarios/smoke/first.yaml >/dev/null'
+.ci/explained "$squall" scenarios/canary/stale-read.yaml
+fetch_etcd
+build_release_server
+.ci/beside-etcd "$(dirname "$node")" "$SQUALL_ETCD_35/etcd" --rounds 1 --seconds 1 --no-failover

@@ -3,8 +3,9 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-expect_exit 0 cargo test --workspace --locked --tests compat::
-grep '^test result: ok. [1-9]' "$work/output" || fail "no compatibility test ran"
+expect_exit 0 cargo test --workspace --locked --tests -- compat:: compat_tests::
+programs=$(grep -c '^test result: ok. [1-9]' "$work/output" || true)
+[ "$programs" -ge 3 ] || fail "expected compatibility tests of squall, squall-server and squall-linear, but only $programs programs ran any"
 
 # Only the manifests change: their paths point to this checkout, and their profiles are dropped so that artifacts are shared.
 frozen=$root/target/frozen

@@ -12,7 +12,7 @@ check_harness() {
   (cd harness && cargo fmt --check)
   expect_exit 0 cargo harness run scenarios/faults.yaml
   expect_output 'VALID  faults'
-  expect_exit 0 cargo harness sweep scenarios --count 5
+  expect_exit 0 cargo harness sweep scenarios --strict --count 20
   expect_output '1 of 1 canaries caught'
 }
 

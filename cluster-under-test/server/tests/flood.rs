@@ -219,7 +219,7 @@ async fn flood(idle: usize, requests: usize) {
     let [too_much, broken, wrong] = [&told.too_much, &told.broken, &told.wrong].map(|count| count.load(Relaxed));
     // Dropping a runtime inside another one panics, which would hide a failed assertion.
     trouble.shutdown_background();
-    println!("{open} files open; {too_much} were told that it is too much, {broken} that it is no JSON; {most} MB at most");
+    println!("{open} files open; {too_much} rejected as too large, {broken} as malformed; {most} MB at most");
     assert!(too_much > 0 && broken > 0 && wrong == 0, "{too_much} {broken} {wrong}");
     assert!(open > idle * 9 / 10, "only {open} files were open during the flood");
     assert!(most < megabytes_max(idle), "{most} MB");

@@ -23,9 +23,12 @@ impl Origin {
         let package = crate::manifest_dir();
         let mut origin = match Origin::workspace_of(&package) {
             Some(root) => {
-                let log = git(&root, &["rev-parse", "--git-path", "logs/HEAD"]).map(|path| root.join(path));
-                if let Some(log) = log.filter(|log| log.exists()) {
-                    println!("cargo::rerun-if-changed={}", log.display());
+                // A commit changes the first of these, and a push the second.
+                for log in ["logs/HEAD", "logs/refs/remotes/origin"] {
+                    let path = git(&root, &["rev-parse", "--git-path", log]).map(|path| root.join(path));
+                    if let Some(path) = path.filter(|path| path.exists()) {
+                        println!("cargo::rerun-if-changed={}", path.display());
+                    }
                 }
                 Origin::of_checkout(&root)
             }

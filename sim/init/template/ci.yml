@@ -15,4 +15,4 @@ jobs:
         with: { persist-credentials: false }
       - run: @BUILD@
       - run: harness/target/release/harness lint scenarios
-      - run: harness/target/release/harness sweep scenarios --count ${{ github.event_name == 'schedule' && 2000 || 50 }}
+      - run: harness/target/release/harness sweep scenarios --strict --count ${{ github.event_name == 'schedule' && 2000 || 50 }}
