@@ -33,7 +33,7 @@ impl Client for Nobody {
 
 fn never_more_than_nine(ops: &[CompletedOp<Op, u32>]) -> Verdict {
     match ops.iter().find(|op| op.output().is_some_and(|sum| *sum > 9)) {
-        Some(op) => Verdict::invalid("too-much", op.invoked, format!("{:?} was told {:?}", op.ask, op.output())),
+        Some(op) => Verdict::invalid("too-much", op.invoked, format!("{:?} returned {:?}", op.ask, op.output())),
         None => Verdict::Valid,
     }
 }
@@ -43,9 +43,9 @@ fn counter() -> Arc<dyn Pack> {
         .service(|_| std::future::pending::<Result<(), String>>())
         .client(|_: SocketAddr| Nobody)
         .workload("adds", "it adds, and looks", |draws| if draws.below(3) == 0 { Op::Look } else { Op::Add(1) })
-        .specification(0, |sum, op, answer| {
+        .specification(0, |sum, op, result| {
             let after = if let Op::Add(more) = op { sum + more } else { *sum };
-            answer.is_none_or(|told| *told == after).then_some(after)
+            result.is_none_or(|result| *result == after).then_some(after)
         })
         .check("small", "it never counts beyond nine", never_more_than_nine)
         .pack()
