@@ -49,7 +49,8 @@ echo "From the packages"
 # Packages have no profile settings. Unoptimised builds keep this stage short.
 export CARGO_INSTALL_ROOT=$work/packages
 rm -f target/package/*.crate
-cargo package --workspace --locked --allow-dirty
+# Cargo's own verification builds each package separately, which takes minutes. The two builds below cover every published crate.
+cargo package --workspace --locked --allow-dirty --no-verify
 # A directory with the packages and their dependencies stands in for the registry.
 registry=$work/registry
 cargo vendor --quiet --locked --versioned-dirs "$registry" >/dev/null
@@ -57,6 +58,12 @@ for package in target/package/*.crate; do
   tar -xzf "$package" -C "$registry"
   printf '{"files":{},"package":"%s"}' "$(sha256sum "$package" | cut -d ' ' -f 1)" >"$registry/$(basename "$package" .crate)/.cargo-checksum.json"
 done
-(cd "$work" && RUSTFLAGS="--cfg madsim" cargo install --locked --debug squall \
-  --config 'source.crates-io.replace-with="packages"' --config "source.packages.directory=\"$registry\"")
+from_packages() {
+  RUSTFLAGS="--cfg madsim" cargo "$@" --config 'source.crates-io.replace-with="packages"' --config "source.packages.directory=\"$registry\""
+}
+cd "$work"
+from_packages install --locked --debug squall
 check_installation "$work/packages/bin"
+cargo new --quiet --vcs none consumer
+printf 'squall-harness = "0.1"\nsquall-server = "0.1"\n' >>consumer/Cargo.toml
+from_packages check --manifest-path consumer/Cargo.toml

@@ -11,6 +11,5 @@ fn main() {
     if !squall_build::has_madsim() {
         squall_build::fail(MISSING_FLAG);
     }
-    println!("cargo::rustc-link-arg-tests=-Wl,--allow-multiple-definition");
-    println!("cargo::rustc-link-arg-examples=-Wl,--allow-multiple-definition");
+    println!("cargo::rustc-link-arg=-Wl,--allow-multiple-definition");
 }
