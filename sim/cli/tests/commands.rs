@@ -1,6 +1,7 @@
 //! Integration tests of the command line, of whole simulated runs, and of the layout of the repository.
 //! They share one test program because each additional program is linked against all of its dependencies again.
 
+mod availability;
 mod backoff;
 mod check;
 mod cli;
@@ -12,9 +13,17 @@ mod faults;
 mod files;
 mod formats;
 mod harness_honesty;
+mod history_input;
+mod isolation;
 mod messages;
+mod nightly;
+mod printed;
 mod reference;
+mod reports;
+mod scenario_input;
+mod stuck;
 mod support;
 mod sweep;
 mod targets;
 mod tidy;
+mod verdicts;

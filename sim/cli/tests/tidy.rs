@@ -34,6 +34,7 @@ const FLOORS: &[(&str, i32)] = &[
     ("squall-allocator", 0),
     ("squall-history", 0),
     ("squall-init", 0),
+    ("squall-input", -1),
     ("squall-linear", 0),
     ("squall-protogen", 0),
     ("squall-env", 0),

@@ -1,0 +1,1 @@
+//! The encodings and layouts of histories that `squall check` reads.

@@ -1,0 +1,1 @@
+//! Verdicts of `squall check` on transactional and other recorded histories.

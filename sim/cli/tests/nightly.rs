@@ -1,0 +1,1 @@
+//! Generated nightly jobs, and the sweep options that they use.

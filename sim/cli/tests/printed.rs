@@ -1,0 +1,1 @@
+//! Every command that Squall prints must run and reproduce its failure.

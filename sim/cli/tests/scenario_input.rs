@@ -1,0 +1,1 @@
+//! The encodings and spellings of scenarios, durations and sizes.

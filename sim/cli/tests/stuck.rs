@@ -1,0 +1,1 @@
+//! Runs that make no progress or use something that the simulator does not support.

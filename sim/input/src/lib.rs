@@ -1,0 +1,1 @@
+//! Reads text files as people and tools write them.
