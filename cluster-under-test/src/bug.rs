@@ -176,6 +176,12 @@ bugs! {
     StarvedWrite = "starved-write",
     /// An old answer of a follower counts as a new sign of life: a leader that is none any more answers reads (openraft 0.10's alphas).
     StaleContact = "stale-contact",
+    /// A heartbeat is abandoned after one heartbeat interval. On slower links, an idle leader loses its lease and rejects all writes.
+    HeartbeatAbandoned = "heartbeat-abandoned",
+    /// A leader without a quorum keeps sending heartbeats, so the followers that it reaches reject every candidate (openraft #2080).
+    MinorityLeader = "minority-leader",
+    /// A leader whose disk is full keeps leading and rejects writes, although a quorum has space.
+    FullLeaderStays = "full-leader-stays",
     /// No bug, but what openraft does unless it is told otherwise: a candidate disturbs before it asks.
     OpenraftPreVote = "openraft-pre-vote",
     /// No bug, but openraft's default: after an error a peer is sent nothing for 200 ms at a time.

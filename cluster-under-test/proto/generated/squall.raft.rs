@@ -80,6 +80,9 @@ pub struct AppendReply {
     /// Whether somebody waits there for what is committed: a watch, say. Else that may be told with the next entries.
     #[prost(bool, tag = "4")]
     pub awaited: bool,
+    /// In the response to a beat without an append: whether the peer cannot reserve more space for its log.
+    #[prost(bool, tag = "5")]
+    pub disk_full: bool,
 }
 /// Nested message and enum types in `AppendReply`.
 pub mod append_reply {

@@ -13,3 +13,4 @@ mod startup;
 mod support;
 mod three_processes;
 mod tls;
+mod wan;

@@ -1,8 +1,10 @@
 //! One node: its log, its state machine, Raft, its services, on one address.
 
 mod admin;
+mod check_quorum;
 mod config;
 mod error;
+mod full_disk;
 mod group;
 mod pulse;
 mod removal;
@@ -22,6 +24,7 @@ use crate::{
     service::{AdminService, Lessor, Members, PeerService, Replica, Shards, move_leader},
 };
 use admin::compact_now_and_then;
+use full_disk::transfer_when_full;
 use futures_util::future::{join_all, select_all};
 use group::{Group, Shared};
 use pulse::keep_beating;
@@ -136,6 +139,7 @@ impl<E: Env> Node<E> {
         drop(E::spawn(lessor.keep_watch()));
         for replica in &replicas {
             drop(E::spawn(Members::alone(replica.clone()).keep_watch()));
+            drop(E::spawn(transfer_when_full(replica.clone(), handover)));
         }
         for replica in &replicas[1..] {
             drop(E::spawn(Members::alone(replica.clone()).follow(replicas[0].clone())));

@@ -13,7 +13,7 @@ use crate::{
     pb::raft::{self as pb, append_reply::Outcome, raft_client::RaftClient, raft_server},
 };
 use futures_util::{FutureExt, Stream, StreamExt, stream};
-use squall_env::{Env, timeout};
+use squall_env::Env;
 use squall_rpc::Channel;
 use std::{
     future::{poll_fn, ready},
@@ -34,9 +34,12 @@ fn turns(groups: u64) -> usize {
 /// How long it may take until the peer takes the stream.
 const OPENED_WITHIN: Duration = Duration::from_secs(1);
 
-/// Who knows for which term it has promised its vote.
+/// What a member reports about itself in response to a beat without an append.
 pub(super) trait Promises {
+    /// The highest term in which it has voted.
     fn promised(&self) -> u64;
+    /// Whether it cannot reserve more space for its log.
+    fn is_disk_full(&self) -> bool;
 }
 
 /// How many heartbeats of one peer are answered at a time.
@@ -54,10 +57,14 @@ impl<E: Env> Beats<E> {
         Beats { client: RaftClient::new(channel), asking: Exchange::default(), turns: turns(groups) }
     }
 
-    /// Sends a heartbeat of this group, and waits for its answer.
-    pub(super) async fn beat(&self, group: u64, append: pb::AppendRequest, limit: Duration) -> Result<pb::AppendReply, Status> {
-        let beat = pb::Beat { group, append: Some(append), ..Default::default() };
-        timeout::<E, _>(limit, self.ask(beat)).await.map_err(|_| Status::deadline_exceeded("a heartbeat was not answered in time"))?
+    /// Sends a heartbeat of this group and waits for the response. The caller must apply a deadline.
+    pub(super) async fn beat(&self, group: u64, append: pb::AppendRequest) -> Result<pb::AppendReply, Status> {
+        self.ask(pb::Beat { group, append: Some(append), ..Default::default() }).await
+    }
+
+    /// Returns whether the peer has space for this group's log. The caller must apply a deadline.
+    pub(super) async fn has_space(&self, group: u64) -> Result<bool, Status> {
+        Ok(!self.ask(pb::Beat { group, ..Default::default() }).await?.disk_full)
     }
 
     /// Whether the peer has promised its vote for no higher term than this one. Whoever asks has a deadline.
@@ -109,7 +116,7 @@ pub(super) fn answer<S: raft_server::Raft + Promises>(
                 Some(append) => group.append_once(Request::new(append)).await.ok()?.into_inner(),
                 None => {
                     let outcome = if group.promised() <= beat.term { Outcome::Success } else { Outcome::HigherVote };
-                    pb::AppendReply { outcome: outcome.into(), ..Default::default() }
+                    pb::AppendReply { outcome: outcome.into(), disk_full: group.is_disk_full(), ..Default::default() }
                 }
             };
             Some(pb::BeatReply { number: beat.number, reply: Some(reply) })

@@ -124,7 +124,7 @@ pub fn append_reply_to<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::App
         Err(StreamAppendError::Conflict(at)) => (pb::append_reply::Outcome::Conflict, Some(at), None),
         Err(StreamAppendError::HigherVote(vote)) => (pb::append_reply::Outcome::HigherVote, None, Some(vote)),
     };
-    pb::AppendReply { outcome: outcome.into(), log_id: log_id.map(log_id_to::<E>), vote: vote.map(vote_to::<E>), awaited: false }
+    pb::AppendReply { outcome: outcome.into(), log_id: log_id.map(log_id_to::<E>), vote: vote.map(vote_to::<E>), ..Default::default() }
 }
 
 pub fn append_reply_from<E: Env>(reply: &pb::AppendReply) -> Result<StreamAppendResult<Types<E>>, Status> {

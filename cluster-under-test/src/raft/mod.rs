@@ -5,6 +5,7 @@ mod beats;
 mod committed_first;
 pub(crate) mod convert;
 mod handle;
+mod heartbeats;
 mod log_reader;
 mod log_store;
 mod long;

@@ -9,10 +9,11 @@ use super::{
         SnapshotMeta, Vote, append_reply_from, meta_to, transfer_reply_from, transfer_to, vote_from, vote_reply_from, vote_request_to,
         vote_to,
     },
+    heartbeats::Heartbeats,
     pipeline::Pipeline,
     told::Told,
     types::Types,
-    wire::{Again, PIPELINE, Wire, failed, open_wire},
+    wire::{Again, PIPELINE, failed},
 };
 use crate::Bug;
 use crate::{
@@ -32,7 +33,7 @@ use openraft::{
     },
     type_config::alias::SnapshotOf,
 };
-use squall_env::{Env, timeout};
+use squall_env::Env;
 use squall_rpc::Channel;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -59,7 +60,7 @@ pub(crate) struct Wires<E: Env> {
     channels: Mutex<BTreeMap<(SocketAddr, bool), Channel<E>>>,
     /// For what is sent twice; nothing is dialled before that.
     twins: Mutex<BTreeMap<SocketAddr, Channel<E>>>,
-    /// What travels together; with several groups, their heartbeats do.
+    /// The stream that carries the heartbeats of all groups to each peer.
     beats: Mutex<BTreeMap<SocketAddr, Arc<Beats<E>>>>,
     groups: u64,
 }
@@ -77,6 +78,11 @@ impl<E: Env> Wires<E> {
     /// Whether a member of this group has promised its vote for no higher term than this one. Whoever asks has a deadline.
     pub(crate) async fn follows(&self, addr: SocketAddr, group: u64, term: u64) -> Result<bool, Status> {
         self.beats(addr).follows(group, term).await
+    }
+
+    /// Returns whether a member of this group has space for its log. The caller must apply a deadline.
+    pub(crate) async fn has_space(&self, addr: SocketAddr, group: u64) -> Result<bool, Status> {
+        self.beats(addr).has_space(group).await
     }
 
     fn to(&self, addr: SocketAddr, endless: bool) -> Channel<E> {
@@ -114,7 +120,7 @@ impl<E: Env> Peers<E> {
         let (patience, pipeline) = if endless { (FOR_EVER, 1) } else { (self.patience, PIPELINE) };
         let client = RaftClient::new(of_group(self.wires.to(addr, endless), self.group));
         let again = Again { addr, client: RaftClient::new(of_group(self.wires.twin(addr), self.group)) };
-        let together = (heartbeat && self.wires.groups > 1).then(|| self.wires.beats(addr));
+        let heartbeats = heartbeat.then(|| Heartbeats::new(self.wires.beats(addr), self.group, patience));
         Peer(Box::new(Way {
             client,
             again,
@@ -122,10 +128,7 @@ impl<E: Env> Peers<E> {
             told_within: self.told_within,
             told: self.told.clone(),
             pipeline,
-            heartbeat,
-            group: self.group,
-            together,
-            beat: None,
+            heartbeats,
             refused: false,
         }))
     }
@@ -155,43 +158,10 @@ struct Way<E: Env> {
     told: Told,
     /// How many append requests may be unanswered.
     pipeline: usize,
-    /// Whether it sends heartbeats, and nothing else.
-    heartbeat: bool,
-    group: u64,
-    /// The way of heartbeats, where several groups share it.
-    together: Option<Arc<Beats<E>>>,
-    /// The heartbeats' stream: one for many of them, since a stream of its own for each (headers,
-    /// routing, a task) costs four times as much.
-    beat: Option<Wire>,
+    /// Present if this client sends heartbeats, and nothing else.
+    heartbeats: Option<Heartbeats<E>>,
     /// Whether it did not take a snapshot: a planted bug sends no other.
     refused: bool,
-}
-
-impl<E: Env> Peer<E> {
-    /// One heartbeat over the stream that stands, or a new one. Whatever goes wrong (a refusal, a
-    /// deadline, this future dropped) ends the stream: an answer that comes late must not be taken for
-    /// the next one's.
-    async fn beat(&mut self, rpc: pb::AppendRequest, limit: Duration) -> Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>> {
-        let standing = self.0.beat.take();
-        let exchange = async {
-            let mut wire = match standing {
-                Some(wire) => {
-                    wire.requests.send(rpc).await.map_err(|_| failed::<E>(Status::unavailable("the stream ended")))?;
-                    wire
-                }
-                None => open_wire::<E>(&mut self.0.client, rpc, limit).await?,
-            };
-            let reply = wire.replies.message().await.map_err(failed::<E>)?;
-            let reply = reply.ok_or_else(|| failed::<E>(Status::unavailable("the stream ended without an answer")))?;
-            Ok::<_, RPCError<Types<E>>>((append_reply_from::<E>(&reply).map_err(failed::<E>)?, wire))
-        };
-        let exchanged = timeout::<E, _>(limit, exchange).await;
-        let (result, wire) = exchanged.map_err(|_| failed::<E>(Status::deadline_exceeded("a heartbeat was not answered in time")))??;
-        if result.is_ok() {
-            self.0.beat = Some(wire);
-        }
-        Ok(result)
-    }
 }
 
 impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
@@ -203,20 +173,15 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types<E>>, RPCError<Types<E>>> {
         self.0.again.append(|| self.0.told.append::<E>(&rpc), option.soft_ttl());
-        let result = match self.0.heartbeat {
-            true if let Some(beats) = &self.0.together => {
-                let reply = beats.beat(self.0.group, self.0.told.append::<E>(&rpc), option.soft_ttl()).await.map_err(failed::<E>)?;
-                append_reply_from::<E>(&reply).map_err(failed::<E>)?
-            }
-            true => self.beat(self.0.told.append::<E>(&rpc), option.soft_ttl()).await?,
-            false => {
-                let reply =
-                    self.0.client.append_once(request(self.0.told.append::<E>(&rpc), option.soft_ttl())).await.map_err(failed::<E>)?;
-                append_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)?
-            }
+        let append = self.0.told.append::<E>(&rpc);
+        let reply = match &mut self.0.heartbeats {
+            Some(heartbeats) => heartbeats.send(append, option.soft_ttl()).await,
+            None => self.0.client.append_once(request(append, option.soft_ttl())).await.map(tonic::Response::into_inner),
         };
+        let result = reply.and_then(|reply| append_reply_from::<E>(&reply)).map_err(failed::<E>)?;
         Ok(match result {
-            Ok(matched) if matched == last_of::<E>(&rpc) => AppendEntriesResponse::Success,
+            // The response to an earlier heartbeat may name an earlier entry.
+            Ok(matched) if self.0.heartbeats.is_some() || matched == last_of::<E>(&rpc) => AppendEntriesResponse::Success,
             Ok(matched) => AppendEntriesResponse::PartialSuccess(matched),
             Err(StreamAppendError::Conflict(_)) => AppendEntriesResponse::Conflict,
             Err(StreamAppendError::HigherVote(vote)) => AppendEntriesResponse::HigherVote(vote),
@@ -231,7 +196,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
     where
         S: Stream<Item = AppendEntriesRequest<Types<E>>> + OptionalSend + Unpin + 'static,
     {
-        if self.0.heartbeat || E::bug(Bug::OpenraftSequential) {
+        if self.0.heartbeats.is_some() || E::bug(Bug::OpenraftSequential) {
             return stream_append_sequential(self, input, option);
         }
         let pipeline = Pipeline::<E, S> {
@@ -258,13 +223,13 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         lie::<E>(&mut rpc);
         let (again, limit) = (vote_request_to::<E>(&rpc), option.soft_ttl());
         self.0.again.maybe(|mut client| async move { client.vote(request(again, limit)).await.map(drop) });
-        let reply = self.0.client.vote(request(vote_request_to::<E>(&rpc), option.soft_ttl())).await.map_err(failed::<E>)?;
+        let reply = self.0.client.vote(request(vote_request_to::<E>(&rpc), option.hard_ttl())).await.map_err(failed::<E>)?;
         vote_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
     }
 
     async fn pre_vote(&mut self, mut rpc: VoteRequest<Types<E>>, option: RPCOption) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
         lie::<E>(&mut rpc);
-        let reply = self.0.client.pre_vote(request(vote_request_to::<E>(&rpc), option.soft_ttl())).await.map_err(failed::<E>)?;
+        let reply = self.0.client.pre_vote(request(vote_request_to::<E>(&rpc), option.hard_ttl())).await.map_err(failed::<E>)?;
         vote_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
     }
 

@@ -67,6 +67,10 @@ impl<E: Env> Promises for RaftService<E> {
     fn promised(&self) -> u64 {
         self.log.promised()
     }
+
+    fn is_disk_full(&self) -> bool {
+        self.space.is_full()
+    }
 }
 
 impl<E: Env> Clone for RaftService<E> {

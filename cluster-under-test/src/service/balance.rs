@@ -53,7 +53,7 @@ impl<E: Env> Shards<E> {
             }
             let Some((group, to)) = seen.as_ref().and_then(|(groups, voters)| next(groups, voters)) else { continue };
             let replica = &self.groups()[group];
-            if replica.leads().is_some() && Members::alone(replica.clone()).in_sync(to) {
+            if replica.leads().is_some() && Members::alone(replica.clone()).in_sync(to) && replica.has_space(to).await {
                 // Refused or lost, it comes again.
                 let _ = move_leader(replica, to, handover).await;
                 calm = 0;

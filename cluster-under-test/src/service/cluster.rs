@@ -251,7 +251,7 @@ impl<E: Env> Members<E> {
     }
 
     /// Whether a member is there, and its log about as long as the leader's.
-    pub(super) fn in_sync(&self, id: u64) -> bool {
+    pub(crate) fn in_sync(&self, id: u64) -> bool {
         if !self.is_active(id) {
             return false;
         }

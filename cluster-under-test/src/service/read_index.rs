@@ -72,6 +72,20 @@ impl<E: Env> Replica<E> {
         self.ask(term, majority, others).await.map(|()| index)
     }
 
+    /// As the leader in `term`: checks for a quorum without sending heartbeats. Returns true if a majority responds in time, or if a member
+    /// has voted in a later term: heartbeats then cannot block an election, and their responses make this node step down.
+    pub(crate) async fn probe_quorum(&self, term: u64) -> bool {
+        let (mut majority, others) = self.voters();
+        majority.agree.insert(self.id);
+        timeout::<E, _>(2 * self.leaderless, self.ask(term, majority, others)).await.is_ok()
+    }
+
+    /// Returns whether another voter responds in time and has space for its log.
+    pub(crate) async fn has_space(&self, member: u64) -> bool {
+        let Some((_, addr)) = self.voters().1.into_iter().find(|(id, _)| *id == member) else { return false };
+        matches!(timeout::<E, _>(self.leaderless, self.wires.has_space(addr, self.group)).await, Ok(Ok(true)))
+    }
+
     /// Asks as many members as it takes, as many more of them when that takes long, and then all.
     async fn ask(&self, term: u64, mut majority: Majority, mut left: Vec<(u64, SocketAddr)>) -> Result<(), Refused> {
         if majority.missing() == 0 {

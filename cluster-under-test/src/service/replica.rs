@@ -209,6 +209,11 @@ impl<E: Env> Replica<E> {
         others > 0 && heard == others
     }
 
+    /// As the leader: returns whether a quorum has acknowledged a request that was sent within this time.
+    pub(crate) fn has_quorum_contact(&self, within: Duration) -> bool {
+        self.raft.metrics().borrow_watched().last_quorum_acked.is_some_and(|at| at.elapsed() < within)
+    }
+
     /// Whether Raft has not ended.
     pub(crate) fn runs(&self) -> bool {
         self.raft.metrics().borrow_watched().running_state.is_ok()

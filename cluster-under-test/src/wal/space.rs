@@ -29,6 +29,8 @@ pub(crate) struct Space<F> {
     /// The log is gone: nobody needs another file.
     closed: AtomicBool,
     wanted: Notify,
+    /// Notified whenever a reservation fails.
+    filled: Notify,
 }
 
 fn spare_path() -> String {
@@ -52,7 +54,16 @@ async fn reserve<E: Env>(disk: &E::Disk, path: &str, bytes: u64) -> io::Result<<
 impl<F: File> Space<F> {
     pub(super) fn new(segment_bytes: u64) -> Space<F> {
         let (ready, full, closed) = (AtomicBool::new(false), AtomicBool::new(false), AtomicBool::new(false));
-        Space { segment_bytes, spare: Mutex::new(None), ready, left: AtomicU64::new(0), full, closed, wanted: Notify::new() }
+        Space {
+            segment_bytes,
+            spare: Mutex::new(None),
+            ready,
+            left: AtomicU64::new(0),
+            full,
+            closed,
+            wanted: Notify::new(),
+            filled: Notify::new(),
+        }
     }
 
     /// Ends [`Space::keep_ready`].
@@ -66,6 +77,18 @@ impl<F: File> Space<F> {
         let spare = if self.ready.load(Ordering::Relaxed) { self.segment_bytes } else { 0 };
         let left = self.left.load(Ordering::Relaxed) + spare;
         !self.full.load(Ordering::Relaxed) || left >= self.segment_bytes / 4 + 2 * bytes as u64
+    }
+
+    /// Returns whether the next segment cannot be reserved. The current one may still have space.
+    pub(crate) fn is_full(&self) -> bool {
+        self.full.load(Ordering::Relaxed)
+    }
+
+    /// Waits until [`Space::is_full`] is true. Only one task may wait at a time.
+    pub(crate) async fn until_full(&self) {
+        while !self.is_full() {
+            self.filled.notified().await;
+        }
     }
 
     /// How much is left in the current segment.
@@ -126,6 +149,7 @@ impl<F: File> Space<F> {
                     Err(e) => self.full.store(e.kind() == io::ErrorKind::StorageFull, Ordering::Relaxed),
                 }
                 drop(spare);
+                self.filled.notify_one();
                 E::sleep(LOOK_AGAIN).await;
             }
         }

@@ -70,6 +70,8 @@ pub struct Cluster {
     pub dir: tempfile::TempDir,
     pub clients: Vec<SocketAddr>,
     pub peers: Vec<SocketAddr>,
+    /// Where the members dial each other: `peers`, unless there are relays in between.
+    advertised: Vec<SocketAddr>,
     running: BTreeMap<usize, Process>,
     extra: Vec<String>,
 }
@@ -81,16 +83,26 @@ impl Cluster {
 
     /// With these flags beside the names and addresses.
     pub fn start_with(nodes: usize, extra: &[&str]) -> Cluster {
+        Self::launch(nodes, extra, None)
+    }
+
+    /// Starts nodes with default flags that dial each other at `relays`. The caller forwards each relay to the address in `peers`.
+    pub fn start_behind(relays: Vec<SocketAddr>) -> Cluster {
+        Self::launch(relays.len(), &[], Some(relays))
+    }
+
+    fn launch(nodes: usize, extra: &[&str], relays: Option<Vec<SocketAddr>>) -> Cluster {
         let ports = free_ports(2 * nodes);
         let (clients, peers) = (ports[..nodes].to_vec(), ports[nodes..].to_vec());
         let extra = extra.iter().map(|s| s.to_string()).collect();
-        let mut cluster = Cluster { dir: tempfile::tempdir().unwrap(), clients, peers, running: BTreeMap::new(), extra };
+        let advertised = relays.unwrap_or_else(|| peers.clone());
+        let mut cluster = Cluster { dir: tempfile::tempdir().unwrap(), clients, peers, advertised, running: BTreeMap::new(), extra };
         (0..nodes).for_each(|i| cluster.boot(i));
         cluster
     }
 
     pub fn initial_cluster(&self) -> String {
-        let members: Vec<String> = self.peers.iter().enumerate().map(|(i, addr)| format!("n{}=http://{addr}", i + 1)).collect();
+        let members: Vec<String> = self.advertised.iter().enumerate().map(|(i, addr)| format!("n{}=http://{addr}", i + 1)).collect();
         members.join(",")
     }
 
