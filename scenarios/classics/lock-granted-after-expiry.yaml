@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../schema.json
 # Jepsen, "etcd 3.4.3", 2020: a lock is granted to somebody whose lease is gone; two hold it.
 format: 1
-name: lock-after-expiry
+name: lock-granted-after-expiry
 about: Nodes that clients wait at are cut off, and clients are paused, for longer than leases live.
 cluster: { nodes: 3 }
 workloads:
