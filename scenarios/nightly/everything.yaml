@@ -14,7 +14,8 @@ workloads:
   - election: { clients: 2, ttl: 1 }
   - membership: { clients: 1 }
 duration: 12s
-swarm: { pick: 2..7, also: [http2], vary: [size, timeouts, latency, keys, clients, heal] }
+swarm: { pick: 2..7, also: [http2], vary: [size, timeouts, latency, keys, clients, heal], conditions: [wan, idle, long-fault] }
+quorum_writes: { within: 12s }
 liveness: { within: 20s }
 sometimes:
   - leader-changed

@@ -6,7 +6,8 @@ cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }
 workloads:
   - kv: { clients: 5, keys: 6, think: 5ms..40ms }
 duration: 15s
-swarm: { pick: 2..6, also: [http2] }
+swarm: { pick: 2..6, also: [http2], conditions: [wan, idle, long-fault] }
+quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes:
   - leader-changed

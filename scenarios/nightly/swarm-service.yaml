@@ -14,7 +14,8 @@ workloads:
   - membership: { clients: 1 }
   - hello: { clients: 1, rate: 5/s }
 duration: 15s
-swarm: { pick: 2..6, also: [http2] }
+swarm: { pick: 2..6, also: [http2], conditions: [wan, idle, long-fault] }
+quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes:
   - leader-changed

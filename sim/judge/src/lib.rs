@@ -11,12 +11,14 @@ mod liveness;
 mod model;
 mod no_panic;
 mod prompt;
+mod quorum_writes;
 mod replicas_equal;
 mod verdict;
 
 pub use by_index::ByIndex;
 pub use judge::{Judged, judge};
 pub use model::{by_model, by_model_of, unexplained};
+pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use verdict::{Judgement, Verdict, Witness, merge};
 
 use squall_history::View;
@@ -45,7 +47,8 @@ pub struct Checker {
 }
 
 /// The promises of any service, in the order of reports.
-pub static GENERAL: &[Checker] = &[replicas_equal::CHECKER, liveness::CHECKER, available::CHECKER, prompt::CHECKER, no_panic::CHECKER];
+pub static GENERAL: &[Checker] =
+    &[replicas_equal::CHECKER, liveness::CHECKER, available::CHECKER, quorum_writes::CHECKER, prompt::CHECKER, no_panic::CHECKER];
 
 /// Every checker of a service whose pack has these, in the order of reports.
 pub fn every(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {

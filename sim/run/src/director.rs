@@ -15,6 +15,7 @@ use crate::{
     membership::{Membership, newcomers},
     otherwise::Otherwise,
     pack::{ClientContext, Connect, Newcomer, Pack},
+    quorum::QuorumMonitor,
     recorder::{Asked, ContinueFn, Recorder},
     service_events::Left,
     settle::settle,
@@ -231,7 +232,14 @@ impl Director {
         let membership = Arc::new(Membership::new(stage.clone(), pack.clone()));
         let damage = Arc::new(Damage::new(stage.clone(), membership.clone()));
         let clients = Clients::new(stage.clone());
-        let interpreter = Interpreter { stage: stage.clone(), membership, damage, clients, tempo: Arc::new(Tempo::default()) };
+        let interpreter = Interpreter {
+            stage: stage.clone(),
+            membership,
+            damage,
+            clients,
+            tempo: Arc::new(Tempo::default()),
+            quorum: QuorumMonitor::default(),
+        };
         Director { stage, pack, interpreter }
     }
 
@@ -245,7 +253,8 @@ impl Director {
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
         let play = async {
-            Faults::new(&self.interpreter).run().await;
+            let Interpreter { stage, damage, quorum, .. } = &self.interpreter;
+            beside(Faults::new(&self.interpreter).run(), quorum.record_periods(stage, membership, damage)).await;
             let healed = healer.heal().await;
             healer.starting_again(self.after_the_heal(&healer, driver, healed)).await;
         };

@@ -27,7 +27,7 @@ impl<'r> Healer<'r> {
 
     /// Mends everything, or everything but a minority of dead nodes. Says when.
     pub(crate) async fn heal(&self) -> SimTime {
-        let Interpreter { stage, membership, damage, clients: callers, tempo } = self.interpreter;
+        let Interpreter { stage, membership, damage, clients: callers, tempo, .. } = self.interpreter;
         let machine = &stage.machine;
         machine.heal_all_links();
         machine.heal_http2();

@@ -1,6 +1,6 @@
 //! The one interpreter of effects: it does them to the machine, and writes down what came of each.
 
-use crate::{clients::Clients, damage::Damage, membership::Membership, stage::Stage, tempo::Tempo};
+use crate::{clients::Clients, damage::Damage, membership::Membership, quorum::QuorumMonitor, stage::Stage, tempo::Tempo};
 use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, PowerLoss, Strike};
 use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation};
 use std::sync::Arc;
@@ -11,6 +11,7 @@ pub(crate) struct Interpreter {
     pub(crate) damage: Arc<Damage>,
     pub(crate) clients: Clients,
     pub(crate) tempo: Arc<Tempo>,
+    pub(crate) quorum: QuorumMonitor,
 }
 
 type Outcome = (Vec<Party>, Change, EffectResult);
@@ -26,6 +27,12 @@ fn if_done(done: bool, result: EffectResult) -> EffectResult {
 impl Interpreter {
     /// Does it. What came of it, where that is known at once.
     pub(crate) fn perform(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
+        let result = self.apply(fault, effect.clone());
+        self.quorum.applied(&self.stage, &effect, result);
+        result
+    }
+
+    fn apply(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
         use Effect as E;
         let outcome = match effect {
             // These write down themselves what comes of them.

@@ -26,6 +26,7 @@ mod otherwise;
 mod pace;
 mod pack;
 mod pen;
+mod quorum;
 mod recorder;
 mod service_events;
 mod settle;

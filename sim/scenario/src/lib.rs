@@ -12,6 +12,7 @@
 //!
 //! **Architecture Invariant:** pure and synchronous. No clock, no randomness but labelled streams.
 
+mod conditions;
 mod effect;
 pub mod faults;
 pub mod language;
@@ -31,8 +32,8 @@ pub use effect::{
     Admin, Armed, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno, Link, LinkChange, Party, PowerLoss, Size, Strike,
 };
 pub use model::{
-    Available, Bites, ClientOptions, Cluster, Disk, Expect, Heal, Liveness, Network, Nodes, Pick, PlannedFault, Prompt, Scenario,
-    ScheduledFault, Start, Sticky, Swarm, Trigger, Vary, Wait, When, Zones,
+    Available, Bites, ClientOptions, Cluster, Disk, Expect, Heal, Liveness, Network, Nodes, Pick, PlannedFault, Prompt, QuorumWrites,
+    Scenario, ScheduledFault, Start, Sticky, Swarm, Trigger, Vary, Wait, When, Zones,
 };
 pub use plan::{LeftToChance, Plan, plan};
 pub use target::{Chosen, TARGET_WORDS, Target};

@@ -4,6 +4,7 @@
 //! so that deleting one fault never renames another; each argument has a stream of its own. Planning a plan changes nothing.
 
 use crate::{
+    conditions,
     effect::Size,
     faults::{FaultKind, PlannedAction},
     language::{Draws, canonical},
@@ -147,6 +148,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         for vary in &swarm.vary.0 {
             vary.draw(&mut plan, &mut nodes, &mut stream(seed, &format!("swarm varies {}", vary.name())));
         }
+        conditions::draw_wan(&mut plan, seed);
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
     let size = Size { nodes, clients: plan.clients(), sharded: crate::possible::is_sharded(&plan) };
@@ -168,7 +170,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     }
     if let Some(swarm) = plan.swarm.take() {
         draw_swarm(&mut drawn, &swarm, scenario, seed, size);
+        draw_tail(&mut drawn, &mut plan, seed, size);
     }
+    plan.conditions.clear();
     // What waits for an event comes first.
     drawn.sort_by_key(|fault| if let Start::At(at) = fault.start { at } else { Duration::ZERO });
     let mut faults = named(drawn);
@@ -363,6 +367,16 @@ fn draw_swarm(into: &mut Vec<Drawn>, swarm: &Swarm, scenario: &Scenario, seed: u
             drawn.unwrap_or_else(|| panic!("no use of {} fits into {} nodes", kind.name, size.nodes)).plan(&arguments)
         };
         again_and_again(into, (None, None), times, gap, u32::MAX, (Duration::ZERO, duration), make);
+    }
+}
+
+/// Appends the idle period and the long fault that the swarm's conditions add to this seed.
+fn draw_tail(into: &mut Vec<Drawn>, plan: &mut Scenario, seed: u64, size: Size) {
+    let ends = into.iter().filter_map(|it| if let Start::At(at) = it.start { Some(at + it.fault.max_duration()) } else { None });
+    let tail = conditions::draw_tail(plan, seed, size.nodes, ends.max().unwrap_or_default());
+    for (at, fault) in tail.into_iter().take(FAULTS_MAX.saturating_sub(into.len())) {
+        let fault = fault.plan(&Draws::new(seed, format!("swarm tail {}", fault.kind()), size));
+        into.push(Drawn { id: None, bind: None, start: Start::At(at), fault });
     }
 }
 

@@ -57,6 +57,11 @@ pub(super) fn of_phase(times: u32, lasts: Duration) -> Box<dyn Fault> {
     }
 }
 
+/// Returns a fault that stops the load for this long.
+pub(crate) fn idle(lasts: Duration) -> Box<dyn Fault> {
+    of_phase(0, lasts)
+}
+
 fn changed(times: u32, lasts: Duration) -> Vec<(Duration, Effect)> {
     vec![(Duration::ZERO, Effect::Load { times }), (lasts, Effect::RestoreLoad { times })]
 }

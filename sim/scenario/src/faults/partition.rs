@@ -2,7 +2,7 @@
 
 mod shape;
 
-pub(crate) use shape::CUTS;
+pub(crate) use shape::{CUTS, Shape, Word};
 
 use super::{
     Acts, Family, Kind,
@@ -15,7 +15,7 @@ use crate::{
     target::{Chosen, Target},
     values::Span,
 };
-use shape::{PlannedShape, Shape, Word};
+use shape::PlannedShape;
 use squall_history::{NodeId, SeededStream};
 use std::{collections::BTreeSet, time::Duration};
 

@@ -51,6 +51,19 @@ arguments! {
     }
 }
 
+arguments! {
+    /// How soon a connected, healthy quorum must serve writes while faults affect the other nodes.
+    pub struct QuorumWrites, "`quorum_writes`" {
+        /// the longest time that writes may fail while a majority of the nodes is connected, healthy and undisturbed
+        within: Duration,
+    }
+    check |it, check| {
+        if it.within.is_zero() {
+            check.wrong("within", "`within` must be greater than 0").help = Some("allow time for an election, for example 8s".to_string());
+        }
+    }
+}
+
 /// A client whose operation is late waits this much longer for it, so that it is seen to be late.
 const LATER: Duration = Duration::from_secs(1);
 

@@ -3,14 +3,14 @@
 use super::{
     clients::ClientOptions,
     cluster::{Cluster, Disk, Network, Zones},
-    demands::{Available, Bites, Expect, Liveness, Prompt, Violation},
+    demands::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites, Violation},
     limits::{CLIENTS_MAX, DURATION_MAX},
     loads::Workloads,
     names::{BugName, CheckerName, Name, Names, OfPlans, Placed, Prose, Several, SystemName},
     phases::Phase,
     scenario::Scenario,
     schedule::ScheduledFault,
-    swarm::Swarm,
+    swarm::SwarmSection,
 };
 use crate::{
     Decoder, FORMAT, Vocabulary,
@@ -82,7 +82,7 @@ arguments! {
         /// parts of the run, one after the other, each with its faults and its load
         phases: Option<Several<Phase>>,
         /// faults that each seed draws
-        swarm: Option<Placed<Swarm>>,
+        swarm: Option<Placed<SwarmSection>>,
         /// the faults that a plan leaves out
         dropped: OfPlans<Lines>,
         /// whether faults may destroy what a quorum needs. Else a minority's disks are damaged at the most: what a plan left out for
@@ -92,6 +92,8 @@ arguments! {
         liveness: Liveness = Liveness::default(),
         /// how long the system may be out of service
         available: Option<Available>,
+        /// how soon a connected quorum must serve writes while faults last
+        quorum_writes: Option<QuorumWrites>,
         /// how soon each single operation is answered while nothing is wrong
         prompt: Option<Prompt>,
         /// which judge; without it, every one that applies
@@ -203,11 +205,15 @@ impl Scenario {
             duration: Some(self.duration),
             faults: Several(self.faults.iter().map(placed(place)).collect()),
             phases: None,
-            swarm: self.swarm.clone().map(|it| Placed { place, it }),
+            swarm: self
+                .swarm
+                .clone()
+                .map(|faults| Placed { place, it: SwarmSection { faults, conditions: Names(self.conditions.clone()) } }),
             dropped: OfPlans((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
             liveness: self.liveness.clone(),
             available: self.available.clone(),
+            quorum_writes: self.quorum_writes.clone(),
             prompt: self.prompt.clone(),
             checkers: (!checkers.is_empty()).then_some(Names(checkers)),
             sometimes: Several(self.sometimes.iter().map(|it| Placed { place, it: *it }).collect()),
@@ -242,9 +248,10 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("cluster.disk", arguments_of::<Disk>()),
         ("clients", arguments_of::<ClientOptions>()),
         ("phases", arguments_of::<Phase>()),
-        ("swarm", arguments_of::<Swarm>()),
+        ("swarm", arguments_of::<SwarmSection>()),
         ("liveness", arguments_of::<Liveness>()),
         ("available", arguments_of::<Available>()),
+        ("quorum_writes", arguments_of::<QuorumWrites>()),
         ("prompt", arguments_of::<Prompt>()),
         ("expect", arguments_of::<Violation>()),
         ("bites", arguments_of::<Bites>()),

@@ -18,12 +18,13 @@ mod when;
 
 pub use clients::{ClientOptions, Sticky};
 pub use cluster::{Cluster, Disk, Network, Nodes, Zones};
-pub use demands::{Available, Bites, Expect, Heal, Liveness, Prompt};
+pub use demands::{Available, Bites, Expect, Heal, Liveness, Prompt, QuorumWrites};
 pub(crate) use document::{parts, scenario_schema};
-pub(crate) use limits::FAULTS_MAX;
+pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
 pub(crate) use misfit::Bounds;
 pub(crate) use read::parse;
 pub use scenario::Scenario;
 pub use schedule::{PlannedFault, ScheduledFault, Start, Wait};
+pub(crate) use swarm::Condition;
 pub use swarm::{Pick, Swarm, Vary};
 pub use when::{Trigger, When};

@@ -3,9 +3,9 @@
 use super::{
     clients::ClientOptions,
     cluster::Cluster,
-    demands::{Available, Bites, Expect, Liveness, Prompt},
+    demands::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites},
     schedule::ScheduledFault,
-    swarm::Swarm,
+    swarm::{Condition, Swarm},
 };
 use crate::{Service, workloads::Workload};
 use squall_history::Event;
@@ -38,6 +38,8 @@ pub struct Scenario {
     pub faults: Vec<ScheduledFault>,
     /// What goes wrong besides, at random. A plan has none: it is drawn.
     pub swarm: Option<Swarm>,
+    /// The conditions that some seeds of the swarm add. A plan has none.
+    pub(crate) conditions: Vec<Condition>,
     /// Whether faults may destroy what a quorum needs: otherwise a minority's disks are damaged at the most.
     pub allow_data_loss: bool,
     /// The faults that a plan leaves out for that.
@@ -46,6 +48,8 @@ pub struct Scenario {
     pub liveness: Liveness,
     /// How long the system may be out of service while faults happen, if that is demanded.
     pub available: Option<Available>,
+    /// How soon a connected quorum must serve writes while faults last, if that is required.
+    pub quorum_writes: Option<QuorumWrites>,
     /// How soon each single operation is answered while nothing is wrong, if that is demanded.
     pub prompt: Option<Prompt>,
     /// The checkers that judge; empty: every one that applies.

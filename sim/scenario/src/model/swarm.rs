@@ -31,6 +31,30 @@ arguments! {
     }
 }
 
+arguments! {
+    /// The `swarm` mapping of a scenario.
+    pub(crate) struct SwarmSection, "`swarm`" {
+        /// the faults
+        @flat faults: Swarm,
+        /// conditions that some seeds add. `wan`: links of 40ms to 150ms, with longer election and client timeouts (one seed in three).
+        /// `idle`: the run is extended by an idle period (one in two). `long-fault`: the run is extended by one fault that leaves a quorum
+        /// connected and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in three)
+        conditions: Names<Condition>,
+    }
+}
+
+words! {
+    /// A condition that some seeds of a swarm add.
+    pub(crate) enum Condition, "a condition of a swarm" {
+        /// Wide-area links.
+        Wan = "wan",
+        /// An idle period after the swarm's faults.
+        Idle = "idle",
+        /// One long fault at the end.
+        LongFault = "long-fault",
+    }
+}
+
 impl Swarm {
     /// The kinds that it picks from.
     pub fn candidates(&self) -> Vec<&'static faults::FaultKind> {

@@ -1,0 +1,196 @@
+//! Finds the periods in which a quorum is connected, healthy and undisturbed, and records them for the `quorum-writes` checker.
+//!
+//! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such period while something is merely degraded,
+//! such as a slow disk or a lossy link: a majority-based protocol may keep a slow leader.
+
+use crate::{damage::Damage, membership::Membership, stage::Stage};
+use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, budget::Voters};
+use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId};
+use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+use std::{
+    collections::BTreeSet,
+    sync::{Mutex, MutexGuard},
+    time::Duration,
+};
+
+/// How often the cluster is inspected.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+/// The faults that are in force. The vectors are multisets, because faults overlap.
+#[derive(Default)]
+struct ActiveFaults {
+    /// How many effects have been applied.
+    changes: u64,
+    cuts: Vec<Link>,
+    /// Each with the incarnation that was paused: a pause ends with its process.
+    paused: Vec<(Party, Option<u32>)>,
+    full: Vec<NodeId>,
+    drifting: BTreeSet<Party>,
+    /// How many other faults degrade a link, a disk or a process.
+    degraded: i64,
+}
+
+fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
+    if let Some(index) = from.iter().position(|other| other == item) {
+        from.swap_remove(index);
+    }
+}
+
+/// The state of the cluster. A period lasts while this stays the same.
+#[derive(PartialEq)]
+struct Snapshot {
+    changes: u64,
+    incarnations: Vec<Option<u32>>,
+    voters: Voters,
+    quorum: Vec<NodeId>,
+}
+
+/// Tracks faults, and records the periods.
+#[derive(Default)]
+pub(crate) struct QuorumMonitor(Mutex<ActiveFaults>);
+
+impl QuorumMonitor {
+    fn faults(&self) -> MutexGuard<'_, ActiveFaults> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Takes note of an effect. `result` is `None` if it is not known yet.
+    pub(crate) fn applied(&self, stage: &Stage, effect: &Effect, result: Option<EffectResult>) {
+        if result == Some(EffectResult::Spared) || matches!(effect, Effect::Load { .. } | Effect::RestoreLoad { .. }) {
+            return;
+        }
+        let process = |party: &Party| (*party, stage.machine.incarnation(stage.host(*party)));
+        let mut faults = self.faults();
+        faults.changes += 1;
+        match effect {
+            Effect::Cut(links) => faults.cuts.extend(links),
+            Effect::Heal(links) => links.iter().for_each(|link| remove_one(&mut faults.cuts, link)),
+            Effect::Pause { party } if result == Some(EffectResult::Started) => faults.paused.push(process(party)),
+            Effect::Resume { party } => remove_one(&mut faults.paused, &process(party)),
+            Effect::DegradeDisk { node, change: DiskChange::Full { .. } } => faults.full.push(*node),
+            Effect::RestoreDisk { node, change: DiskChange::Full { .. } } => remove_one(&mut faults.full, node),
+            Effect::Clock { party, change: ClockChange::Rate(0) | ClockChange::Reset } => _ = faults.drifting.remove(party),
+            Effect::Clock { party, change: ClockChange::Rate(_) } => _ = faults.drifting.insert(*party),
+            Effect::DegradeLink { .. }
+            | Effect::Refuse { .. }
+            | Effect::DegradeDisk { .. }
+            | Effect::Arm { .. }
+            | Effect::Http2 { change: Http2Change::Limit { .. } | Http2Change::StopReading, .. } => faults.degraded += 1,
+            Effect::RestoreLink { .. }
+            | Effect::Accept { .. }
+            | Effect::RestoreDisk { .. }
+            | Effect::Disarm { .. }
+            | Effect::Http2 { change: Http2Change::Unlimit { .. } | Http2Change::ReadOn, .. } => faults.degraded -= 1,
+            // These are over at once, or their result is visible in the running processes and the membership.
+            Effect::Http2 { change: Http2Change::Drain { .. } | Http2Change::Cancel, .. }
+            | Effect::Clock { change: ClockChange::Wall(_) | ClockChange::Leap(_), .. }
+            | Effect::Pause { .. }
+            | Effect::ResetConnections(_)
+            | Effect::Kill { .. }
+            | Effect::Stop { .. }
+            | Effect::Boot { .. }
+            | Effect::EndClient { .. }
+            | Effect::StartClient { .. }
+            | Effect::Admin { .. }
+            | Effect::Load { .. }
+            | Effect::RestoreLoad { .. }
+            | Effect::Damage { .. }
+            | Effect::Wipe { .. }
+            | Effect::Grow
+            | Effect::Shrink { .. } => {}
+        }
+    }
+
+    /// Records periods until it is dropped. Returns at once if the plan has no `quorum_writes`.
+    pub(crate) async fn record_periods(&self, stage: &Stage, membership: &Membership, damage: &Damage) {
+        let Some(within) = stage.plan.quorum_writes.as_ref().map(|property| property.within) else { return };
+        let record = |event, node| stage.record(EntryKind::Event { event, node });
+        let mut previous = None;
+        // How long the current period has lasted.
+        let mut age: Option<Duration> = None;
+        loop {
+            let step = age.filter(|age| *age < within).map_or(INTERVAL, |age| INTERVAL.min(within - age));
+            stage.sleep(step).await;
+            let current = self.snapshot(stage, membership, damage);
+            age = match (current.as_ref().filter(|_| current == previous), age) {
+                (None, None) => None,
+                (None, Some(_)) => {
+                    record(QUORUM_DISTURBED, None);
+                    None
+                }
+                (Some(snapshot), None) => {
+                    snapshot.quorum.iter().for_each(|node| record(QUORUM_CONNECTED, Some(*node)));
+                    Some(Duration::ZERO)
+                }
+                (Some(_), Some(age)) => Some(age + step),
+            };
+            if age == Some(within) {
+                record(QUORUM_DUE, None);
+            }
+            previous = current;
+        }
+    }
+
+    /// Returns `None` if there is no connected, healthy quorum, or if something is degraded.
+    fn snapshot(&self, stage: &Stage, membership: &Membership, damage: &Damage) -> Option<Snapshot> {
+        let founders = membership.founders().iter().map(|node| u64::from(node.0)).collect();
+        let configurations: Vec<_> = stage.recorder.configurations(&founders).into_iter().collect();
+        let [configuration] = &configurations[..] else { return None };
+        let [voters] = &configuration[..] else { return None };
+
+        let faults = self.faults();
+        let incarnation = |party| stage.machine.incarnation(stage.host(party));
+        let is_paused = |party| incarnation(party).is_some() && faults.paused.contains(&(party, incarnation(party)));
+        let clients = || (1..=stage.plan.clients()).map(|id| Party::Client(ClientId(id)));
+        // A member that acknowledges heartbeats but stores nothing can keep a partitioned leader in office.
+        let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
+        if faults.degraded != 0 || !faults.drifting.is_empty() || full_and_partitioned || clients().any(is_paused) {
+            return None;
+        }
+
+        let connected = |a: Party, b: Party| !faults.cuts.contains(&(a, b)) && !faults.cuts.contains(&(b, a));
+        let is_healthy = |node: &NodeId| {
+            let party = Party::Node(*node);
+            let runs = stage.machine.is_running(stage.host(party)) && !is_paused(party);
+            runs && !faults.full.contains(node) && !damage.was_damaged(*node) && clients().all(|client| connected(client, party))
+        };
+        let nodes = membership.started();
+        let healthy: Vec<NodeId> = nodes.iter().copied().filter(|node| voters.contains(&u64::from(node.0))).filter(is_healthy).collect();
+        let quorum = largest_clique(&healthy, &|a, b| connected(Party::Node(a), Party::Node(b)));
+        let incarnations = nodes.iter().map(|node| incarnation(Party::Node(*node))).collect();
+        (2 * quorum.len() > voters.len()).then(|| Snapshot { changes: faults.changes, incarnations, voters: voters.clone(), quorum })
+    }
+}
+
+/// Returns a largest subset of `nodes` in which every pair is connected.
+fn largest_clique(nodes: &[NodeId], connected: &dyn Fn(NodeId, NodeId) -> bool) -> Vec<NodeId> {
+    let Some((last, others)) = nodes.split_last() else { return vec![] };
+    let neighbours: Vec<NodeId> = others.iter().copied().filter(|other| connected(*last, *other)).collect();
+    let mut with_last = largest_clique(&neighbours, connected);
+    with_last.push(*last);
+    if neighbours.len() == others.len() {
+        return with_last;
+    }
+    std::cmp::max_by_key(largest_clique(others, connected), with_last, Vec::len)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_largest_clique_matches_brute_force_on_every_graph_of_five_nodes() {
+        let nodes: Vec<NodeId> = (0..5).map(NodeId).collect();
+        for edges in 0..1u32 << 10 {
+            let connected = |a: NodeId, b: NodeId| {
+                let (low, high) = (a.0.min(b.0), a.0.max(b.0));
+                low == high || edges >> (high * (high - 1) / 2 + low) & 1 == 1
+            };
+            let is_clique = |set: &[NodeId]| set.iter().all(|a| set.iter().all(|b| connected(*a, *b)));
+            let subsets = (0..32).map(|mask: u32| nodes.iter().copied().filter(|node| mask >> node.0 & 1 == 1).collect::<Vec<_>>());
+            let found = largest_clique(&nodes, &connected);
+            assert!(is_clique(&found), "{edges:b}");
+            assert_eq!(Some(found.len()), subsets.filter(|set| is_clique(set)).map(|set| set.len()).max(), "{edges:b}");
+        }
+    }
+}
