@@ -7,7 +7,7 @@
 //!                                quiet       regressed
 //! ```
 
-use crate::{Sweep, recovery::leaderless};
+use crate::{CommandLine, Sweep, recovery::leaderless};
 use serde::{Deserialize, Serialize};
 use squall_collections::{CollectTree, Lookup, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +17,9 @@ const FORMAT: u32 = 1;
 
 /// A finding that was seen in no run is over when that would be luck of less than this.
 const LUCK: f64 = 0.05;
+
+/// The fingerprint of a canary that was not caught.
+const NOT_CAUGHT: &str = "canary/not-caught";
 
 /// A line of a history of nights. Histories are merged by putting their lines together, in any order, twice.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -167,9 +170,9 @@ impl Night {
         let mute = sweep.mute_canaries().into_iter().map(|s| Found {
             scenario: s.scenario.clone(),
             file: file(&s.scenario),
-            fingerprint: "canary/not-caught".to_string(),
+            fingerprint: NOT_CAUGHT.to_string(),
             count: 1,
-            seed: "0".to_string(),
+            seed: sweep.context.first_seed.to_string(),
             why: format!("the planted bug was not found in {} seeds", s.seeds),
             kept: None,
         });
@@ -183,6 +186,100 @@ impl Night {
             coverage: sweep.coverage().iter().map(|(_, all)| all.len()).sum(),
             leaderless_s: leaderless(sweep.tallies().map(|tally| &tally.times)),
         }
+    }
+}
+
+/// The contents of one or more `nights.jsonl` files.
+#[derive(Clone, Debug, Default)]
+pub struct NightHistory {
+    lines: Vec<NightLine>,
+    /// The command that reproduces each finding, by its night's start and digest, its scenario and its fingerprint.
+    commands: BTreeMap<(u64, String, String, String), CommandLine>,
+}
+
+/// An entry of the `commands` key of a stored night. Release 6ceb66f wrote no such key.
+#[derive(Serialize, Deserialize)]
+struct StoredCommand {
+    scenario: String,
+    fingerprint: String,
+    arguments: CommandLine,
+}
+
+/// How each line starts. JSON escapes the quotes wherever this text occurs in a string.
+const LINE_STARTS: [&str; 2] = [r#"{"night":"#, r#"{"known":"#];
+
+impl NightHistory {
+    /// Returns the line, without a newline, that stores `night` and the commands that reproduce its findings in `sweep`.
+    pub fn line(night: &Night, sweep: &Sweep) -> String {
+        let failures = sweep.failures();
+        let stored = |found: &Found| {
+            let arguments = match failures.iter().find(|record| record.scenario == found.scenario && record.seed == found.seed) {
+                Some(record) if found.fingerprint != NOT_CAUGHT => sweep.rerun_command(record),
+                _ => sweep.canary_command(sweep.selected.iter().find(|selected| selected.scenario == found.scenario)?),
+            };
+            Some(StoredCommand { scenario: found.scenario.clone(), fingerprint: found.fingerprint.clone(), arguments: arguments? })
+        };
+        let mut line = serde_json::json!({ "night": night });
+        line["night"]["commands"] = serde_json::json!(night.found.iter().filter_map(stored).collect::<Vec<_>>());
+        line.to_string()
+    }
+
+    /// Adds the lines of a file. Returns the numbers of the damaged lines, such as those that a crash cut short, which are skipped.
+    ///
+    /// # Errors
+    /// Fails if the file is not a history at all, or if a newer version wrote it.
+    pub fn read(&mut self, bytes: &[u8]) -> Result<Vec<usize>, String> {
+        let text = String::from_utf8_lossy(bytes);
+        let (before, mut damaged, mut foreign) = (self.lines.len(), Vec::new(), None);
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+            if self.read_line(line).map_err(|why| format!("line {number} {why}"))? {
+                continue;
+            }
+            damaged.push(number);
+            // Concatenating two files can join a torn line and a complete one.
+            if let Some(start) = LINE_STARTS.iter().filter_map(|start| line.rfind(start)).max().filter(|start| *start > 0) {
+                self.read_line(&line[start..]).map_err(|why| format!("line {number} {why}"))?;
+            }
+            let line = line.trim_matches('\0');
+            if !LINE_STARTS.iter().any(|start| line.starts_with(start) || start.starts_with(line)) {
+                foreign.get_or_insert(number);
+            }
+        }
+        match foreign.filter(|_| self.lines.len() == before) {
+            Some(number) => Err(format!("not a history of nightly runs: line {number} is neither a `night` nor a `known` entry")),
+            None => Ok(damaged),
+        }
+    }
+
+    /// Adds one line, and returns whether it was intact.
+    fn read_line(&mut self, line: &str) -> Result<bool, String> {
+        let Ok(value) = serde_json::from_str::<serde_json::Value>(line) else { return Ok(false) };
+        if let Some(format) = value["night"]["format"].as_u64().filter(|format| *format > u64::from(FORMAT)) {
+            return Err(format!("has format {format}, but this version reads up to {FORMAT}: use a newer version of Squall"));
+        }
+        let Ok(line) = NightLine::deserialize(&value) else { return Ok(false) };
+        if let NightLine::Night(night) = &line {
+            for stored in Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default() {
+                self.commands.insert((night.at, night.digest.clone(), stored.scenario, stored.fingerprint), stored.arguments);
+            }
+        }
+        self.lines.push(line);
+        Ok(true)
+    }
+
+    /// Returns the nights in order and without duplicates, and the acknowledged findings.
+    pub fn sorted(&self) -> (Vec<Night>, Vec<Known>) {
+        sorted(self.lines.iter().cloned())
+    }
+
+    /// Returns the command that reproduces the latest occurrence of a finding.
+    pub fn command(&self, finding: &Finding<'_>) -> CommandLine {
+        let (night, found) = (finding.nights.1, finding.last);
+        let stored = self.commands.get(&(night.at, night.digest.clone(), found.scenario.clone(), found.fingerprint.clone()));
+        stored.cloned().unwrap_or_else(|| match found.fingerprint.as_str() {
+            NOT_CAUGHT => CommandLine::new("sweep").path(&found.file).arg("--no-regressions"),
+            _ => CommandLine::new("run").path(&found.file).option("--seed", &found.seed),
+        })
     }
 }
 
@@ -202,11 +299,22 @@ pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Kn
     (nights, known)
 }
 
+/// Returns whether `stored` equals `current` or is a prefix of it. Earlier releases stored fingerprints without the cause.
+pub(crate) fn covers(stored: &str, current: &str) -> bool {
+    current.strip_prefix(stored).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
 /// What is to be said of every finding after the last night; what is news comes first. `now`: in milliseconds since 1970.
 pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Finding<'n>> {
     let all: BTreeSet<(&str, &str)> =
         nights.iter().flat_map(|night| &night.found).map(|found| (found.scenario.as_str(), found.fingerprint.as_str())).collect_tree();
-    let mut findings: Vec<Finding<'n>> = all.into_iter().filter_map(|which| finding(nights, known, now, which)).collect();
+    // A fingerprint without a cause is superseded by one with a cause, unless the last night reported it.
+    let is_superseded = |(scenario, short): &(&str, &str)| {
+        let is_current = |night: &Night| night.found.iter().any(|found| found.scenario == *scenario && found.fingerprint == *short);
+        !nights.last().is_some_and(is_current) && all.iter().any(|(other, long)| other == scenario && long != short && covers(short, long))
+    };
+    let mut findings: Vec<Finding<'n>> =
+        all.iter().copied().filter(|which| !is_superseded(which)).filter_map(|which| finding(nights, known, now, which)).collect();
     findings.tiny_sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
     findings
 }
@@ -216,14 +324,15 @@ fn finding<'n>(nights: &'n [Night], known: &'n [Known], now: u64, (scenario, fin
     // Of all runs of the scenario since it was first seen; and of those since it was last seen.
     let (mut runs, mut since) = (0, 0);
     for night in nights {
-        // A night without the scenario says nothing of it.
-        let Some(ran) = night.scenarios.get(scenario) else { continue };
-        let found = night.found.iter().find(|found| found.scenario == scenario && found.fingerprint == fingerprint);
+        // A night in which the scenario did not run is no evidence.
+        let Some(ran) = night.scenarios.get(scenario).filter(|ran| ran.runs > 0) else { continue };
+        let matching = night.found.iter().filter(|found| found.scenario == scenario && covers(&found.fingerprint, fingerprint));
+        let found = matching.max_by_key(|found| found.fingerprint.len());
         runs += if so_far.is_some() || found.is_some() { ran.runs } else { 0 };
         so_far = match (so_far, found) {
             (None, None) => None,
             (None, Some(last)) => {
-                let known = known.iter().rfind(|known| known.fingerprint == fingerprint && known.until >= now);
+                let known = known.iter().rfind(|known| covers(&known.fingerprint, fingerprint) && known.until >= now);
                 Some(Finding { status: Status::New, last, nights: (night, night), count: last.count, known })
             }
             (Some(before), Some(last)) => {
@@ -236,7 +345,9 @@ fn finding<'n>(nights: &'n [Night], known: &'n [Known], now: u64, (scenario, fin
                 // How often it was seen in those runs, had it been there all the time until it was last.
                 let rate = before.count as f64 / (runs - since).max(1) as f64;
                 let luck = (1.0 - rate.min(1.0)).powf(since as f64);
-                let status = if before.status == Status::Resolved || luck < LUCK { Status::Resolved } else { Status::Quiet };
+                let is_caught_again = fingerprint == NOT_CAUGHT && ran.caught == Some(true);
+                let status =
+                    if before.status == Status::Resolved || is_caught_again || luck < LUCK { Status::Resolved } else { Status::Quiet };
                 Some(Finding { status, ..before })
             }
         };
@@ -286,6 +397,46 @@ mod tests {
         other.scenarios = [("t".to_string(), Ran { runs: 100, cpu_s: 1.0, caught: None })].into();
         let more: Vec<Night> = nights.iter().cloned().chain([other]).collect();
         assert_eq!(findings(&more, &[], 9)[0].status, Status::Ongoing);
+    }
+
+    #[test]
+    fn damaged_lines_are_skipped_wherever_they_are() {
+        let line = |at: u64| serde_json::to_string(&NightLine::Night(night(at, 10, 1))).unwrap().replace("two entries", "é");
+        let read = |bytes: &[u8]| {
+            let mut history = NightHistory::default();
+            history.read(bytes).map(|damaged| (damaged, history.sorted().0.iter().map(|night| night.at).collect::<Vec<_>>()))
+        };
+        let (first, torn, last) = (line(1) + "\n", line(2), line(3) + "\n");
+        // One cut is inside a character.
+        for cut in [1, 5, 40, torn.find('é').unwrap() + 1, torn.len() - 1] {
+            let torn = &torn.as_bytes()[..cut];
+            assert_eq!(read(torn), Ok((vec![1], vec![])), "{cut}");
+            for separator in ["\n", "", "\0\0\n"] {
+                let file = [first.as_bytes(), torn, separator.as_bytes(), last.as_bytes()].concat();
+                assert_eq!(read(&file), Ok((vec![2], vec![1, 3])), "{cut} {separator:?}");
+            }
+        }
+        assert!(read(b"format: 1\nname: s\n").unwrap_err().contains("not a history"));
+        assert!(read(first.replace(r#""format":1"#, r#""format":2"#).as_bytes()).unwrap_err().contains("line 1 has format 2"));
+    }
+
+    #[test]
+    fn a_night_without_runs_is_no_evidence_and_a_caught_canary_is_resolved() {
+        let status = |nights: &[Night]| findings(nights, &[], 9)[0].status;
+        assert_eq!(status(&[night(1, 10, 1), night(2, 0, 0)]), Status::New);
+        let (mut missed, mut caught) = (night(1, 100, 1), night(2, 1, 0));
+        missed.found[0].fingerprint = NOT_CAUGHT.to_string();
+        caught.scenarios.get_mut("s").unwrap().caught = Some(true);
+        assert_eq!(status(&[missed, caught]), Status::Resolved);
+    }
+
+    #[test]
+    fn a_fingerprint_that_gained_a_cause_continues_its_finding() {
+        let mut nights = [night(1, 10, 1), night(2, 10, 1)];
+        nights[1].found[0].fingerprint += "/cause";
+        let known = [Known { fingerprint: "raft/log-matching".into(), link: "TICKET".into(), until: 50 }];
+        let all = findings(&nights, &known, 9);
+        assert_eq!((all.len(), all[0].status, all[0].count, all[0].known.is_some()), (1, Status::Ongoing, 2, true));
     }
 
     #[test]

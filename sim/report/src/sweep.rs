@@ -42,6 +42,8 @@ pub struct Sweep {
     pub small: BTreeMap<String, Small>,
     /// How wide the terminal is that shows it; `None`: it is no terminal.
     pub columns: Option<usize>,
+    /// The options and circumstances that its records do not contain.
+    pub context: crate::SweepContext,
 }
 
 /// The smallest run that fails in the same way.

@@ -92,6 +92,10 @@ pub fn squall(dir: &Path, args: &[&str]) -> Output {
 
 pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(binary);
+    if binary == self::binary() {
+        // Printed commands then start with `squall`, as they do for an installed program.
+        std::os::unix::process::CommandExt::arg0(&mut command, "squall");
+    }
     // On a CI server these would have a say.
     ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"].iter().for_each(|name| _ = command.env_remove(name));
     command.args(args).current_dir(dir).output().unwrap()

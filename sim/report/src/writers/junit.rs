@@ -1,8 +1,8 @@
-//! `junit`: what CI servers read. One suite a scenario, one case a seed.
+//! Writes JUnit XML for CI servers, with a suite for each scenario and a case for each seed.
 
 use super::{Format, Runs, WritesCheck};
 use crate::{
-    CheckReport, Ending, Meaning, Sweep,
+    CheckReport, CommandLine, Ending, Meaning, Problem, Record, Sweep,
     plain::{one_line, xml},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -29,42 +29,114 @@ fn reason(name: &str, why: &str) -> String {
     format!("{name}: {}\n", why.replace(['\r', '\n'], "\n  | "))
 }
 
-/// The sweep as JUnit XML. A canary is one case: it passes when it failed by its checker.
+/// Above this many runs, each scenario's passing seeds share one case. GitLab rejects a report of more than 30 MB.
+const LISTED_RUNS_MAX: usize = 10_000;
+
+/// Failures beyond this number share one case per scenario.
+const LISTED_FAILURES_MAX: usize = 1_000;
+
+fn case(suite: &str, name: impl Into<String>, status: TestCaseStatus) -> TestCase {
+    let mut case = TestCase::new(name.into(), status);
+    case.set_classname(suite.to_string());
+    case
+}
+
+fn failed(kind: NonSuccessKind, name: &str, message: &str) -> TestCaseStatus {
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_type(name.to_string()).set_message(one_line(message, MESSAGE_MAX));
+    status
+}
+
+fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
+    let kind = if record.verdict == Ending::Invalid { NonSuccessKind::Failure } else { NonSuccessKind::Error };
+    let fingerprint = record.fingerprint.as_deref().unwrap_or(record.verdict.word());
+    let why: String = record.reasons.iter().map(|(name, why)| reason(name, why)).collect();
+    let commands: Vec<String> = sweep.commands(record).iter().map(ToString::to_string).collect();
+    let mut status = failed(kind, fingerprint, fingerprint);
+    status.set_description(cut(&why));
+    let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
+    if !commands.is_empty() {
+        case.set_system_out(commands.join("\n"));
+    }
+    case
+}
+
+fn problem_case(suite: &str, problem: &Problem) -> TestCase {
+    let (name, kind) = match problem.kind {
+        "mute-canary" => ("canary".to_string(), NonSuccessKind::Failure),
+        "undecided-canary" => ("canary".to_string(), NonSuccessKind::Error),
+        // Servers merge cases that have the same name, and a scenario can have several gaps.
+        "coverage-gap" => (one_line(&problem.message, 200), NonSuccessKind::Error),
+        kind => (kind.to_string(), NonSuccessKind::Error),
+    };
+    let mut case = case(suite, name, failed(kind, problem.kind, &problem.message));
+    if let Some(command) = &problem.command {
+        case.set_system_out(command.to_string());
+    }
+    case
+}
+
+/// Writes a sweep as JUnit XML, which has a failure or an error exactly if the sweep did not pass.
 fn sweep(sweep: &Sweep) -> String {
     let mut report = Report::new("squall");
-    for selected in &sweep.selected {
-        let mut suite = TestSuite::new(selected.scenario.clone());
-        let tally = sweep.tally(&selected.scenario);
-        if let Some(checker) = &selected.canary {
-            let mute = sweep.mute_canaries().iter().any(|s| s.scenario == selected.scenario);
-            let mut status = TestCaseStatus::success();
-            if mute {
-                status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-                status.set_message(format!("a canary that did not fail by {checker}")).set_type("mute-canary");
-            }
-            let mut case = TestCase::new("canary", status);
-            case.set_classname(selected.scenario.clone());
-            suite.add_test_case(case);
+    let (problems, lists_passes) = (sweep.problems(), sweep.runs() <= LISTED_RUNS_MAX);
+    let mut failures_left = LISTED_FAILURES_MAX;
+    // A merged shard can have records of a scenario that was not selected.
+    let mut names: Vec<&str> = Vec::new();
+    for name in sweep.selected.iter().map(|s| &s.scenario).chain(sweep.failures().into_iter().map(|record| &record.scenario)) {
+        if !names.contains(&name.as_str()) {
+            names.push(name);
         }
+    }
+    for name in names {
+        let mut suite = TestSuite::new(name.to_string());
+        if sweep.is_caught(name) {
+            suite.add_test_case(case(name, "canary", TestCaseStatus::success()));
+        }
+        suite.add_test_cases(problems.iter().filter(|p| p.scenario.as_deref() == Some(name)).map(|p| problem_case(name, p)));
+        let tally = sweep.tally(name);
+        let (mut passed, mut passed_time, mut unlisted) = (0, Duration::ZERO, 0);
         for (seed, run) in tally.runs() {
-            let mut status = TestCaseStatus::success();
-            if let Some(record) = tally.record(&seed).filter(|_| run.meaning == Meaning::Failed) {
-                let why: String = record.reasons.iter().map(|(name, why)| reason(name, why)).collect();
-                status = TestCaseStatus::non_success(if run.verdict == Ending::Invalid {
-                    NonSuccessKind::Failure
-                } else {
-                    NonSuccessKind::Error
-                });
-                let fingerprint = record.fingerprint.clone().unwrap_or_else(|| record.verdict.word().to_string());
-                status.set_type(fingerprint.clone()).set_message(cut(&fingerprint)).set_description(cut(&why));
-            }
-            let mut case = TestCase::new(format!("seed {seed}"), status);
-            case.set_classname(selected.scenario.clone()).set_time(Duration::from_millis(run.cpu_ms.into()));
-            if let Some(kept) = &run.kept {
-                case.set_system_out(crate::command(&format!("replay {kept}")));
-            }
-            suite.add_test_case(case);
+            let time = Duration::from_millis(run.cpu_ms.into());
+            let mut listed = match tally.record(&seed).filter(|_| run.meaning == Meaning::Failed) {
+                Some(_) if failures_left == 0 => {
+                    unlisted += 1;
+                    continue;
+                }
+                Some(record) => {
+                    failures_left -= 1;
+                    failure_case(sweep, record)
+                }
+                None if lists_passes => {
+                    let mut listed = case(name, format!("seed {seed}"), TestCaseStatus::success());
+                    if let Some(kept) = &run.kept {
+                        listed.set_system_out(CommandLine::replay(kept.to_string()).to_string());
+                    }
+                    listed
+                }
+                None => {
+                    (passed, passed_time) = (passed + 1, passed_time + time);
+                    continue;
+                }
+            };
+            listed.set_time(time);
+            suite.add_test_case(listed);
         }
+        if passed > 0 {
+            let mut all = case(name, "passing seeds", TestCaseStatus::success());
+            all.set_time(passed_time).set_system_out(format!("{passed} seeds passed"));
+            suite.add_test_case(all);
+        }
+        if unlisted > 0 {
+            let message = format!("{unlisted} more seeds failed; see records.jsonl");
+            suite.add_test_case(case(name, "other failing seeds", failed(NonSuccessKind::Failure, "truncated", &message)));
+        }
+        report.add_test_suite(suite);
+    }
+    let general: Vec<TestCase> = problems.iter().filter(|p| p.scenario.is_none()).map(|p| problem_case("sweep", p)).collect();
+    if !general.is_empty() {
+        let mut suite = TestSuite::new("sweep");
+        suite.add_test_cases(general);
         report.add_test_suite(suite);
     }
     text(&report)
@@ -86,6 +158,13 @@ fn check(check: &CheckReport<'_>) -> String {
         }
         let mut case = TestCase::new(finding.judge, status);
         case.set_classname(file.clone());
+        if let crate::JudgedBy::Model(by) = &check.by
+            && !by.judged.remarks.is_empty()
+        {
+            let notes: Vec<String> =
+                by.judged.remarks.iter().map(|remark| format!("note: {}", one_line(&remark.to_string(), 1000))).collect();
+            case.set_system_out(notes.join("\n"));
+        }
         suite.add_test_case(case);
     }
     let mut report = Report::new("squall");
@@ -99,4 +178,51 @@ fn text(report: &Report) -> String {
         text.push('\n');
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Selected;
+
+    fn selected(name: &str, canary: Option<&str>) -> Selected {
+        let (scenario, file, canary) = (name.to_string(), (format!("{name}.yaml"), false), canary.map(str::to_string));
+        Selected { scenario, file, canary, sometimes: vec![], checkers: vec![], faults: vec![], seeds: 3 }
+    }
+
+    fn record(seed: usize, verdict: Ending) -> Record {
+        Record::of_no_run("a", &seed.to_string(), verdict, "why".to_string())
+    }
+
+    /// Returns the `type` of each failure and error.
+    fn red(swept: &Sweep) -> Vec<String> {
+        let xml = sweep(swept);
+        let document = roxmltree::Document::parse(&xml).unwrap();
+        let red = document.descendants().filter(|node| node.has_tag_name("failure") || node.has_tag_name("error"));
+        let types: Vec<String> = red.map(|node| node.attribute("type").unwrap().to_string()).collect();
+        assert_eq!(types.is_empty(), swept.passed(), "{xml}");
+        types
+    }
+
+    #[test]
+    fn the_report_is_red_whenever_the_sweep_does_not_pass() {
+        let mut swept = Sweep::of(vec![selected("a", None), selected("b", None)], [record(0, Ending::Valid)]);
+        assert!(red(&swept).is_empty());
+        swept.context.strict = true;
+        assert_eq!(red(&swept), ["not-run"]);
+        swept.selected[1] = selected("b", Some("durable"));
+        assert_eq!(red(&swept), ["undecided-canary"]);
+        swept.selected.pop();
+        swept.context.incomplete = Some("interrupted".to_string());
+        assert_eq!(red(&swept), ["incomplete"]);
+        assert_eq!(red(&Sweep::default()), ["incomplete"]);
+    }
+
+    #[test]
+    fn a_large_sweep_has_a_bounded_number_of_cases() {
+        let verdict = |seed: usize| if seed < LISTED_FAILURES_MAX + 2 { Ending::Crashed } else { Ending::Valid };
+        let xml = sweep(&Sweep::of(vec![selected("a", None)], (0..=LISTED_RUNS_MAX).map(|seed| record(seed, verdict(seed)))));
+        assert_eq!(xml.matches("<testcase ").count(), LISTED_FAILURES_MAX + 2);
+        assert!(xml.contains("8999 seeds passed") && xml.contains("2 more seeds failed"));
+    }
 }

@@ -27,7 +27,7 @@ pub(crate) struct Output {
     json: bool,
     /// Write JUnit XML to this file, too
     #[arg(long)]
-    junit: Option<PathBuf>,
+    pub(crate) junit: Option<PathBuf>,
     /// Print GitHub annotations, too, and append to the job's summary (as on a GitHub runner)
     #[arg(long)]
     github: bool,

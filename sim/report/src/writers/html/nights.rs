@@ -1,7 +1,7 @@
 //! All nights on a page: every finding over time, and how what matters has changed.
 
 use super::{day, page};
-use crate::{Finding, Known, Night, findings, plain::printable};
+use crate::{Finding, Known, Night, NightHistory, findings, nights::covers, plain::printable};
 use maud::{Markup, html};
 
 /// So many nights are drawn.
@@ -16,14 +16,14 @@ const STALE: usize = 3;
 /// The night's part in a finding: how many runs failed by it; `None`: its scenario did not run.
 fn failed(night: &Night, finding: &Finding<'_>) -> Option<u64> {
     let last = finding.last;
-    night.scenarios.get(&last.scenario)?;
-    let found = night.found.iter().find(|found| (&found.scenario, &found.fingerprint) == (&last.scenario, &last.fingerprint));
+    night.scenarios.get(&last.scenario).filter(|ran| ran.runs > 0)?;
+    let found = night.found.iter().find(|found| found.scenario == last.scenario && covers(&found.fingerprint, &last.fingerprint));
     Some(found.map_or(0, |found| found.count))
 }
 
 fn over_time(nights: &[Night], finding: &Finding<'_>) -> Markup {
     html! {
-        svg width=(nights.len() * NIGHT) height="10" role="img" aria-label="In which nights" {
+        svg width=(nights.len() * NIGHT) height="10" role="img" aria-label="Failures by night" {
             @for (at, night) in nights.iter().enumerate() {
                 @if let Some(failed) = failed(night, finding) {
                     @let (class, height) = if failed > 0 { ("failed", 9) } else { ("met", 3) };
@@ -36,25 +36,25 @@ fn over_time(nights: &[Night], finding: &Finding<'_>) -> Markup {
     }
 }
 
-fn all(nights: &[Night], findings: &[Finding<'_>]) -> Markup {
+fn all(history: &NightHistory, nights: &[Night], findings: &[Finding<'_>]) -> Markup {
     html! {
         table {
-            thead { tr { th { "finding" } th { "scenario" } th { "is" } th { "runs" } th { "first, last seen" } th { "nights" } th { "run it again" } } }
+            thead { tr { th { "finding" } th { "scenario" } th { "status" } th { "runs" } th { "first, last seen" } th { "nights" } th { "reproduce" } } }
             tbody {
                 @for finding in findings {
                     @let recent = &nights[nights.len().saturating_sub(STALE)..];
                     @let stale = !recent.iter().any(|night| night.scenarios.contains_key(&finding.last.scenario));
                     tr class=(if stale || !finding.status.is_seen() { "later" } else { "" }) {
                         td { code { (printable(&finding.last.fingerprint)) } br; (printable(&finding.last.why)) }
-                        td { (printable(&finding.last.scenario)) @if stale { " (has not run lately)" } }
+                        td { (printable(&finding.last.scenario)) @if stale { " (has not run recently)" } }
                         td { @if finding.status.is_seen() { strong { (finding.status.word()) } } @else { (finding.status.word()) }
                             @if let Some(known) = finding.known { br; "known: " (printable(&known.link)) } }
                         td { (finding.count) }
                         td { (seen(finding.nights.0)) @if finding.nights.0.at != finding.nights.1.at { br; (seen(finding.nights.1)) } }
                         td { (over_time(nights, finding)) }
                         td {
-                            code { (printable(&crate::command(&format!("run {} --seed {}", finding.last.file, finding.last.seed)))) }
-                            @if let Some((run, sweep)) = links(finding) { br; a href=(run) { "the run" } ", " a href=(sweep) { "its night" } }
+                            code { (history.command(finding).to_string()) }
+                            @if let Some((run, sweep)) = links(finding) { br; a href=(run) { "run" } ", " a href=(sweep) { "sweep" } }
                         }
                     }
                 }
@@ -100,8 +100,20 @@ fn trend(name: &str, values: &[f64]) -> Markup {
     }
 }
 
-/// A page of all nights, in order. `now`: in milliseconds since 1970.
+impl NightHistory {
+    /// Renders the history as an HTML page. `now` is in milliseconds since 1970.
+    pub fn page(&self, now: u64) -> String {
+        let (nights, known) = self.sorted();
+        render(self, &nights, &known, now)
+    }
+}
+
+/// Renders sorted nights as an HTML page. Prefer [`NightHistory::page`], whose commands include each sweep's options.
 pub fn nights(nights: &[Night], known: &[Known], now: u64) -> String {
+    render(&NightHistory::default(), nights, known, now)
+}
+
+fn render(history: &NightHistory, nights: &[Night], known: &[Known], now: u64) -> String {
     let findings = findings(nights, known, now);
     let shown = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let of = |value: &dyn Fn(&Night) -> f64| shown.iter().map(value).collect::<Vec<f64>>();
@@ -113,22 +125,22 @@ pub fn nights(nights: &[Night], known: &[Known], now: u64) -> String {
     };
     let trends: [(&str, Vec<f64>); 6] = [
         ("runs", of(&runs)),
-        ("runs that failed", of(&|night| night.found.iter().map(|found| found.count).sum::<u64>() as f64)),
-        ("runs for each CPU-second", of(&|night| runs(night) / cpu(night).max(0.001))),
+        ("failed runs", of(&|night| night.found.iter().map(|found| found.count).sum::<u64>() as f64)),
+        ("runs per CPU-second", of(&|night| runs(night) / cpu(night).max(0.001))),
         ("kinds of events and faults", of(&|night| night.coverage as f64)),
         ("seconds without a leader (90th percentile)", of(&|night| night.leaderless_s)),
-        ("planted bugs that were caught, in %", of(&caught)),
+        ("canaries caught (%)", of(&caught)),
     ];
     let open = findings.iter().filter(|finding| finding.status.is_seen()).count();
     let body = html! {
         header {
-            h1 { "Nights" }
+            h1 { "Nightly runs" }
             p { "Nights: " (nights.len()) ". Findings: " (findings.len()) ", of which " (open) " were seen in the last night." }
         }
         main {
-            section { h2 { "Findings" } div class="wide" tabindex="0" role="region" aria-label="Findings" { (all(shown, &findings)) } }
+            section { h2 { "Findings" } div class="wide" tabindex="0" role="region" aria-label="Findings" { (all(history, shown, &findings)) } }
             section {
-                h2 { "Night by night" }
+                h2 { "Trends" }
                 table {
                     thead { tr { th { "" } th { "last" } th { "highest" } th { "over time" } } }
                     tbody { @for (name, values) in &trends { (trend(name, values)) } }
