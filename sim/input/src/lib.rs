@@ -17,6 +17,7 @@ mod error;
 mod lines;
 mod quote;
 mod source;
+pub mod units;
 
 pub use binary::Binary;
 pub use encoding::{LossyText, decode, decode_lossy};
