@@ -33,7 +33,10 @@ pub(crate) const CHECKER: Checker = Checker {
     client_side: false,
     prefix: true,
     about: "a quorum that stays connected and healthy serves writes within `quorum_writes.within`, even while faults last",
-    applies: &|view| view.entries().any(|(_, entry)| matches!(entry.what, EntryKind::Event { event, .. } if event == QUORUM_DUE)),
+    applies: &|view| {
+        let is_due = |what: &EntryKind| matches!(what, EntryKind::Event { event, .. } if *event == QUORUM_DUE);
+        view.entries().any(|(_, entry)| is_due(&entry.what)) && view.asks().any(|op| op.is_plain_write())
+    },
     check: &check,
 };
 
@@ -132,7 +135,10 @@ fn check(view: &View<'_>) -> Verdict {
             return violation;
         }
     }
-    Verdict::Valid
+    match targets.is_empty() {
+        true => Verdict::Unknown("the clients do not report which node they send requests to".to_string()),
+        false => Verdict::Valid,
+    }
 }
 
 #[cfg(test)]
@@ -155,10 +161,6 @@ mod tests {
         }
 
         fn may_write(&self) -> bool {
-            true
-        }
-
-        fn is_plain_write(&self) -> bool {
             true
         }
     }

@@ -52,7 +52,7 @@ pub(crate) fn draw_tail(plan: &mut Scenario, seed: u64, nodes: u32, faults_end: 
         let idle = Span::millis(3_000, 6_000).draw(&mut draws);
         append(plan, plan.duration, idle + RECOVERY, faults::idle(idle));
     }
-    if let Some(mut draws) = select(plan, Condition::LongFault, seed, 3) {
+    if let Some(mut draws) = select(plan, Condition::LongFault, seed, 2) {
         let length = plan.quorum_writes.as_ref().map_or(plan.liveness.within, |property| property.within) + OVERTIME;
         let fault = faults::lasting::draw(&mut draws, plan.service.gives, nodes, length);
         append(plan, plan.duration.max(faults_end + RECOVERY), length, fault);

@@ -23,12 +23,12 @@ pub(crate) fn draw(draws: &mut SeededStream, gives: Gives, nodes: u32, duration:
     let partition = |shape, direction| -> Box<dyn Fault> { Box::new(Partition { shape, direction, links: Links::Peers, lasts }) };
     let shape = *draws.pick(&[Word::Majority, Word::Bridge, Word::MajoritiesRing]);
     let direction = *draws.pick(&[Direction::Both, Direction::To, Direction::From]);
-    let fault: Box<dyn Fault> = match draws.below(9) {
-        0 | 1 if gives.leaders && nodes >= 3 => partition(leader_behind_a_bridge(nodes), Direction::Both),
-        2 | 3 if gives.durable => Box::new(Full { target: OfNodes(victim.clone()), leaves: Bytes(0), lasts }),
-        4 => Box::new(Kill { target: victim.clone(), power_loss: true, restart_after: Some(lasts) }),
-        5 => Box::new(Pause { target: victim.clone(), lasts }),
-        6 | 7 => partition(Shape::Word(shape), Direction::Both),
+    let fault: Box<dyn Fault> = match draws.below(10) {
+        0..3 if gives.leaders && nodes >= 4 => partition(leader_behind_a_bridge(nodes), Direction::Both),
+        0..5 if gives.durable => Box::new(Full { target: OfNodes(victim.clone()), leaves: Bytes(0), lasts }),
+        5 => Box::new(Kill { target: victim.clone(), power_loss: true, restart_after: Some(lasts) }),
+        6 => Box::new(Pause { target: victim.clone(), lasts }),
+        7 | 8 => partition(Shape::Word(shape), Direction::Both),
         _ => partition(Shape::Isolate(victim.clone()), direction),
     };
     if fault.least_nodes() <= nodes { fault } else { partition(Shape::Isolate(victim), direction) }

@@ -38,7 +38,7 @@ arguments! {
         @flat faults: Swarm,
         /// conditions that some seeds add. `wan`: links of 40ms to 150ms, with longer election and client timeouts (one seed in three).
         /// `idle`: the run is extended by an idle period (one in two). `long-fault`: the run is extended by one fault that leaves a quorum
-        /// connected and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in three)
+        /// connected and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in two)
         conditions: Names<Condition>,
     }
 }
