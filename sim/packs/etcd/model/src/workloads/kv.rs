@@ -3,7 +3,7 @@
 //! Every value written is unique; some are large. The past is read near the last compaction more often than elsewhere.
 
 use crate::ops::{Act, Answer, Compare, Op, Output, Put, Read, SeededStream, stream};
-use squall_collections::{CollectTree, TinySort};
+use squall_collections::TinySort;
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},
@@ -16,7 +16,7 @@ arguments! {
     pub(crate) struct Crowd => Crowding, "a workload" {
         /// how many clients
         clients: Clients = Number(5),
-        /// how many keys
+        /// how many keys; with more than 50, most range reads cover a part of them
         keys: Keys = Number(5),
         /// how fast they ask
         @flat pace: Loop,
@@ -70,6 +70,9 @@ pub(super) const PREFIX: &str = "kv/";
 
 /// How far a read of the past looks back, in revisions.
 const PAST: u64 = 300;
+
+/// With up to this many keys, every range read covers all of them.
+const FULL_RANGE_KEYS: u64 = 50;
 
 /// The length of a large value: it spans two to four disk sectors.
 const LARGE: std::ops::RangeInclusive<u64> = 600..=1800;
@@ -168,6 +171,19 @@ impl Source {
         format!("{}{}", self.prefix, draws.in_range(1..=self.crowd.keys.0))
     }
 
+    /// The prefix of a range read. A history holds every response, so with many keys most reads cover only those with the same first
+    /// digits, and a few cover all. A response then has about 30 keys on average, however many there are.
+    fn range_prefix(&self, draws: &mut SeededStream) -> String {
+        let keys = self.crowd.keys.0;
+        if keys <= FULL_RANGE_KEYS || draws.ratio(8, keys) {
+            return self.prefix.clone();
+        }
+        let digits = if keys < 100 || draws.ratio(1, 8) { 1 } else { 2 };
+        let mut prefix = self.key(draws);
+        prefix.truncate(self.prefix.len() + digits);
+        prefix
+    }
+
     /// A value that nobody else writes; `part` tells those of one operation apart.
     fn value(&self, draws: &mut SeededStream, part: u32) -> String {
         let mut value = format!("{}-{}", self.name, self.ordinal);
@@ -209,7 +225,7 @@ impl Source {
         let how = draws.below(5);
         let count = draws.in_range(1..=2);
         let reads = (0..count).map(|_| {
-            let prefix = if draws.ratio(1, 2) { self.prefix.clone() } else { self.key(draws) };
+            let prefix = if draws.ratio(1, 2) { self.range_prefix(draws) } else { self.key(draws) };
             let is_past = how >= 3 && draws.ratio(2, 3);
             Read { prefix, at: is_past.then(|| self.past(draws)).flatten() }
         });
@@ -261,14 +277,13 @@ impl squall_scenario::workloads::Source for Source {
         self.ordinal += 1;
         let mut draws = stream(self.writes.seed, &format!("{} op {}", self.client, self.ordinal));
         let key = self.key(&mut draws);
-        let prefix = || self.prefix.clone();
         let op = match self.mix.choose(&mut draws) {
             0 => Op::Get { key },
             1 => Op::Put { key, value: self.value(&mut draws, 1) },
             2 => Op::Delete { key },
             3 => self.txn(&mut draws),
-            4 => Op::Range { prefix: prefix(), at: None },
-            5 => Op::Range { prefix: prefix(), at: self.past(&mut draws) },
+            4 => Op::Range { prefix: self.range_prefix(&mut draws), at: None },
+            5 => Op::Range { prefix: self.range_prefix(&mut draws), at: self.past(&mut draws) },
             6 => self.delete_range(&mut draws),
             7 => self.reads(&mut draws),
             _ => {
@@ -287,8 +302,9 @@ impl squall_scenario::workloads::Source for Source {
         self.revision = self.revision.max(answer.position.unwrap_or(0));
         match (op, &answer.output) {
             (Op::Get { key }, Output::Got { value }) => _ = self.seen.insert(key.clone(), value.clone()),
-            (Op::Range { at: None, .. }, Output::Ranged { kvs }) => {
-                self.seen = kvs.iter().map(|kv| (kv.key.clone(), Some(kv.value.clone()))).collect_tree();
+            (Op::Range { at: None, prefix }, Output::Ranged { kvs }) => {
+                self.seen.retain(|key, _| !key.starts_with(prefix));
+                self.seen.extend(kvs.iter().map(|kv| (kv.key.clone(), Some(kv.value.clone()))));
             }
             (Op::Compact { revision }, _) => self.floor = Some(*revision),
             (Op::DeleteRange { from, to }, _) => {
@@ -336,6 +352,21 @@ mod tests {
                 let written: Vec<&str> = branch.iter().filter(|a| a.leaves().is_some()).map(Act::key).collect();
                 assert_eq!(written.iter().collect::<BTreeSet<_>>().len(), written.len(), "etcd refuses a key that is written twice: {op}");
             }
+        }
+    }
+
+    #[test]
+    fn range_reads_stay_small_however_many_keys_there_are() {
+        let workload = nothing_given::<Kv>().resolve(&Draws::new(3, "kv".to_string(), Size { nodes: 3, clients: 5, sharded: false }));
+        for keys in [50, 51, 99, 199, 1000] {
+            let crowd = Crowding { keys: Number(keys), ..workload.crowd.clone() };
+            let (source, mut draws) = (Source::new(&crowd, &workload.mix, &workload.writes, (1, "c1"), PREFIX), stream(1, "ranges"));
+            let all: Vec<String> = (1..=keys).map(|n| format!("{PREFIX}{n}")).collect();
+            let covered = |prefix: String| all.iter().filter(|key| key.starts_with(&prefix)).count();
+            let sizes: Vec<usize> = (0..600).map(|_| covered(source.range_prefix(&mut draws))).collect();
+            let mean = sizes.iter().sum::<usize>() / sizes.len();
+            assert!((10..=50).contains(&mean), "{keys} keys: {mean} per range");
+            assert!(sizes.contains(&all.len()), "{keys} keys: no read covers all of them");
         }
     }
 }
