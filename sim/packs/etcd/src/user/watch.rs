@@ -133,6 +133,8 @@ pub(super) async fn watch<E: Env>(
                 next = next.max(if from.is_none() { revision + 1 } else { 0 });
             }
             StreamEvent::Events { events, .. } => next = next.max(events.last().map_or(0, |event| event.revision + 1)),
+            // Before the created response, it is not about this watch.
+            StreamEvent::Progress { .. } if !created => {}
             StreamEvent::Progress { revision } => next = next.max(revision + 1),
             StreamEvent::Canceled { compacted, .. } => {
                 // It begins anew where the store still remembers.

@@ -150,7 +150,10 @@ impl<'h> Watches<'h> {
                 session.is_there = true;
                 session.from.get_or_insert(revision + 1);
             }
-            StreamEvent::Progress { .. } | StreamEvent::Events { .. } if !session.is_there => {
+            // etcd addresses a requested progress notification to the stream (watch id -1) and does not hold it back until the watch is
+            // announced, as it does with events. It says nothing about a watch that the client does not know yet.
+            StreamEvent::Progress { .. } if !session.is_there => {}
+            StreamEvent::Events { .. } if !session.is_there => {
                 return wrong("told-before-created", format!("told something before it was there: {heard}"));
             }
             StreamEvent::Progress { revision } => {
@@ -482,7 +485,9 @@ mod tests {
             ("watch 1 a 2; there 1 9; upto 1 7; end 1 7", "overtaken"),
             ("put 8 a x; watch 1 a 2; there 1 9; tell 1 8 a=x@8; upto 1 9; end 1 7", "ended-for-nothing"),
             ("watch 1 a 2; there 1 9; end 1 7; upto 1 9", "told-after-the-end"),
-            ("watch 1 a 2; upto 1 9", "told-before-created"),
+            ("put 3 a x; watch 1 a 2; tell 1 3 a=x@3", "told-before-created"),
+            // A progress notification may overtake the created response and the events buffered behind it.
+            ("put 3 a x; watch 1 a 2; upto 1 9; there 1 9; tell 1 9 a=x@3", "valid"),
             // What was before is demanded where nodes tell of compactions, and of what is not compacted away.
             ("put 3 a x; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2", "valid"),
             ("compact 2; put 3 a x; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2", "without-before"),
