@@ -177,7 +177,7 @@ impl Pack for Etcd {
             let config = NodeConfig {
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,
-                election_timeout_max: node.cluster.election_timeout.0.max,
+                election_timeout_max: node.cluster.election_timeouts().max,
                 from_last_heartbeat: node.cluster.prompt_elections,
                 // Whoever takes elections to be short waits for them, as the server's clients do.
                 looks_for_leader: match node.cluster.prompt_elections {

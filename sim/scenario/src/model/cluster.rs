@@ -4,12 +4,11 @@ use crate::{
     Decoder, Gives, Vocabulary,
     effect::Party,
     language::{Check, Value, arguments, as_written, nothing_given, schema},
-    values::{Each, Number, Probability, Span},
+    values::{Each, Number, Probability, Span, format_duration},
     yaml::{Kind, Node},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_history::NodeId;
 use std::time::Duration;
 
 arguments! {
@@ -21,7 +20,7 @@ arguments! {
         pre_vote: bool = true,
         /// how often a leader tells that it lives
         heartbeat: Duration = Duration::from_millis(100),
-        /// how long a follower is patient, drawn each time
+        /// how long a follower waits for its leader before it starts an election, drawn each time. A single duration T means T..2T, as in etcd
         election_timeout: Each = Each(Span::millis(300, 600)),
         /// whether a follower's patience begins with the last heartbeat; else it begins later by the longest `election_timeout`
         prompt_elections: bool = false,
@@ -81,21 +80,20 @@ arguments! {
 
 fn check(it: &Cluster, check: &mut Check<'_>) {
     // Election clocks count whole milliseconds.
-    let (heartbeat, low, high) = (it.heartbeat.as_millis(), it.election_timeout.0.min.as_millis(), it.election_timeout.0.max.as_millis());
-    if !(1 <= heartbeat && heartbeat < low && low < high) {
+    let (timeouts, heartbeat) = (it.election_timeouts(), it.heartbeat);
+    if heartbeat.as_millis() == 0 {
+        check.wrong("heartbeat", "`heartbeat` must be at least 1ms");
+    } else if timeouts.min.as_millis() <= heartbeat.as_millis() {
         let key = if check.is_given("election_timeout") { "election_timeout" } else { "heartbeat" };
-        let text = "the election timeout must be a range that begins above the heartbeat, in whole milliseconds";
+        let (timeout, heartbeat) = (format_duration(timeouts.min), format_duration(heartbeat));
+        let text = format!("`election_timeout` starts at {timeout}, but must be at least 1ms longer than `heartbeat` ({heartbeat})");
         check.wrong(key, text).help = Some("for example 300ms..600ms with a heartbeat of 100ms".to_string());
+    } else if timeouts.min.as_millis() == timeouts.max.as_millis() {
+        check.wrong("election_timeout", "the range of `election_timeout` must span at least 1ms");
     }
     if let Some(gives) = check.gives() {
         for key in it.unheeded(gives) {
             check.wrong(key, format!("this system does not heed `{key}`")).help = Some("leave it out".to_string());
-        }
-    }
-    let smallest = it.smallest();
-    for party in it.network.zones.iter().flat_map(|zones| zones.groups.iter().flatten()) {
-        if matches!(party, Party::Node(NodeId(id)) if *id > smallest) {
-            check.wrong("network", format!("{party} is in a zone, but the cluster may have only {smallest}"));
         }
     }
 }
@@ -114,6 +112,12 @@ impl Cluster {
             ("disk", gives.durable, self.disk == usual.disk),
         ];
         all.into_iter().filter(|(_, heeded, is_usual)| !heeded && !is_usual).map(|(key, ..)| key)
+    }
+
+    /// The range that election timeouts are drawn from. A single duration T means T..2T: with equal timeouts, nodes would split the vote.
+    pub fn election_timeouts(&self) -> Span {
+        let span = self.election_timeout.0;
+        if span.is_fixed() { Span { min: span.min, max: span.min.saturating_mul(2) } } else { span }
     }
 
     /// How few nodes there may be at first.

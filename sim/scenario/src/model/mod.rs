@@ -14,6 +14,7 @@ mod renamed;
 mod scenario;
 mod schedule;
 mod swarm;
+mod timing;
 mod when;
 
 pub use clients::{ClientOptions, Sticky};
