@@ -4,6 +4,7 @@
 //! one world seed: the plan is made steadier on the way, and whatever is taken then must fail under as many
 //! of sixteen world seeds as it does, but one.
 
+mod errors;
 mod runner;
 
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
     failure::Failure,
     session::{Judged, breaks, load, run_once, run_traced},
 };
+use errors::CandidateErrors;
 use runner::Runner;
 pub(crate) use runner::in_parallel;
 use squall_history::{SimTime, stream};
@@ -140,12 +142,14 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
     let Some((wanted, at)) = wanted(&plan, &judged) else {
         return Err(Failure::Usage(format!("{} does not fail: there is nothing to shrink", path.display())));
     };
-    // A panic or a crash of a candidate is not the failure that is looked for.
-    let fails = |plan: &Plan, world: u64| breaks(&plan.with_world_seed(world), (wanted.checker, wanted.kind), systems).unwrap_or_default();
+    let errors = CandidateErrors::default();
+    let fails = |plan: &Plan, world: u64| {
+        errors.attempt(&plan.with_world_seed(world), |plan| breaks(plan, (wanted.checker, wanted.kind), systems)).unwrap_or_default()
+    };
     let worlds = std::iter::once(plan.world_seed()).chain((1_001..).take(TRIALS - 1).map(fresh)).collect();
     let mut runner = Runner::new(&fails, worlds, (args.budget as f64 - judged.report.cpu_s, args.jobs as usize), interrupted);
     let replay = |plan: &Plan, world: u64| {
-        let judged = run_once(&plan.with_world_seed(world), systems).ok()?;
+        let judged = errors.attempt(&plan.with_world_seed(world), |plan| run_once(plan, systems))?;
         let at = broken(&judged).find(|(name, witness)| *name == wanted.checker && witness.kind == wanted.kind)?.1.at;
         Some((judged.run.history, at))
     };
@@ -184,6 +188,7 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
         let told = story(&judged.run.history, &judged.report.told);
         fs::write(dir.join(STORY), told).map_err(Failure::io(&dir))?;
     }
+    errors.report(&out.with_extension("error.yaml"))?;
     Ok(if was_interrupted { Exit::Interrupted } else { Exit::Ok })
 }
 
