@@ -2,17 +2,25 @@
 
 use squall_env::Env;
 use squall_rpc::{Channel, ChannelOptions};
-use std::net::SocketAddr;
+use std::{
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 /// The nodes that a client may talk to, and which one it prefers.
 pub struct Nodes<E: Env> {
     channels: Vec<Channel<E>>,
     current: usize,
+    /// Whether the current attempt has sent a request to any node.
+    sent: Arc<AtomicBool>,
 }
 
 impl<E: Env> Clone for Nodes<E> {
     fn clone(&self) -> Nodes<E> {
-        Nodes { channels: self.channels.clone(), current: self.current }
+        Nodes { channels: self.channels.clone(), current: self.current, sent: self.sent.clone() }
     }
 }
 
@@ -24,12 +32,22 @@ impl<E: Env> Nodes<E> {
     pub fn new(net: &E::Net, nodes: impl IntoIterator<Item = SocketAddr>, ordinal: u32, options: &ChannelOptions) -> Nodes<E> {
         let channels: Vec<_> = nodes.into_iter().map(|addr| Channel::new(net.clone(), addr, options.clone())).collect();
         assert!(!channels.is_empty(), "a client of no node");
-        Nodes { current: ordinal as usize % channels.len(), channels }
+        Nodes { current: ordinal as usize % channels.len(), channels, sent: Arc::default() }
     }
 
     /// The way to the node that is preferred.
     pub fn current(&self) -> Channel<E> {
-        self.channels[self.current].clone()
+        self.channels[self.current].flagging_sends(self.sent.clone())
+    }
+
+    /// Starts a new attempt. Requests over channels that were handed out earlier, such as background renewals, are not part of it.
+    pub(crate) fn begin_attempt(&mut self) {
+        self.sent = Arc::default();
+    }
+
+    /// Whether the current attempt has sent a request.
+    pub(crate) fn has_sent(&self) -> bool {
+        self.sent.load(Ordering::Relaxed)
     }
 
     /// Which one that is, from 0.

@@ -8,7 +8,7 @@ use squall_env::{Env, LocalInstant};
 use squall_history::{Answer, Ask, Body, Failure, NodeId, Op, Outcome};
 use squall_rpc::{
     ChannelOptions, Refusals,
-    outcome::{Certainty, classify},
+    outcome::{Certainty, NeverSent, classify},
 };
 use squall_run::{BoxFuture, Client, ClientContext, RealContext, SimEnv, Whom};
 use std::{future::Future, time::Duration};
@@ -65,9 +65,10 @@ pub struct Retrying<E: Env, S> {
 impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
     /// A client in the simulation.
     pub fn simulated(context: &ClientContext, options: &ChannelOptions, stub: S) -> Box<dyn Client> {
-        // Where no fault of HTTP/2 is planned, a stream that is silent may outlast its deadline: plans from before there were such faults
-        // are to give the runs that they gave.
-        let options = ChannelOptions { whole_answers: options.whole_answers && SimEnv::http2().is_some(), ..options.clone() };
+        // The operation timeout is scaled to the links, so a quarter of it always covers a round trip.
+        let round_trip = context.op_timeout / 4;
+        let (dial_timeout, ping_timeout) = (options.dial_timeout.max(round_trip), options.ping_timeout.max(round_trip));
+        let options = ChannelOptions { dial_timeout, ping_timeout, ..options.clone() };
         let nodes = Nodes::new(&context.net, context.members.values().copied(), context.ordinal, &options);
         let whom = Whom::new(context.members.keys().copied(), context.sink.clone());
         Box::new(Retrying { nodes, stub, op_timeout: context.op_timeout, retries: context.retries, whom })
@@ -92,13 +93,16 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
         loop {
             let left = deadline.since(E::now());
             self.whom.at(self.nodes.position());
+            self.nodes.begin_attempt();
             let status = match self.stub.attempt(&self.nodes, ask, left).await {
                 Ok(answer) => return Ok(answer),
                 Err(status) => status,
             };
             let refusals = self.stub.refusals();
-            let certainty = classify(&status, refusals);
-            if refusals.is_for_good(&status) {
+            // A failed connection proves only that the last request was not sent. An earlier one of this attempt may have taken effect.
+            let partly_sent = self.nodes.has_sent() && std::error::Error::source(&status).is_some_and(|source| source.is::<NeverSent>());
+            let certainty = if partly_sent { Certainty::Unknown } else { classify(&status, refusals) };
+            if !partly_sent && refusals.is_for_good(&status) {
                 return Err(Unanswered::Failed(status));
             }
             // Whoever had too little time left to answer is asked first the next time: with many dead nodes before it,
@@ -259,5 +263,45 @@ mod tests {
         assert!(matches!(client.persist(&Question(false)).await, Err(Unanswered::Failed(_))));
         // The first one had all of it, and the second one too little.
         assert_eq!(client.nodes.position(), 2);
+    }
+
+    /// Sends `requests` requests to a server that hangs up, then fails to connect.
+    struct Resending {
+        requests: u32,
+    }
+
+    impl Stub<TokioEnv> for Resending {
+        type Ask = Question;
+        type Answer = u8;
+
+        fn refusals(&self) -> &Refusals {
+            &OURS
+        }
+
+        async fn attempt(&mut self, nodes: &Nodes<TokioEnv>, _ask: &Question, _left: Duration) -> Result<Answer<u8>, Status> {
+            for _ in 0..self.requests {
+                let request = tonic::codegen::http::Request::new(tonic::body::Body::empty());
+                let sent = tonic::codegen::Service::call(&mut nodes.current(), request).await;
+                assert!(sent.is_err_and(|status| classify(&status, &OURS) == Certainty::Unknown), "the request must reach the server");
+            }
+            Err(squall_rpc::outcome::never_sent(Code::Unavailable, "connection refused".to_string()))
+        }
+    }
+
+    #[tokio::test]
+    async fn a_refused_connection_is_definite_only_if_the_attempt_sent_nothing() {
+        use tokio::io::AsyncReadExt as _;
+        for (requests, definite) in [(0, true), (1, false)] {
+            let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let nodes = Nodes::new(&RealNet, [listener.local_addr().unwrap()], 0, &ChannelOptions::default());
+            drop(TokioEnv::spawn(async move {
+                // The connection preface and the start of the first frame.
+                listener.accept().await.unwrap().0.read_exact(&mut [0; 25]).await.unwrap();
+            }));
+            let (stub, whom) = (Resending { requests }, Whom::new([NodeId(1)], StreamSink::new(|_| {})));
+            let mut client = Retrying { nodes, stub, op_timeout: Duration::from_secs(3600), retries: Some(0), whom };
+            let ended = client.persist(&Question(true)).await.map(drop).unwrap_err();
+            assert_eq!(matches!(ended, Unanswered::Failed(_)), definite, "{ended:?}");
+        }
     }
 }

@@ -35,6 +35,12 @@ pub trait Ask: Body {
     /// Whether it can change anything.
     fn may_write(&self) -> bool;
 
+    /// Whether it changes stored state. False for a write that a server handles in memory, such as a lease renewal: its success does not
+    /// show that the service still accepts writes.
+    fn changes_stored_state(&self) -> bool {
+        self.may_write()
+    }
+
     /// How long it takes by its own wish: it listens, or waits for its turn.
     fn max_duration(&self) -> Duration {
         Duration::ZERO
@@ -119,9 +125,9 @@ impl Op {
         self.0.max_duration()
     }
 
-    /// Whether it changes something at once, and not who belongs to the cluster: whoever asks that is to be served soon.
+    /// Whether it changes stored state without blocking, and is no membership change. A healthy service completes such a write promptly.
     pub fn is_plain_write(&self) -> bool {
-        self.may_write() && !self.may_change_members() && self.max_duration().is_zero()
+        self.0.changes_stored_state() && !self.may_change_members() && self.max_duration().is_zero()
     }
 
     /// Whether it can change who belongs to the cluster.

@@ -1,11 +1,12 @@
-//! `available`: no time longer than was promised passes without a successful operation, from the first
-//! one on, up to the heal or to the end of the load.
+//! `available`: clients never wait longer than `available.max_gap` without a successful operation, from the first success until the heal
+//! or the end of the load.
 //!
-//! It judges only histories in which such a promise was made, and only what *any* client got: one
-//! that is cut off alone is not seen here. Time in which nobody asks does not count.
+//! A success of any client ends an outage, and time without a pending request does not count. An operation that blocks by design, such as
+//! a lock wait or a watch, counts as pending only if it failed without having received anything.
 
-use crate::{Checker, Verdict};
-use squall_history::{EntryKind, SimTime, Until, View, in_words};
+use crate::{Checker, Verdict, leaderless::never_had_a_leader};
+use squall_collections::LookupSet;
+use squall_history::{EntryKind, Op, OpEnd, OpId, SimTime, Until, View, in_words};
 use std::time::Duration;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -24,48 +25,101 @@ fn promise(view: &View<'_>) -> Option<(Duration, Until)> {
     })
 }
 
+/// Whether the operation only listens, as a watch does.
+fn is_stream(op: &Op) -> bool {
+    !op.max_duration().is_zero() && !op.may_write()
+}
+
 fn check(view: &View<'_>) -> Verdict {
-    let Some((max_gap, until)) = promise(view) else { return Verdict::Unknown("nothing was promised".to_string()) };
-    let (mut asking, mut served) = (0u32, false);
-    // How long somebody was asking in vain since the last success.
-    let (mut in_vain, mut before) = (Duration::ZERO, SimTime(0));
+    let Some((max_gap, until)) = promise(view) else { return Verdict::Unknown("the scenario does not set `available`".to_string()) };
+    // A node without a quorum can still open a watch, which must not hide an outage of the other operations.
+    match check_ops(view, max_gap, until, |op| !is_stream(op)) {
+        Verdict::Valid | Verdict::Unknown(_) if view.asks().any(is_stream) => check_ops(view, max_gap, until, |_| true),
+        verdict => verdict,
+    }
+}
+
+/// A period in which requests were pending and none succeeded.
+#[derive(Default)]
+struct Outage {
+    start: Option<SimTime>,
+    end: SimTime,
+    /// The part of it in which a request was pending.
+    waited: Duration,
+    /// When `waited` first exceeded the limit.
+    exceeded: Option<SimTime>,
+}
+
+impl Outage {
+    fn extend(&mut self, from: SimTime, to: SimTime) {
+        self.start.get_or_insert(from);
+        (self.end, self.waited) = (to, self.waited + to.since(from));
+    }
+
+    fn describe(&self, max_gap: Duration, has_ended: bool) -> String {
+        let (start, end, at_least) = (self.start.unwrap_or(self.end), self.end, if has_ended { "" } else { "at least " });
+        let idle = if end.since(start) > self.waited { ", not counting time without a pending request" } else { "" };
+        let (waited, max_gap) = (in_words(self.waited), in_words(max_gap));
+        format!("no operation succeeded for {at_least}{waited} (from {start} to {end}{idle}); `available.max_gap` is {max_gap}")
+    }
+}
+
+/// Checks the operations that `include` selects.
+fn check_ops(view: &View<'_>, max_gap: Duration, until: Until, include: fn(&Op) -> bool) -> Verdict {
+    let opened: LookupSet<OpId> = view.heard().map(|(_, _, op, _)| op).collect();
+    // The operations whose duration counts as waiting, and those whose first response is still to come.
+    let (mut counted, mut unserved) = (LookupSet::default(), LookupSet::default());
+    for op in view.ops().iter().filter(|op| include(&op.ask)) {
+        unserved.insert(op.id);
+        if op.ask.max_duration().is_zero() || (matches!(op.end, OpEnd::Fail(_)) && !opened.contains(&op.id)) {
+            counted.insert(op.id);
+        }
+    }
+    let (mut pending, mut served, mut before, mut outage) = (0u32, false, SimTime(0), Outage::default());
     for (_, entry) in view.entries() {
-        if asking > 0 {
-            in_vain += entry.t.since(before);
+        if pending > 0 {
+            outage.extend(before, entry.t);
         }
         before = entry.t;
-        if served && in_vain > max_gap {
-            let text = format!(
-                "no operation succeeded for {} of asking, up to {}; at most {} was promised",
-                in_words(in_vain),
-                entry.t,
-                in_words(max_gap)
-            );
-            return Verdict::invalid("too-long-unavailable", entry.t, text);
+        if served && outage.waited > max_gap {
+            outage.exceeded.get_or_insert(entry.t);
         }
         match (&entry.what, until) {
-            (EntryKind::Invoke { .. }, _) => asking += 1,
-            (EntryKind::Ok { .. }, _) => (asking, in_vain, served) = (asking.saturating_sub(1), Duration::ZERO, true),
-            (EntryKind::Fail { .. } | EntryKind::Info { .. }, _) => asking = asking.saturating_sub(1),
-            (EntryKind::Healed { .. }, Until::Heal) | (EntryKind::FinalReads, Until::FinalReads) => {
+            (EntryKind::Invoke { op, .. }, _) => pending += u32::from(counted.contains(op)),
+            // A stream is served when it first receives something. Its end only means that its time is up.
+            (EntryKind::Ok { op, .. } | EntryKind::Heard { op, .. }, _) if unserved.contains(op) => {
+                if let Some(at) = outage.exceeded {
+                    return Verdict::invalid("too-long-unavailable", at, outage.describe(max_gap, true));
+                }
+                unserved.remove(op);
+                pending = pending.saturating_sub(counted.remove(op).into());
+                (outage, served) = (Outage::default(), true);
+            }
+            (EntryKind::Fail { op, .. } | EntryKind::Info { op, .. }, _) => pending = pending.saturating_sub(counted.remove(op).into()),
+            // An outage that is already too long is followed to its end.
+            (EntryKind::Healed { .. }, Until::Heal) | (EntryKind::FinalReads, Until::FinalReads) if outage.exceeded.is_none() => {
                 return match served {
                     true => Verdict::Valid,
-                    false if in_vain > max_gap => {
-                        Verdict::invalid("never-available", entry.t, format!("no operation succeeded before {}", entry.t))
+                    false if outage.waited > max_gap => {
+                        let text = format!("no operation succeeded before {}{}", entry.t, never_had_a_leader(view));
+                        Verdict::invalid("never-available", entry.t, text)
                     }
-                    false => Verdict::Unknown("nobody asked for long enough to tell".to_string()),
+                    false => Verdict::Unknown("no operation succeeded, and clients waited for less than `available.max_gap`".to_string()),
                 };
             }
             _ => {}
         }
     }
-    Verdict::Unknown("the history does not come to where the promise ends".to_string())
+    match outage.exceeded {
+        Some(at) => Verdict::invalid("too-long-unavailable", at, outage.describe(max_gap, false)),
+        None => Verdict::Unknown("the history ends before the period that `available` covers".to_string()),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{ClientId, Entry, OpId, Untyped};
+    use squall_history::{ClientId, Entry, StreamEvent, Untyped};
 
     /// Operations as (asked, answered); an answer of 0 never comes.
     fn verdict(promised: Option<u64>, ops: &[(u64, u64)], until: Until) -> &'static str {
@@ -97,5 +151,77 @@ mod tests {
         assert_eq!(verdict(Some(40), &[], Until::Heal), "unknown", "nobody asked");
         assert_eq!(verdict(None, &[(1, 2)], Until::Heal), "unknown");
         assert!(!(CHECKER.applies)(&View::new(&[])));
+    }
+
+    #[derive(Debug, PartialEq, serde::Serialize)]
+    struct Request(&'static str);
+
+    impl std::fmt::Display for Request {
+        fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            f.write_str(self.0)
+        }
+    }
+
+    impl squall_history::Ask for Request {
+        fn verb(&self) -> &'static str {
+            self.0
+        }
+
+        fn may_write(&self) -> bool {
+            self.0 != "watch"
+        }
+
+        fn max_duration(&self) -> Duration {
+            Duration::from_secs(if self.0 == "put" { 0 } else { 5 })
+        }
+    }
+
+    /// Operations as (verb, invoked, ended, outcome) in seconds, after one successful put. The limit is 3 s and the heal is at 20 s.
+    /// The outcome `opened` is a stream that receives something at once and later ends normally.
+    fn check_story(ops: &[(&'static str, u64, u64, &str)]) -> Verdict {
+        let line = |t: u64, what| Entry { t: SimTime(t * 1_000_000_000), what };
+        let mut history = vec![line(0, EntryKind::Available { max_gap: 3_000_000_000, until: Until::Heal })];
+        for (i, &(verb, invoked, ended, outcome)) in (1..).zip([("put", 0, 1, "ok")].iter().chain(ops)) {
+            let op = OpId(i);
+            history.push(line(invoked, EntryKind::Invoke { client: ClientId(i as u32), op, ask: Op::new(Request(verb)) }));
+            if outcome == "opened" {
+                history.push(line(invoked, EntryKind::Heard { op, heard: StreamEvent::new(Untyped("created".into())) }));
+            }
+            let end = match outcome {
+                "fail" => EntryKind::Fail { op, code: "unavailable".into(), why: String::new() },
+                "info" => EntryKind::Info { op, why: String::new() },
+                _ => EntryKind::Ok { op, output: Untyped("done".into()).into(), position: None },
+            };
+            history.push(line(ended, end));
+        }
+        history.push(line(20, EntryKind::Healed { within: 1, nodes: vec![] }));
+        history.sort_by_key(|entry| entry.t);
+        check(&View::new(&history))
+    }
+
+    #[test]
+    fn blocking_operations_count_only_when_they_fail() {
+        for (ops, expect) in [
+            (&[("lock", 2, 9, "ok")][..], "valid"),
+            (&[("lock", 2, 8, "info"), ("lock", 8, 14, "info")], "valid"),
+            (&[("lock", 2, 8, "fail")], "invalid"),
+            (&[("lock", 2, 8, "info"), ("put", 3, 7, "info")], "invalid"),
+            (&[("watch", 2, 9, "opened")], "valid"),
+            (&[("watch", 2, 9, "fail")], "invalid"),
+            (&[("watch", 2, 9, "fail"), ("put", 3, 4, "ok"), ("put", 6, 7, "ok")], "valid"),
+            // Watches that open and end do not hide an outage of writes.
+            (&[("put", 2, 8, "info"), ("watch", 3, 4, "opened"), ("watch", 6, 7, "opened")], "invalid"),
+        ] {
+            assert_eq!(check_story(ops).word(), expect, "{ops:?}");
+        }
+    }
+
+    #[test]
+    fn the_message_gives_the_whole_outage() {
+        for (last, expect) in [("ok", "for 20 s (from 2.000000s to 22.000000s);"), ("info", "for at least 20 s")] {
+            let Verdict::Invalid(witness) = check_story(&[("put", 2, 6, "info"), ("put", 6, 22, last)]) else { panic!("an outage") };
+            assert!(witness.summary.contains(expect), "{}", witness.summary);
+            assert_eq!(witness.at, SimTime(6_000_000_000));
+        }
     }
 }

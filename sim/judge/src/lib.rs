@@ -7,6 +7,7 @@ mod available;
 mod by_index;
 mod disk_errors;
 mod judge;
+mod leaderless;
 mod liveness;
 mod model;
 mod no_panic;

@@ -1,11 +1,8 @@
-//! `liveness`: once the faults are over, the system serves every client again, in time, and takes writes, and every
-//! replica that runs catches up.
-//!
-//! It judges nothing before the heal.
+//! `liveness`: within a bound after the heal, every client is served, a write succeeds, and every running replica catches up.
 
-use crate::{Checker, Verdict, disk_errors::DiskErrors};
-use squall_collections::{CollectTree, LookupSet};
-use squall_history::{ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, SimTime, View, in_words};
+use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::never_had_a_leader};
+use squall_collections::{CollectTree, Lookup, LookupSet};
+use squall_history::{ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, OpId, SimTime, View, in_words};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -32,29 +29,36 @@ fn check(view: &View<'_>) -> Verdict {
     let ops = view.ops();
     let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect_tree();
     if clients.is_empty() {
-        return Verdict::Unknown("nobody asked for anything".to_string());
+        return Verdict::Unknown("no client invoked an operation".to_string());
     }
     let asked = |client: &ClientId| ops.iter().any(|op| op.client == *client && op.invoked >= healed && op.invoked <= deadline);
     let served = |client: &ClientId| {
         ops.iter().any(|op| op.client == *client && op.invoked >= healed && matches!(op.end, OpEnd::Ok(at, _) if at <= deadline))
     };
     if let Some(client) = clients.iter().find(|c| !asked(c)) {
-        return Verdict::Unknown(format!("{client} asked for nothing between the heal and the deadline"));
+        return Verdict::Unknown(format!("{client} invoked no operation between the heal and the deadline"));
     }
     if let Some(client) = clients.iter().find(|c| !served(c)) {
-        let since = if last > healed { "the last error that a disk fault had left behind" } else { "the heal" };
-        let text = format!("{client} was not served within {} of {since} at {last}", in_words(within));
+        let since = if last > healed { "the last exit caused by a disk fault" } else { "the heal" };
+        let cause = never_had_a_leader(view);
+        let text = format!("{client} was not served within {} of {since} at {last}{cause}", in_words(within));
         return Verdict::invalid("not-served", deadline, text);
     }
-    if is_read_only(ops, last, deadline) {
-        let text = format!("reads are answered, but no write was answered within {} of the heal at {last}", in_words(within));
-        return Verdict::invalid("no-writes", deadline, text);
+    let writes = check_writes(view, healed, last, within);
+    if matches!(writes, Verdict::Invalid(_)) {
+        return writes;
     }
+    let replicas = check_replicas(view, nodes, within, deadline);
+    if replicas == Verdict::Valid { writes } else { replicas }
+}
+
+/// Checks that the `nodes` that ran after the heal are still running, and have all applied the same index.
+fn check_replicas(view: &View<'_>, nodes: Vec<NodeId>, within: Duration, deadline: SimTime) -> Verdict {
     let finals = finals_of(view, 0);
     if finals.is_empty() {
         // A service that tells nothing of its log is judged by its clients alone.
         return match view.observations().any(|(_, _, saw)| tells_of_a_log(saw)) {
-            true => Verdict::Unknown("no node told its final state".to_string()),
+            true => Verdict::Unknown("no node reported its final state".to_string()),
             false => Verdict::Valid,
         };
     }
@@ -76,30 +80,58 @@ fn check(view: &View<'_>) -> Verdict {
             Some((_, applied)) if *applied == most => {}
             Some((at, applied)) => {
                 let text = format!(
-                    "{node} had applied {applied} when the run ended, others {most}: it did not catch up within {}",
+                    "{node} did not catch up within {}: it ended at applied index {applied}, and another node at {most}",
                     in_words(within)
                 );
                 return Verdict::invalid("lagging-replica", *at, text);
             }
-            None => return Verdict::invalid("dead-replica", deadline, format!("{node} was healed and is not up at the end")),
+            None => {
+                return Verdict::invalid(
+                    "dead-replica",
+                    deadline,
+                    format!("{node} was running after the heal, but not at the end of the run"),
+                );
+            }
         }
     }
     Verdict::Valid
 }
 
-/// A refusal that came sooner is an answer: nobody may write that.
-const REFUSED_AT_ONCE: Duration = Duration::from_millis(200);
+/// Failure codes that reject one particular request. They do not show that the service cannot write.
+const REJECTIONS: [&str; 5] = ["invalid-argument", "out-of-range", "not-found", "already-exists", "unimplemented"];
 
-/// Whether writes were asked for until the end, and none of them since the heal was answered.
-fn is_read_only(ops: &[CompletedOp], healed: SimTime, deadline: SimTime) -> bool {
-    let writes = || ops.iter().filter(|op| op.invoked >= healed && op.invoked <= deadline && op.ask.is_plain_write());
-    let halfway = healed + deadline.since(healed) / 2;
-    let is_unanswered = |op: &CompletedOp| match op.end {
-        OpEnd::Ok(..) => false,
-        OpEnd::Fail(at) => at.since(op.invoked) >= REFUSED_AT_ONCE,
-        OpEnd::Open => true,
+/// Failure codes that mean that the service cannot write, however quickly they are returned.
+const OUTAGES: [&str; 7] = ["unavailable", "deadline-exceeded", "resource-exhausted", "no-space", "refused", "aborted", "internal"];
+
+/// With any other code, a failure that comes sooner than this counts as a rejection of the request.
+const REJECTED_WITHIN: Duration = Duration::from_millis(200);
+
+/// Checks that a write succeeded after `last`, the heal or a later disturbance.
+fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duration) -> Verdict {
+    let mut codes: Lookup<OpId, &str> = Lookup::default();
+    for (_, entry) in view.entries() {
+        if let EntryKind::Fail { op, code, .. } = &entry.what {
+            codes.insert(*op, code);
+        }
+    }
+    let is_rejected = |op: &CompletedOp| match (&op.end, codes.get(&op.id)) {
+        (OpEnd::Fail(at), Some(code)) => REJECTIONS.contains(code) || (!OUTAGES.contains(code) && at.since(op.invoked) < REJECTED_WITHIN),
+        _ => false,
     };
-    writes().any(|op| op.invoked >= halfway && is_unanswered(op)) && !writes().any(|op| matches!(op.end, OpEnd::Ok(..)))
+    let deadline = last + within;
+    let writes: Vec<&CompletedOp> =
+        view.ops().iter().filter(|op| op.invoked <= deadline && op.ask.is_plain_write() && !is_rejected(op)).collect();
+    let succeeded_since = |since: SimTime| writes.iter().any(|op| op.invoked >= since && op.output().is_some());
+    let Some(latest) = writes.last().filter(|op| op.output().is_none() && !succeeded_since(last)) else { return Verdict::Valid };
+    if latest.invoked >= last + within / 2 {
+        let (attempts, cause) = (writes.iter().filter(|op| op.invoked >= last).count(), never_had_a_leader(view));
+        let text = format!("reads succeed, but no write did within {} of the heal at {last} ({attempts} tried){cause}", in_words(within));
+        return Verdict::invalid("no-writes", deadline, text);
+    }
+    match succeeded_since(healed) {
+        true => Verdict::Valid,
+        false => Verdict::Unknown(format!("the last write ({}, at {}) did not succeed, and no other was tried", latest.id, latest.invoked)),
+    }
 }
 
 /// Whether a node that saw this has a log, and so a state in the end that can be told.
@@ -248,28 +280,36 @@ mod tests {
         }
     }
 
-    /// A client whose reads are answered asks to write twice: (asked, answered, whether it happened).
+    /// The heal is at 10 ms and the deadline at 1,910 ms. A write is (invoked, ended, `ok`, `info` or a failure code).
     #[test]
-    fn who_answers_reads_alone_does_not_live() {
+    fn a_write_must_succeed_after_the_heal() {
         let line = |t: u64, what| Entry { t: SimTime(t * 1_000_000), what };
         let ask = |op, ask| EntryKind::Invoke { client: ClientId(1), op: OpId(op), ask };
-        let got = |op| EntryKind::Ok { op: OpId(op), output: Untyped("got".into()).into(), position: None };
-        let refused = |op| EntryKind::Fail { op: OpId(op), code: "unavailable".into(), why: String::new() };
+        let end = |op, how: &str| match how {
+            "ok" => EntryKind::Ok { op: OpId(op), output: Untyped("got".into()).into(), position: None },
+            "info" => EntryKind::Info { op: OpId(op), why: String::new() },
+            code => EntryKind::Fail { op: OpId(op), code: code.into(), why: String::new() },
+        };
         for (early, late, expect) in [
-            ((20, 1020, false), (1030, 2030, false), "invalid"),
-            ((20, 1020, false), (1030, 2030, true), "valid"),
-            ((20, 1020, true), (1030, 2030, false), "valid"),
-            // Nobody may write that: it was refused at once.
-            ((20, 30, false), (1030, 1040, false), "valid"),
-            // Nobody asked any more.
-            ((20, 1020, false), (400, 999, false), "valid"),
+            ((20, 1020, "unavailable"), (1030, 2030, "unavailable"), "invalid"),
+            ((1, 2, "ok"), (1030, 2030, "info"), "invalid"),
+            ((20, 1020, "unavailable"), (1030, 2030, "ok"), "valid"),
+            ((20, 1020, "ok"), (1030, 2030, "unavailable"), "valid"),
+            // A read-only service may refuse writes at once.
+            ((20, 30, "no-space"), (1030, 1040, "no-space"), "invalid"),
+            // Rejected requests are no outage, even on slow links.
+            ((20, 620, "out-of-range"), (1030, 1630, "out-of-range"), "valid"),
+            ((20, 30, "sold-out"), (1030, 1040, "sold-out"), "valid"),
+            // The run ended without showing that writes work again.
+            ((1, 2, "ok"), (5, 1005, "info"), "unknown"),
+            ((20, 320, "info"), (400, 999, "info"), "unknown"),
+            ((1, 2, "info"), (5, 6, "ok"), "valid"),
         ] {
             let mut history = vec![line(10, EntryKind::Healed { within: 1_900_000_000, nodes: vec![NodeId(1)] })];
-            for (op, (asked, answered, happened)) in [(1, early), (2, late)] {
-                history.push(line(asked, ask(op, Untyped("put".into()).into())));
-                history.push(line(answered, if happened { got(op) } else { refused(op) }));
+            for (op, (invoked, ended, how)) in [(1, early), (2, late)] {
+                history.extend([line(invoked, ask(op, Untyped("put".into()).into())), line(ended, end(op, how))]);
             }
-            history.extend([line(1500, ask(3, squall_history::Op::new(Get))), line(1510, got(3))]);
+            history.extend([line(1500, ask(3, squall_history::Op::new(Get))), line(1510, end(3, "ok"))]);
             history.push(line(3000, EntryKind::Node { node: NodeId(1), saw: Observation::Final { applied: 5, hash: 0 } }));
             history.sort_by_key(|entry| entry.t);
             assert_eq!(check(&View::new(&history)).word(), expect, "{early:?} {late:?}");

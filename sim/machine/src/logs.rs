@@ -57,7 +57,7 @@ impl Subscriber for Logs {
     fn exit(&self, _span: &Id) {}
 }
 
-/// From now on, and until what it answers is dropped, this thread's logs go to the tap.
-pub(crate) fn listen(tap: Arc<dyn Tap>) -> tracing::subscriber::DefaultGuard {
-    tracing::subscriber::set_default(Logs(tap))
+/// Sends this thread's logs to the tap, if it wants them, until the guard is dropped.
+pub(crate) fn listen(tap: Arc<dyn Tap>) -> Option<tracing::subscriber::DefaultGuard> {
+    tap.wants_logs().then(|| tracing::subscriber::set_default(Logs(tap)))
 }

@@ -69,4 +69,9 @@ pub trait Tap: Send + Sync {
 
     /// The software of a host logged this, by `tracing`, at this level: `INFO`, `WARN`, `ERROR`.
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String);
+
+    /// Whether it wants [`Tap::log`] calls. If not, the `tracing` subscriber of the simulated software is left alone.
+    fn wants_logs(&self) -> bool {
+        true
+    }
 }

@@ -19,7 +19,10 @@ use std::{
     future::{Future, poll_fn},
     net::SocketAddr,
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     task::{Context, Poll},
 };
 use tokio::sync::Mutex;
@@ -43,13 +46,15 @@ pub struct Channel<E: Env> {
     http2: Option<Arc<Http2>>,
     /// What goes with every request of this handle, beside the options' header.
     header: Option<(http::HeaderName, http::HeaderValue)>,
+    /// Set when this handle or a clone of it passes a request to a connection.
+    sent: Option<Arc<AtomicBool>>,
 }
 
 impl<E: Env> Clone for Channel<E> {
     fn clone(&self) -> Self {
-        let header = self.header.clone();
+        let (header, sent) = (self.header.clone(), self.sent.clone());
         let (options, link, http2) = (self.options.clone(), self.link.clone(), self.http2.clone());
-        Channel { net: self.net.clone(), addr: self.addr, authority: self.authority.clone(), options, link, http2, header }
+        Channel { net: self.net.clone(), addr: self.addr, authority: self.authority.clone(), options, link, http2, header, sent }
     }
 }
 
@@ -58,12 +63,26 @@ impl<E: Env> Channel<E> {
     pub fn new(net: E::Net, addr: SocketAddr, options: ChannelOptions) -> Self {
         let link = Link { requests: None, failures: 0, not_before: LocalInstant(0) };
         let authority = addr.to_string().parse().expect("an address is an authority");
-        Channel { net, addr, authority, options: Arc::new(options), link: Arc::new(Mutex::new(link)), http2: E::http2(), header: None }
+        Channel {
+            net,
+            addr,
+            authority,
+            options: Arc::new(options),
+            link: Arc::new(Mutex::new(link)),
+            http2: E::http2(),
+            header: None,
+            sent: None,
+        }
     }
 
     /// A handle on the same connection whose requests have this header, too.
     pub fn with_header(&self, name: http::HeaderName, value: http::HeaderValue) -> Self {
         Channel { header: Some((name, value)), ..self.clone() }
+    }
+
+    /// A handle on the same connection that sets `sent` whenever it passes a request to the connection.
+    pub fn flagging_sends(&self, sent: Arc<AtomicBool>) -> Self {
+        Channel { sent: Some(sent), ..self.clone() }
     }
 
     /// The address that it talks to.
@@ -155,6 +174,9 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 Some(Err(why)) => return Err(never_sent(Code::Unavailable, why)),
                 None => return Err(never_sent(Code::DeadlineExceeded, format!("deadline passed while dialling {}", channel.addr))),
             };
+            if let Some(sent) = &channel.sent {
+                sent.store(true, Ordering::Relaxed);
+            }
             let call = channel.http2.as_ref().map(|http2| http2.calls(E::now()));
             let answer = match &call {
                 None => within::<E, _>(deadline, requests.send::<E>(request)).await,

@@ -21,6 +21,7 @@ use crate::{
     settle::settle,
     stage::Stage,
     tempo::Tempo,
+    timeouts,
     trace::Trace,
 };
 use squall_collections::CollectTree;
@@ -186,7 +187,7 @@ fn run_seen(
     otherwise: Otherwise,
     Onlooker { go_on, asked, tap, until }: Onlooker,
 ) -> Result<(Run, Option<Holdings>), RunError> {
-    let recorder = Arc::new(Recorder::new(config.nodes, pack.service_events(), tap));
+    let recorder = Arc::new(Recorder::new(config.nodes, pack.service_events(), tap, pack.tracks_io()));
     let (plan, books) = (plan.clone(), recorder.clone());
     let ran = Machine::run_watched(config, recorder.clone(), move |machine| async move {
         let stage = Stage { machine: machine.clone(), recorder: books.clone(), plan, spared: otherwise.spared };
@@ -262,6 +263,7 @@ impl Director {
             None => play.await,
             Some(at) => beside(play, self.clients_leave(at)).await,
         }
+        self.stage.recorder.io.iter().flat_map(|io| io.findings()).for_each(|event| self.stage.record(event));
         self.stage.record(EntryKind::End);
     }
 
@@ -290,7 +292,7 @@ impl Director {
     /// What clients are like, and once the faults are over.
     fn client_options(&self) -> [ClientOptions; 2] {
         let plan = &self.stage.plan;
-        [plan.client_options.clone(), ClientOptions::once_healed(&plan.cluster.network, plan.prompt.as_ref())]
+        [plan.client_options.clone(), timeouts::healed_clients(plan)]
     }
 
     /// How a client is made, on the host that it runs on.
@@ -312,6 +314,9 @@ impl Director {
     fn start_clients(&self) -> Driver<SimEnv> {
         let options = self.client_options();
         let driver = Driver::new(self.stage.clone(), self.interpreter.tempo.clone(), self.connect(), options, self.pack.leftovers());
+        if self.stage.plan.available.is_some() {
+            driver.probe_after_waits();
+        }
         self.interpreter.clients.begin(driver.clone());
         driver
     }
@@ -321,26 +326,26 @@ impl Director {
         let mut deadline = healed + stage.plan.liveness.within;
         driver.hurry(healed);
         loop {
-            self.wait(&driver, deadline, || driver.all_served(healed)).await;
+            self.wait(&driver, deadline, || driver.has_recovered()).await;
             // Whoever had to be started again has as long from then on.
             let later = healer.grace(healed);
-            if driver.all_served(healed) || later <= deadline {
+            if driver.has_recovered() || later <= deadline {
                 break;
             }
             deadline = later;
         }
-        if let Some(prompt) = stage.plan.prompt.as_ref().filter(|_| driver.all_served(healed)) {
+        if let Some(prompt) = stage.plan.prompt.as_ref().filter(|_| driver.has_recovered()) {
             stage.record(EntryKind::Calm { within: prompt.within.as_nanos() as u64 });
             stage.sleep(prompt.lasts).await;
         }
         driver.stop();
-        self.wait(&driver, stage.now() + Duration::from_secs(60), || driver.has_ended()).await;
+        self.wait(&driver, stage.now() + Duration::from_secs(60).max(driver.patience() * 2), || driver.has_ended()).await;
         stage.record(EntryKind::FinalReads);
         // A client that was served late still gets its time to find the nodes that are left.
-        let until = deadline.max(stage.now() + Duration::from_secs(5));
+        let until = deadline.max(stage.now() + driver.read_grace());
         self.final_reads(&driver, driver.leftovers(), until).await;
         // To wait for what is to be gone may have taken longer than that.
-        settle(stage, &self.interpreter.membership, healer.grace(healed).max(stage.now() + Duration::from_secs(3))).await;
+        settle(stage, &self.interpreter.membership, healer.grace(healed).max(stage.now() + timeouts::settling(&stage.plan))).await;
     }
 
     /// Waits until this is so of the clients, or the deadline.
@@ -373,7 +378,8 @@ impl Director {
             Ok(())
         });
         // Bounded, should the client die: its panic is seen by the one who asked for the run.
-        let late = machine.sleep_until(deadline.max(machine.now()) + lives + driver.patience() * (count + everybody + 1));
+        let late =
+            machine.sleep_until(deadline.max(machine.now()) + lives + (driver.patience() + driver.read_grace()) * (count + everybody + 1));
         let (mut late, mut done) = (std::pin::pin!(late), std::pin::pin!(finished.notified()));
         std::future::poll_fn(|cx| match done.as_mut().poll(cx) {
             std::task::Poll::Ready(()) => std::task::Poll::Ready(()),

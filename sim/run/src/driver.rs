@@ -2,54 +2,29 @@
 
 use crate::{
     asker::{Asker, Source},
-    pace::{due, faster},
-    pack::{Client, Connect, CurrentOp, Newcomer},
+    pack::Connect,
     pen::Pen,
+    progress::{Progress, Shared},
     service_events::{Left, Leftovers},
+    session::Session,
     tempo::Tempo,
+    write_recovery::WriteRecovery,
 };
-use squall_env::{Env, LocalInstant};
-use squall_history::{Answer, ClientId, EntryKind, Failure, Op, OpId, Outcome, SimTime};
-use squall_scenario::{
-    ClientOptions,
-    workloads::{Pace, PlannedLoad},
-};
+use squall_env::Env;
+use squall_history::{ClientId, EntryKind, SimTime};
+use squall_scenario::{ClientOptions, workloads::PlannedLoad};
 use std::{
     collections::BTreeMap,
     future::Future,
     marker::PhantomData,
-    pin::{Pin, pin},
-    sync::{Arc, Mutex, MutexGuard},
-    task::Poll,
+    pin::Pin,
+    sync::{Arc, Mutex},
     time::Duration,
 };
 use tokio::sync::Notify;
 
-/// A client that holds on to an operation for this long after its time is up is not waited for.
-const LINGERS: Duration = Duration::from_secs(4);
-
-/// How long a client whose operations are over waits between two probes.
-const PROBE: Duration = Duration::from_millis(100);
-
 /// The life of one client.
 type Life = Pin<Box<dyn Future<Output = ()> + Send>>;
-
-struct Progress {
-    stop: bool,
-    /// Since when the faults are over: every client is to show whether it is served, at once.
-    healed: Option<SimTime>,
-    clients: u32,
-    running: u32,
-    leftovers: Box<dyn Leftovers>,
-    next_op: u64,
-    /// For each client, when its last successful operation was invoked.
-    served: BTreeMap<ClientId, SimTime>,
-    /// When the last write was invoked that was answered, and the last one that was not.
-    writes: [Option<SimTime>; 2],
-    /// What each client is asking now.
-    asking: BTreeMap<ClientId, (OpId, Op)>,
-    sources: BTreeMap<ClientId, Source>,
-}
 
 /// The clients of a run.
 pub struct Driver<E: Env> {
@@ -60,29 +35,6 @@ pub struct Driver<E: Env> {
 impl<E: Env> Clone for Driver<E> {
     fn clone(&self) -> Driver<E> {
         Driver { shared: self.shared.clone(), env: PhantomData }
-    }
-}
-
-struct Shared {
-    pen: Arc<dyn Pen>,
-    tempo: Arc<Tempo>,
-    connect: Connect,
-    options: ClientOptions,
-    /// What they are like once the faults are over.
-    healed: ClientOptions,
-    progress: Mutex<Progress>,
-    changed: Notify,
-    /// Ends the pauses of every client.
-    hurry: Notify,
-}
-
-impl Shared {
-    fn lock(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().expect("no panic under this lock")
-    }
-
-    fn patience(&self) -> Duration {
-        self.options.timeout.max(self.healed.timeout) + LINGERS
     }
 }
 
@@ -103,7 +55,8 @@ impl<E: Env> Driver<E> {
             leftovers,
             next_op: 0,
             served: BTreeMap::new(),
-            writes: [None; 2],
+            writes: WriteRecovery::default(),
+            probes_after_waits: false,
             asking: BTreeMap::new(),
             sources: BTreeMap::new(),
         };
@@ -148,7 +101,7 @@ impl<E: Env> Driver<E> {
     /// The processes of all clients are gone for good.
     pub(crate) fn left(&self) {
         let mut progress = self.shared.lock();
-        (progress.clients, progress.running, progress.writes) = (0, 0, [None; 2]);
+        (progress.clients, progress.running, progress.writes) = (0, 0, WriteRecovery::default());
         (progress.served, progress.sources) = Default::default();
         self.shared.changed.notify_one();
     }
@@ -165,11 +118,20 @@ impl<E: Env> Driver<E> {
         self.shared.hurry.notify_waiters();
     }
 
-    /// Whether every client was served after the heal, and one that wanted to write could.
-    pub(crate) fn all_served(&self, healed: SimTime) -> bool {
+    /// Makes clients probe the service after a lock wait or a watch that did not succeed. Without that, an outage looks like a long wait.
+    pub(crate) fn probe_after_waits(&self) {
+        self.shared.lock().probes_after_waits = true;
+    }
+
+    /// Whether every client was served after the heal, and a write succeeded if the workloads write.
+    pub(crate) fn has_recovered(&self) -> bool {
         let progress = self.shared.lock();
-        let [answered, unanswered] = progress.writes.map(|at| at.is_some_and(|at| at >= healed));
-        progress.served.values().filter(|at| **at >= healed).count() == progress.clients as usize && (answered || !unanswered)
+        progress.all_served() && !progress.awaits_write()
+    }
+
+    /// How long the final reads keep retrying after their last success.
+    pub(crate) fn read_grace(&self) -> Duration {
+        Duration::from_secs(5).max(self.shared.healed.timeout * 3)
     }
 
     /// How long an operation is waited for that may take no longer than others.
@@ -203,12 +165,21 @@ impl<E: Env> Driver<E> {
     /// should be.
     pub(crate) fn final_reads(&self, left: Left, deadline: SimTime, everybody: u32) -> impl Future<Output = ()> + Send + use<E> {
         let session = Session::<E>::new(&self.shared, ClientId(1));
+        let grace = self.read_grace();
         async move {
             let pen = session.shared.pen.clone();
             let mut client = session.connect();
-            let mut unasked = everybody;
+            let (mut unasked, mut deadline) = (everybody, deadline);
             for read in left.reads {
-                while session.perform(&mut *client, &read).await.is_none() && (pen.now() < deadline || unasked > 0) {
+                loop {
+                    if session.perform(&mut *client, &read).await.is_some() {
+                        // Many keys or slow links must not use up the time for retries.
+                        deadline = deadline.max(pen.now() + grace);
+                        break;
+                    }
+                    if pen.now() >= deadline && unasked == 0 {
+                        break;
+                    }
                     unasked = unasked.saturating_sub(1);
                     E::sleep(Duration::from_millis(50)).await;
                 }
@@ -238,163 +209,3 @@ impl<E: Env> Driver<E> {
 
 /// How often what is to be gone is looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-
-/// One client.
-struct Session<E: Env> {
-    shared: Arc<Shared>,
-    id: ClientId,
-    current: CurrentOp,
-    env: PhantomData<fn() -> E>,
-}
-
-impl<E: Env> Session<E> {
-    fn new(shared: &Arc<Shared>, id: ClientId) -> Session<E> {
-        Session { shared: shared.clone(), id, current: CurrentOp::default(), env: PhantomData }
-    }
-
-    fn connect(&self) -> Box<dyn Client> {
-        let is_healed = self.is_healed();
-        (self.shared.connect)(Newcomer { ordinal: self.id.0, sink: self.current.sink(&self.shared.pen, self.id), is_healed })
-    }
-
-    fn is_healed(&self) -> bool {
-        self.shared.lock().healed.is_some()
-    }
-
-    /// Asks what its source says, when it says, until the load is over.
-    async fn live(self, asker: Source) {
-        let lock = || asker.lock().expect("no panic under this lock");
-        let mut is_to_change = self.shared.options != self.shared.healed && !self.is_healed();
-        let mut client = self.connect();
-        let now = E::now();
-        let begun = *lock().begun.get_or_insert(now);
-        let (mut started, mut ended, mut refused) = (now, now, false);
-        loop {
-            let next = lock().next();
-            let (pace, op) = match next {
-                // Whoever is to show that it is served does not wait in line, or listen, for that.
-                // Nor is a refusal, which may be right, held against the system.
-                Some((_, op)) if self.is_waited_for() && (refused || !op.max_duration().is_zero()) => {
-                    lock().takes_next();
-                    (Pace::AfterLast(PROBE), lock().source.probe())
-                }
-                Some(next) => next,
-                None => {
-                    self.until_healed().await;
-                    (Pace::AfterLast(PROBE), lock().source.probe())
-                }
-            };
-            let (times, tempo_changes) = self.shared.tempo.now();
-            let mut until = due(faster(pace, times), begun, started, ended);
-            if self.is_waited_for() {
-                until = until.min(ended + PROBE);
-            }
-            self.pause(until).await;
-            self.while_idle(tempo_changes).await;
-            if self.shared.lock().stop {
-                break;
-            }
-            if is_to_change && self.is_healed() {
-                is_to_change = false;
-                client.close();
-                client = self.connect();
-            }
-            started = E::now();
-            lock().takes_next();
-            let answer = self.perform(&mut *client, &op).await;
-            refused = answer.is_none();
-            match answer {
-                Some(answer) => lock().source.answered(&op, &answer),
-                None => lock().source.unanswered(&op),
-            }
-            ended = E::now();
-        }
-        client.close();
-        self.shared.lock().running -= 1;
-        self.shared.changed.notify_one();
-    }
-
-    /// Whether the run waits for this client to be served, or to end.
-    fn is_waited_for(&self) -> bool {
-        let progress = self.shared.lock();
-        let unserved = |healed: SimTime| progress.served.get(&self.id).is_none_or(|at| *at < healed);
-        progress.stop || progress.healed.is_some_and(unserved)
-    }
-
-    /// Waits for the heal, or the end of the load.
-    async fn until_healed(&self) {
-        let mut hurried = pin!(self.shared.hurry.notified());
-        hurried.as_mut().enable();
-        let is_over = {
-            let progress = self.shared.lock();
-            progress.healed.is_some() || progress.stop
-        };
-        if !is_over {
-            hurried.await;
-        }
-    }
-
-    /// Waits until then, or until everybody is to hurry.
-    async fn pause(&self, until: LocalInstant) {
-        let (mut sleep, mut hurried) = (pin!(E::sleep_until(until)), pin!(self.shared.hurry.notified()));
-        std::future::poll_fn(|cx| match hurried.as_mut().poll(cx) {
-            Poll::Ready(()) => Poll::Ready(()),
-            Poll::Pending => sleep.as_mut().poll(cx),
-        })
-        .await;
-    }
-
-    /// Waits as long as clients are to ask for nothing, but for who is waited for.
-    async fn while_idle(&self, changes: Arc<Notify>) {
-        loop {
-            let (mut changed, mut hurried) = (pin!(changes.notified()), pin!(self.shared.hurry.notified()));
-            changed.as_mut().enable();
-            hurried.as_mut().enable();
-            if self.shared.tempo.now().0 > 0 || self.is_waited_for() || self.shared.lock().healed.is_some() {
-                return;
-            }
-            std::future::poll_fn(|cx| match hurried.as_mut().poll(cx) {
-                Poll::Ready(()) => Poll::Ready(()),
-                Poll::Pending => changed.as_mut().poll(cx),
-            })
-            .await;
-        }
-    }
-
-    /// Asks, and writes down question and answer. The output when it happened.
-    async fn perform(&self, client: &mut dyn Client, op: &Op) -> Option<Answer> {
-        let id = {
-            let mut progress = self.shared.lock();
-            progress.next_op += 1;
-            progress.leftovers.asked(op);
-            let id = OpId(progress.next_op);
-            progress.asking.insert(self.id, (id, op.clone()));
-            id
-        };
-        let pen = &self.shared.pen;
-        let invoked = pen.now();
-        pen.write(EntryKind::Invoke { client: self.id, op: id, ask: op.clone() });
-        self.current.set(Some(id));
-        let called = squall_env::timeout::<E, _>(self.shared.patience() + op.max_duration(), client.call(op)).await;
-        self.current.set(None);
-        self.shared.lock().asking.remove(&self.id);
-        let outcome = called.unwrap_or_else(|_| Outcome::Info("the client never said how it ended".to_string()));
-        let (what, answer) = match outcome {
-            Outcome::Ok(answer) => (EntryKind::Ok { op: id, output: answer.output.clone(), position: answer.position }, Some(answer)),
-            Outcome::Fail(Failure { code, why }) => (EntryKind::Fail { op: id, code: code.into(), why }, None),
-            Outcome::Info(why) => (EntryKind::Info { op: id, why }, None),
-        };
-        pen.write(what);
-        if op.is_plain_write() {
-            self.shared.lock().writes[usize::from(answer.is_none())] = Some(invoked);
-        }
-        if let Some(answer) = &answer {
-            let mut progress = self.shared.lock();
-            progress.leftovers.answered(op, answer);
-            progress.served.insert(self.id, invoked);
-            drop(progress);
-            self.shared.changed.notify_one();
-        }
-        answer
-    }
-}

@@ -21,22 +21,28 @@ mod faults;
 mod heal;
 mod holds;
 mod interpreter;
+mod io_tracker;
 mod membership;
 mod otherwise;
 mod pace;
 mod pack;
 mod pen;
+mod progress;
 mod quorum;
 mod recorder;
 mod service_events;
+mod session;
 mod settle;
 mod stage;
 mod tempo;
+mod timeouts;
 mod trace;
 mod whom;
+mod write_recovery;
 
 pub use director::{Inside, Run, RunError, run, run_by_phases, run_captured, run_otherwise, run_to, run_traced, run_while};
 pub use driver::Driver;
+pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 pub use otherwise::Otherwise;
 pub use pack::{
     AtOnce, BoxFuture, Client, ClientContext, Connect, Newcomer, NodeContext, OwnModel, Pack, RealContext, Reporter, StreamSink, service,

@@ -109,6 +109,12 @@ pub trait Pack: Send + Sync {
         false
     }
 
+    /// Whether runs track messages and disk reads, for [`StreamSink::sends`], [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and
+    /// [`RESTART_WITHOUT_DISK_READ`](crate::RESTART_WITHOUT_DISK_READ).
+    fn tracks_io(&self) -> bool {
+        false
+    }
+
     /// The life of one process of a node, on that node. It ends when the node does; an error is the
     /// node's own refusal to go on.
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>>;
@@ -300,12 +306,13 @@ pub type Connect = Arc<dyn Fn(Newcomer) -> Box<dyn Client> + Send + Sync>;
 pub struct StreamSink {
     hears: Arc<dyn Fn(StreamEvent) + Send + Sync>,
     asks: Arc<dyn Fn(NodeId) + Send + Sync>,
+    sends: Arc<dyn Fn() -> Option<u64> + Send + Sync>,
 }
 
 impl StreamSink {
     /// A sink that tells this, and nobody whom the client asks.
     pub fn new(tell: impl Fn(StreamEvent) + Send + Sync + 'static) -> StreamSink {
-        StreamSink { hears: Arc::new(tell), asks: Arc::new(|_| {}) }
+        StreamSink { hears: Arc::new(tell), asks: Arc::new(|_| {}), sends: Arc::new(|| None) }
     }
 
     /// The operation that is under way lets the client hear this, now.
@@ -316,6 +323,11 @@ impl StreamSink {
     /// From now on the client asks this node.
     pub fn asks(&self, node: NodeId) {
         (self.asks)(node);
+    }
+
+    /// How many times the client has written to a connection. `None` against a real cluster, or unless [`Pack::tracks_io`].
+    pub fn sends(&self) -> Option<u64> {
+        (self.sends)()
     }
 }
 
@@ -330,7 +342,7 @@ impl CurrentOp {
 
     /// A sink that writes there, for this client.
     pub(crate) fn sink(&self, pen: &Arc<dyn Pen>, client: ClientId) -> StreamSink {
-        let asks_with = pen.clone();
+        let (asks_with, counter) = (pen.clone(), pen.clone());
         let asks = Arc::new(move |node| asks_with.write(EntryKind::Asks { client, node }));
         let (current, pen) = (self.0.clone(), pen.clone());
         let hears = Arc::new(move |heard| {
@@ -339,6 +351,6 @@ impl CurrentOp {
                 pen.write(EntryKind::Heard { op, heard });
             }
         });
-        StreamSink { hears, asks }
+        StreamSink { hears, asks, sends: Arc::new(move || counter.sends(client)) }
     }
 }

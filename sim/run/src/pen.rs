@@ -1,6 +1,6 @@
 //! Where what is seen is written down, in simulated time or in real time.
 
-use squall_history::{EntryKind, SimTime};
+use squall_history::{ClientId, EntryKind, SimTime};
 
 /// Where what clients see is written.
 pub trait Pen: Send + Sync {
@@ -9,4 +9,9 @@ pub trait Pen: Send + Sync {
 
     /// Writes a line, now.
     fn write(&self, what: EntryKind);
+
+    /// How many times the client has written to a connection, if that is tracked.
+    fn sends(&self, _client: ClientId) -> Option<u64> {
+        None
+    }
 }

@@ -2,6 +2,7 @@
 
 use crate::{
     events::{Derived, EventDeriver},
+    io_tracker::IoTracker,
     service_events::ServiceEvents,
 };
 use squall_effect::{
@@ -104,18 +105,19 @@ pub(crate) struct Recorded {
 pub(crate) struct Recorder {
     nodes: u32,
     tap: Option<Arc<dyn Tap>>,
+    /// Present if the pack asks for it. It is then also the tap.
+    pub(crate) io: Option<Arc<IoTracker>>,
     books: Mutex<Books>,
 }
 
 impl Watcher for Recorder {
     fn saw(&self, at: SimTime, host: HostId, saw: Observation, any_cut: bool) {
-        let mut books = self.lock();
         match host.node(self.nodes) {
-            Ok(node) => books.record(at, EntryKind::Node { node, saw }, any_cut),
+            Ok(node) => self.record((at, any_cut), EntryKind::Node { node, saw }),
             // A client is a part of the harness: its panic is no verdict on the system.
             Err(client) => {
                 if let Observation::Panicked { message } = saw {
-                    books.harness_failure.get_or_insert(format!("client c{client} panicked: {message}"));
+                    self.lock().harness_failure.get_or_insert(format!("client c{client} panicked: {message}"));
                 }
             }
         }
@@ -134,7 +136,9 @@ impl Watcher for Recorder {
 
 impl Recorder {
     /// Of a run on a machine with this many nodes; `service_events` finds the service's own events, `tap` listens to its wires.
-    pub(crate) fn new(nodes: u32, service_events: Box<dyn ServiceEvents>, tap: Option<Arc<dyn Tap>>) -> Recorder {
+    pub(crate) fn new(nodes: u32, service_events: Box<dyn ServiceEvents>, tap: Option<Arc<dyn Tap>>, tracks_io: bool) -> Recorder {
+        let io = tracks_io.then(|| Arc::new(IoTracker::new(nodes, tap.clone())));
+        let tap = io.clone().map(|io| io as Arc<dyn Tap>).or(tap);
         let books = Books {
             history: History::with_capacity(HISTORY_USUAL),
             events: EventDeriver::new(service_events),
@@ -149,7 +153,7 @@ impl Recorder {
             stopped: false,
             stop_waker: None,
         };
-        Recorder { nodes, tap, books: Mutex::new(books) }
+        Recorder { nodes, tap, io, books: Mutex::new(books) }
     }
 
     fn lock(&self) -> MutexGuard<'_, Books> {
@@ -158,6 +162,9 @@ impl Recorder {
 
     /// Writes a line of the history.
     pub(crate) fn record(&self, (now, any_cut): (SimTime, bool), what: EntryKind) {
+        if let Some(io) = &self.io {
+            io.observe(&what);
+        }
         self.lock().record(now, what, any_cut);
     }
 

@@ -35,6 +35,12 @@ pub trait Leftovers: Send {
     fn lives(&self) -> Duration {
         Duration::ZERO
     }
+
+    /// A write that a healthy service accepts in any state. It is invoked after the heal if the workloads offer no write in time.
+    /// `attempt` counts from 1, so that each probe can write a unique value.
+    fn write_probe(&self, _attempt: u64) -> Option<Op> {
+        None
+    }
 }
 
 /// The same reads in the end, whatever was asked before.

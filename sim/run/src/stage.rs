@@ -2,7 +2,7 @@
 
 use crate::{pen::Pen, recorder::Recorder};
 use squall_effect::{Party, Spared};
-use squall_history::{Effect, EffectChange, EffectResult, EntryKind, FaultRef, SimTime};
+use squall_history::{ClientId, Effect, EffectChange, EffectResult, EntryKind, FaultRef, SimTime};
 use squall_machine::{HostId, Machine};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
@@ -51,5 +51,9 @@ impl Pen for Stage {
 
     fn write(&self, what: EntryKind) {
         self.record(what);
+    }
+
+    fn sends(&self, client: ClientId) -> Option<u64> {
+        self.recorder.io.as_ref().map(|io| io.sends(client))
     }
 }

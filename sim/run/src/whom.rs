@@ -16,6 +16,11 @@ impl Whom {
         Whom { nodes: nodes.into_iter().collect(), sink, told: None }
     }
 
+    /// See [`StreamSink::sends`].
+    pub fn sends(&self) -> Option<u64> {
+        self.sink.sends()
+    }
+
     /// From now on it asks the one at this place, from 0.
     ///
     /// # Panics

@@ -61,6 +61,10 @@ impl Leftovers for EtcdLeftovers {
         self.leases.iter().map(|lease| Op::Lease(LeaseOp::TimeLeft { lease: *lease }).into()).collect()
     }
 
+    fn write_probe(&self, attempt: u64) -> Option<squall_history::Op> {
+        Some(Op::Put { key: "liveness".to_string(), value: format!("probe-{attempt}") }.into())
+    }
+
     fn lives(&self) -> Duration {
         if self.leases.is_empty() { Duration::ZERO } else { Duration::from_secs(self.ttl_max) + LEASE_GRACE }
     }

@@ -43,10 +43,10 @@ pub struct User {
     epochs: BTreeMap<u64, u64>,
 }
 
-/// The channels of a client whose operations may take so long: half of that is for a dial, and no less than half a second. A silent
+/// The channels of a client whose operations may take so long: half of that is for a dial, but between 0.5 and 2 s. A silent
 /// connection is pinged after `ping_after`: etcd ends one that pings more often than every 5 s.
 pub(crate) fn channels(op_timeout: Duration, ping_after: Duration) -> ChannelOptions {
-    let dial_timeout = (op_timeout / 2).max(Duration::from_millis(500));
+    let dial_timeout = (op_timeout / 2).clamp(Duration::from_millis(500), Duration::from_secs(2));
     ChannelOptions { dial_timeout, default_deadline: None, ping_after, ..Default::default() }
 }
 

@@ -131,6 +131,10 @@ impl Pack for PrimaryBackupKv {
         Gives { retries: true, http2: true, ..Gives::NOTHING }
     }
 
+    fn may_share_process(&self) -> bool {
+        true
+    }
+
     fn workloads(&self) -> &'static [WorkloadKind] {
         static SUPPORTED: LazyLock<Vec<WorkloadKind>> =
             LazyLock::new(|| model::workloads::ALL.iter().filter(|kind| ["register", "script"].contains(&kind.name)).copied().collect());
@@ -190,6 +194,10 @@ struct UsedKeys(BTreeSet<String>);
 impl Leftovers for UsedKeys {
     fn asked(&mut self, op: &squall_history::Op) {
         self.0.extend(op.get::<Op>().into_iter().flat_map(Op::keys).map(str::to_string));
+    }
+
+    fn write_probe(&self, attempt: u64) -> Option<squall_history::Op> {
+        Some(Op::Put { key: "liveness".to_string(), value: format!("probe-{attempt}") }.into())
     }
 
     fn reads(&self) -> Vec<squall_history::Op> {

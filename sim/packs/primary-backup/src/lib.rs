@@ -124,6 +124,10 @@ impl Pack for PrimaryBackup {
         Gives { retries: true, http2: true, ..Gives::NOTHING }
     }
 
+    fn may_share_process(&self) -> bool {
+        true
+    }
+
     fn workloads(&self) -> &'static [WorkloadKind] {
         WORKLOADS
     }
@@ -137,8 +141,7 @@ impl Pack for PrimaryBackup {
     }
 
     fn leftovers(&self) -> Box<dyn Leftovers> {
-        // How many were taken?
-        Box::new(vec![Op::new(Ask::Last)])
+        Box::new(LastTicket)
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
@@ -163,6 +166,19 @@ impl Pack for PrimaryBackup {
 
     fn client(&self, client: ClientContext) -> Box<dyn Client> {
         Retrying::simulated(&client, &ChannelOptions::default(), Customer)
+    }
+}
+
+/// The final read asks how many tickets were taken.
+struct LastTicket;
+
+impl Leftovers for LastTicket {
+    fn reads(&self) -> Vec<Op> {
+        vec![Op::new(Ask::Last)]
+    }
+
+    fn write_probe(&self, _attempt: u64) -> Option<Op> {
+        Some(Op::new(Ask::Take))
     }
 }
 

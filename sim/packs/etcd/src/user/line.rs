@@ -97,9 +97,11 @@ impl User {
                 Err(status) => Err(status),
             },
             LineOp::Observe { name, lasts_ms } => {
-                let until = E::now() + Duration::from_millis(*lasts_ms).min(left);
+                let lasts = Duration::from_millis(*lasts_ms).min(left);
+                // On slow links, opening the stream can take longer than the observation lasts.
+                let (until, open_by) = (E::now() + lasts, E::now() + lasts.max(left - lasts));
                 let observing = elections.observe(Request::new(LeaderRequest { name: bytes(name) }));
-                let Ok(answers) = timeout_at::<E, _>(until, observing).await else {
+                let Ok(answers) = timeout_at::<E, _>(open_by, observing).await else {
                     return Err(Status::unavailable("nothing was observed"));
                 };
                 let mut answers = answers?.into_inner();

@@ -14,8 +14,10 @@ use squall_rpc::outcome::{Certainty, classify};
 use std::time::Duration;
 use tonic::{Code, Status};
 
-/// What is not answered within this time is sent again: the first one may be under way still.
-const PATIENCE: Duration = Duration::from_millis(600);
+/// How long one attempt may take before the request is sent again: 60% of the operation's timeout. The first one may still be in flight.
+fn attempt_timeout(op_timeout: Duration) -> Duration {
+    op_timeout * 3 / 5
+}
 
 /// The pause before it is sent again.
 const AGAIN: Duration = Duration::from_millis(25);
@@ -60,10 +62,10 @@ impl Sent {
 }
 
 /// Opens a session, at whichever node does so. What was to be asked in it was not asked.
-async fn opened<E: Env>(nodes: &mut Nodes<E>, deadline: LocalInstant) -> Result<Open, Status> {
+async fn opened<E: Env>(nodes: &mut Nodes<E>, deadline: LocalInstant, per_attempt: Duration) -> Result<Open, Status> {
     loop {
         let left = deadline.since(E::now());
-        let ask = within(left.min(PATIENCE), OpenRequest {});
+        let ask = within(left.min(per_attempt), OpenRequest {});
         let status = match SessionClient::new(nodes.current()).open(ask).await {
             Ok(reply) => return Ok(Open { session: reply.into_inner().session, sequence: 0 }),
             Err(status) => status,
@@ -86,9 +88,10 @@ impl User {
         left: Duration,
     ) -> Result<Answer, Status> {
         let (mut nodes, deadline) = (nodes.clone(), E::now() + left);
+        let per_attempt = attempt_timeout(self.op_timeout);
         let mut open = match self.session.take().filter(|_| !anew) {
             Some(open) => open,
-            None => opened(&mut nodes, deadline).await?,
+            None => opened(&mut nodes, deadline, per_attempt).await?,
         };
         open.sequence += 1;
         let session = Some(session_header(open.session, open.sequence, open.sequence));
@@ -96,7 +99,7 @@ impl User {
         let mut sent = Sent::default();
         loop {
             sent.times += 1;
-            let how = Sending { session: session.clone(), ..Sending::within(deadline.since(E::now()).min(PATIENCE)) };
+            let how = Sending { session: session.clone(), ..Sending::within(deadline.since(E::now()).min(per_attempt)) };
             let why = match self.keys(&nodes, op, how).await {
                 Ok(answer) => {
                     let then = sent.is_answered(answer);

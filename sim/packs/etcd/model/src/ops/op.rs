@@ -353,6 +353,10 @@ impl Ask for Op {
         self.may_write()
     }
 
+    fn changes_stored_state(&self) -> bool {
+        self.may_write() && !matches!(self, Op::Lease(LeaseOp::KeepAlive { .. }))
+    }
+
     fn max_duration(&self) -> Duration {
         self.max_duration()
     }
