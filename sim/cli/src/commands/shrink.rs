@@ -34,21 +34,24 @@ use std::{
 pub(crate) struct Args {
     /// A report directory, or a plan
     plan: PathBuf,
-    /// CPU-seconds that it may take
-    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
-    budget: u64,
+    /// How much CPU time it may take; a bare number is seconds
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = squall_input::units::budget)]
+    budget: Duration,
     /// How many candidates are tried side by side
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
     /// Where the small plan goes (plan.min.yaml beside the plan)
     #[arg(long)]
     out: Option<PathBuf>,
+    /// Whether the summary goes to stderr, because stdout belongs to the calling command.
+    #[arg(skip)]
+    to_stderr: bool,
 }
 
 impl Args {
-    /// The defaults, for one directory.
+    /// The defaults for one directory, when another command shrinks it.
     pub(crate) fn of(plan: PathBuf) -> Args {
-        Args { plan, budget: 60, jobs: 2, out: None }
+        Args { plan, budget: Duration::from_secs(60), jobs: 2, out: None, to_stderr: true }
     }
 }
 
@@ -147,7 +150,7 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
         errors.attempt(&plan.with_world_seed(world), |plan| breaks(plan, (wanted.checker, wanted.kind), systems)).unwrap_or_default()
     };
     let worlds = std::iter::once(plan.world_seed()).chain((1_001..).take(TRIALS - 1).map(fresh)).collect();
-    let mut runner = Runner::new(&fails, worlds, (args.budget as f64 - judged.report.cpu_s, args.jobs as usize), interrupted);
+    let mut runner = Runner::new(&fails, worlds, (args.budget.as_secs_f64() - judged.report.cpu_s, args.jobs as usize), interrupted);
     let replay = |plan: &Plan, world: u64| {
         let judged = errors.attempt(&plan.with_world_seed(world), |plan| run_once(plan, systems))?;
         let at = broken(&judged).find(|(name, witness)| *name == wanted.checker && witness.kind == wanted.kind)?.1.at;
@@ -169,16 +172,17 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
     let text = format!("{}{}", comments(&plan, &wanted, &judged, &lucky), small.to_yaml_text());
     let partial = out.with_extension("partial");
     fs::write(&partial, text).and_then(|()| fs::rename(&partial, &out)).map_err(Failure::io(&out))?;
-    println!("{}/{}: {} -> {}", wanted.checker, wanted.kind, say(&before), say(&after));
-    println!(
+    let print = |line: String| if args.to_stderr { eprintln!("{line}") } else { println!("{line}") };
+    print(format!("{}/{}: {} -> {}", wanted.checker, wanted.kind, say(&before), say(&after)));
+    print(format!(
         "{lucky} of {FRESH} fresh world seeds fail too; {runs} runs, {spent:.1} CPU-seconds{}",
         match (was_interrupted, stopped) {
             (true, _) => " (interrupted: this is what was found so far)",
             (false, true) => " (the budget is spent)",
             (false, false) => "",
         }
-    );
-    println!("{} replay {}", squall_report::program(), out.display());
+    ));
+    print(squall_report::CommandLine::replay(&out).to_string());
     if args.out.is_none() {
         // The shortest way to what is wrong: the small run, with what was said in it.
         let from = SimTime(0) + (small.duration.saturating_sub(MESSAGES));
