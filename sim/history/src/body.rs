@@ -35,7 +35,7 @@ pub trait Ask: Body {
     /// Whether it can change anything.
     fn may_write(&self) -> bool;
 
-    /// Whether it changes stored state. False for a write that a server handles in memory, such as a lease renewal: its success does not
+    /// Whether it changes stored state. False for a write that a server handles in memory, such as a keep-alive: its success does not
     /// show that the service still accepts writes.
     fn changes_stored_state(&self) -> bool {
         self.may_write()

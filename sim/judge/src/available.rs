@@ -2,7 +2,7 @@
 //! or the end of the load.
 //!
 //! A success of any client ends an outage, and time without a pending request does not count. An operation that blocks by design, such as
-//! a lock wait or a watch, counts as pending only if it failed without having received anything.
+//! a lock wait or a stream, counts as pending only if it failed without having received anything.
 
 use crate::{Checker, Verdict, leaderless::never_had_a_leader};
 use squall_collections::LookupSet;
@@ -25,14 +25,14 @@ fn promise(view: &View<'_>) -> Option<(Duration, Until)> {
     })
 }
 
-/// Whether the operation only listens, as a watch does.
+/// Whether the operation only receives a stream of events.
 fn is_stream(op: &Op) -> bool {
     !op.max_duration().is_zero() && !op.may_write()
 }
 
 fn check(view: &View<'_>) -> Verdict {
     let Some((max_gap, until)) = promise(view) else { return Verdict::Unknown("the scenario does not set `available`".to_string()) };
-    // A node without a quorum can still open a watch, which must not hide an outage of the other operations.
+    // A node without a quorum can still open a stream, which must not hide an outage of the other operations.
     match check_ops(view, max_gap, until, |op| !is_stream(op)) {
         Verdict::Valid | Verdict::Unknown(_) if view.asks().any(is_stream) => check_ops(view, max_gap, until, |_| true),
         verdict => verdict,

@@ -118,7 +118,7 @@ impl<E: Env> Driver<E> {
         self.shared.hurry.notify_waiters();
     }
 
-    /// Makes clients probe the service after a lock wait or a watch that did not succeed. Without that, an outage looks like a long wait.
+    /// Makes clients probe the service after a blocking operation that did not succeed. Without that, an outage looks like a long wait.
     pub(crate) fn probe_after_waits(&self) {
         self.shared.lock().probes_after_waits = true;
     }

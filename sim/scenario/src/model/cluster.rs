@@ -20,7 +20,7 @@ arguments! {
         pre_vote: bool = true,
         /// how often a leader tells that it lives
         heartbeat: Duration = Duration::from_millis(100),
-        /// how long a follower waits for its leader before it starts an election, drawn each time. A single duration T means T..2T, as in etcd
+        /// how long a follower waits for its leader before it starts an election, drawn each time. A single duration T means T..2T
         election_timeout: Each = Each(Span::millis(300, 600)),
         /// whether a follower's patience begins with the last heartbeat; else it begins later by the longest `election_timeout`
         prompt_elections: bool = false,

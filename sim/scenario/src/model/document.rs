@@ -108,7 +108,7 @@ arguments! {
     check |it, check| {
         // A saved plan must always load.
         if it.world_seed.0.is_none() {
-            super::timing::check(&it.cluster, &it.workloads.0, it.swarm.as_ref().map_or(&[][..], |swarm| &swarm.it.vary.0), check);
+            super::timing::check(&it.cluster, &it.workloads.0, it.swarm.as_ref().map_or(&[][..], |swarm| &swarm.it.faults.vary.0), check);
         }
         let clients: u32 = it.workloads.0.iter().map(|workload| workload.clients()).sum();
         if clients > CLIENTS_MAX {

@@ -36,7 +36,7 @@ fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
 /// A vote takes a round trip and the voter's disk sync, and a candidate waits for it for the shortest election timeout at most.
 fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let (timeout, sync) = (cluster.election_timeout.0.min, cluster.disk.sync.0.min);
-    // With prompt elections, at least a third of the timeout is the old leader's lease.
+    // With prompt elections, at least a third of the timeout is reserved for the old leader.
     let (limit, share) = if cluster.prompt_elections { (timeout / 3 * 2, "two thirds of ") } else { (timeout, "") };
     let round_trips =
         cluster.nodes.0.iter().filter(|nodes| **nodes > 1).map(|nodes| latency_to_majority(cluster, *nodes).saturating_mul(2));
