@@ -170,9 +170,15 @@ pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
     reserved.write_at(4, b"more".to_vec()).await.expect("write");
     assert_eq!(reserved.read_at(0, 12).await.expect("read"), b"headmore\0\0\0\0");
 
+    file.write_at(5000, vec![]).await.expect("an empty write");
+    assert_eq!(file.len().await.expect("len"), 9);
+
     let other = disk.open("data", OpenMode::Existing).await.expect("open again");
     assert_eq!(other.read_at(0, 100).await.expect("read"), b"hellO\0\0\0!");
     if let Some(mapped) = other.map().await.expect("map") {
+        file.write_at(0, b"changed".to_vec()).await.expect("write after mapping");
+        assert_eq!(mapped.bytes, b"hellO\0\0\0!"[..]);
+        file.truncate(0).await.expect("truncate after mapping");
         disk.remove("data").await.expect("remove");
         drop((file, other));
         assert_eq!(mapped.bytes, b"hellO\0\0\0!"[..]);

@@ -32,7 +32,7 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Makes a directory and its parents, durably; fine when it is there.
     fn create_dir(&self, path: &str) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Renames a file, replacing `to` atomically.
+    /// Renames a file or a directory, replacing `to` atomically.
     fn rename(&self, from: &str, to: &str) -> impl Future<Output = io::Result<()>> + Send;
 
     /// Unlinks a file.
@@ -85,9 +85,8 @@ pub trait File: Send + Sync + 'static {
     /// The file's length.
     fn len(&self) -> impl Future<Output = io::Result<u64>> + Send;
 
-    /// The whole file as memory that is read from the disk when it is looked at, and that the system may take back;
-    /// it stays readable when the file is removed. `None`: this machine has no such. From now on nobody may write to
-    /// the file or cut it.
+    /// A read-only view of the file's current contents, paged in on demand. Later changes to the file do not affect it.
+    /// Returns `None` if the environment cannot provide one; read the file instead.
     fn map(&self) -> impl Future<Output = io::Result<Option<Mapped>>> + Send {
         std::future::ready(Ok(None))
     }

@@ -12,6 +12,7 @@
 pub mod conformance;
 mod disk;
 mod http2;
+mod mapping;
 mod net;
 pub mod real;
 mod task;

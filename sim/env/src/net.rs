@@ -1,6 +1,6 @@
 //! The network port: listen, connect, and byte streams with TCP's semantics.
 
-use std::{future::Future, io, net::SocketAddr};
+use std::{future::Future, io, net::SocketAddr, time::Duration};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 /// An ordered, reliable byte stream, until its connection dies. `poll_shutdown` is the half-close.
@@ -14,12 +14,21 @@ pub trait Net: Clone + Send + Sync + 'static {
     /// A bound, listening socket.
     type Listener: Listener<Stream = Self::Stream>;
 
-    /// Binds and listens. `AddrInUse` when something listens there already.
+    /// Binds and listens. Port 0 selects a free port. Fails with `AddrInUse` if the address is taken.
     fn listen(&self, addr: SocketAddr) -> impl Future<Output = io::Result<Self::Listener>> + Send;
 
     /// Connects. `ConnectionRefused` when the host is up and nothing listens; silence otherwise,
     /// so give it a deadline.
     fn connect(&self, addr: SocketAddr) -> impl Future<Output = io::Result<Self::Stream>> + Send;
+
+    /// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut` (`TCP_USER_TIMEOUT`).
+    /// `None` restores the default, about 15 minutes.
+    ///
+    /// # Errors
+    /// `Unsupported` if this network has no such timeout.
+    fn set_user_timeout(_stream: &Self::Stream, _timeout: Option<Duration>) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 }
 
 /// A listening socket.

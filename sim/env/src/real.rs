@@ -1,7 +1,6 @@
 //! The real machine: tokio, kernel sockets, kernel files, `fdatasync`.
 
-use crate::{Disk, Env, File, JoinError, Listener, LocalInstant, Mapped, Net, OpenMode, WallTime};
-use bytes::Bytes;
+use crate::{Disk, Env, File, JoinError, Listener, LocalInstant, Mapped, Net, OpenMode, WallTime, mapping};
 use rand_chacha::{ChaCha8Rng, rand_core::SeedableRng};
 use std::{
     fs,
@@ -108,6 +107,10 @@ impl Net for RealNet {
         stream.set_nodelay(true)?;
         Ok(stream)
     }
+
+    fn set_user_timeout(stream: &TcpStream, timeout: Option<Duration>) -> io::Result<()> {
+        socket2::SockRef::from(stream).set_tcp_user_timeout(timeout)
+    }
 }
 
 /// A listening kernel socket.
@@ -127,14 +130,6 @@ impl Listener for RealListener {
         let (stream, peer) = self.listener.accept().await?;
         stream.set_nodelay(true)?;
         Ok((stream, peer))
-    }
-}
-
-struct Shared(Arc<memmap2::Mmap>);
-
-impl AsRef<[u8]> for Shared {
-    fn as_ref(&self) -> &[u8] {
-        &self.0
     }
 }
 
@@ -204,9 +199,9 @@ impl Disk for RealDisk {
                 OpenMode::OrCreate => _ = options.create(true),
                 OpenMode::New => _ = options.create_new(true),
             }
-            let file = options.open(path)?;
+            let file = options.open(&path)?;
             let end = file.metadata()?.len();
-            Ok(RealFile { file: Arc::new(file), end: Arc::new(Mutex::new(end)) })
+            Ok(RealFile { file: Arc::new(file), end: Arc::new(Mutex::new(end)), path })
         })
         .await
     }
@@ -255,6 +250,8 @@ const AT_ONCE: usize = 64 << 10;
 pub struct RealFile {
     file: Arc<fs::File>,
     end: Arc<Mutex<u64>>,
+    /// The path by which it was opened.
+    path: PathBuf,
 }
 
 impl RealFile {
@@ -288,7 +285,9 @@ impl File for RealFile {
         let data_len = data.len();
         let write = move |file: &fs::File, end: &mut u64| {
             file.write_all_at(&data, offset)?;
-            *end = (*end).max(offset + data.len() as u64);
+            if !data.is_empty() {
+                *end = (*end).max(offset + data.len() as u64);
+            }
             Ok(())
         };
         // The kernel copies a little in less time than it takes to wake another thread for it.
@@ -337,13 +336,9 @@ impl File for RealFile {
         self.with(|_, end| Ok(*end)).await
     }
 
-    #[allow(unsafe_code, reason = "a file that others change is none that this process may change, either: its directory is locked")]
     async fn map(&self) -> io::Result<Option<Mapped>> {
-        // SAFETY: nobody writes to the file from now on, which the caller promises and the lock on the directory sees to.
-        let map = Arc::new(unsafe { memmap2::Mmap::map(&*self.file) }?);
-        let bytes = Bytes::from_owner(Shared(map.clone()));
-        // SAFETY: these are the file's pages, and nobody has written to them: they are read again as they were. That it may fail is no harm.
-        let give_back = move || drop(unsafe { map.unchecked_advise(memmap2::UncheckedAdvice::DontNeed) });
-        Ok(Some(Mapped { bytes, give_back: Arc::new(give_back) }))
+        let (file, dir) = (self.file.clone(), self.path.with_file_name("."));
+        // Without space or `O_TMPFILE` there is no mapping. The caller then reads the file, which reports any error of the file itself.
+        blocking(move || Ok(mapping::map_copy(&file, &dir).ok())).await
     }
 }
