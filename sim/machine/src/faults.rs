@@ -134,6 +134,8 @@ impl Machine {
 
     /// Damages what is on a host's disk; says how, or nothing when there was nothing to damage.
     pub fn damage_disk(&self, host: HostId, damage: &Damage) -> Option<String> {
+        // Reverting writes later would also revert the damage.
+        self.finish_blocking_syncs(host);
         self.lock().1.hosts[host.0].disk.damage(damage)
     }
 

@@ -33,16 +33,20 @@ mod queue;
 mod run;
 mod signal;
 mod signals;
+mod syncs;
 mod tap;
 mod trap;
 mod watcher;
 
 pub use clock::SimSleep;
-pub use disk::{DiskProfile, SECTOR, SimDisk, SimFile};
+pub use disk::{DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
 pub use env::SimEnv;
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
-pub use net::{BACKLOG, LinkProfile, RTO_MAX, RTO_MIN, SimListener, SimNet, SimStream, USER_TIMEOUT, WINDOW};
+pub use net::{
+    BACKLOG, CONNECT_TIMEOUT, Keepalive, LinkProfile, RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN, SimListener, SimNet, SimStream, USER_TIMEOUT,
+    WINDOW,
+};
 pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, virtual_time};
 pub use signal::SignalListener;

@@ -233,6 +233,11 @@ impl State {
         }
     }
 
+    /// Reports that the process on a host read stored data.
+    pub(crate) fn note_disk_read(&self, now: SimTime, host: usize) {
+        self.watcher.disk_read(now, HostId(host));
+    }
+
     /// Whether somebody listens.
     pub(crate) fn is_heard(&self) -> bool {
         self.tap.is_some()

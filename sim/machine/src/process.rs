@@ -307,6 +307,7 @@ impl Machine {
         let life = {
             let (now, mut guard) = self.lock();
             let state = &mut *guard;
+            state.interrupt_blocking_syncs(host.0);
             let entry = &mut state.hosts[host.0];
             if let Some(fate) = fate {
                 state.net.nics[host.0].powered = false;
@@ -374,6 +375,7 @@ impl Machine {
     pub(crate) fn crashed(&self, host: HostId, incarnation: u32, power_loss: Option<PowerLoss>) {
         let runs = self.lock().1.hosts[host.0].life.as_ref().is_some_and(|life| life.incarnation == incarnation);
         if runs {
+            self.finish_blocking_syncs(host);
             self.end(host, power_loss);
         }
     }

@@ -50,6 +50,8 @@ pub(crate) enum TimerEvent {
     Retransmit { conn: ConnId, end: usize },
     /// `end` asks again for an acknowledgement that was lost.
     AckProbe { conn: ConnId, end: usize },
+    /// The keepalive timer of `end` is due.
+    Keepalive { conn: ConnId, end: usize },
     /// A reset reaches `end`'s host.
     Reset { conn: ConnId, end: usize },
     /// A SYN reaches its target.

@@ -9,7 +9,7 @@ use crate::{
     tap::DeviceEvent,
     watcher::{Seen, Watcher},
 };
-use squall_history::{DiskHealth, Observation, SimTime};
+use squall_history::SimTime;
 use std::{
     future::{Future, poll_fn},
     pin::Pin,
@@ -159,14 +159,8 @@ impl State {
             TimerEvent::Syn { conn } => self.traffic().syn_arrives(now, conn),
             TimerEvent::SynAnswer { conn, accepted } => self.traffic().syn_answer_arrives(now, conn, accepted),
             TimerEvent::SynRetry { conn } => self.traffic().syn_retry(now, conn),
-            TimerEvent::Synced { host, ticket } => {
-                let disk = &mut self.hosts[host].disk;
-                let (damaged, failed) = (disk.sync_done(ticket), disk.has_failed(ticket));
-                self.tell(now, host, DeviceEvent::Synced { ticket, failed });
-                if damaged {
-                    self.observe(now, host, Observation::Disk { disk: DiskHealth::Damaged });
-                }
-            }
+            TimerEvent::Keepalive { conn, end } => self.traffic().keepalive_due(now, conn, end),
+            TimerEvent::Synced { host, ticket } => self.sync_completed(now, host, ticket),
             TimerEvent::Crash { .. } => unreachable!("the pump handles crashes outside of the lock"),
         }
     }

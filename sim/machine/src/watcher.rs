@@ -12,6 +12,9 @@ pub trait Watcher: Send + Sync {
     /// The process of a host gave up, for an error that a fault had made.
     fn gave_up(&self, _host: HostId) {}
 
+    /// The process on `host` read stored data: a file's contents, a directory listing, or the size of a file that it looked up.
+    fn disk_read(&self, _at: SimTime, _host: HostId) {}
+
     /// Who listens to the wires and the logs, if somebody does. It is asked once, when the machine is made.
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         None

@@ -1,14 +1,10 @@
 //! What a process holds of its disk. A dead process' handles do nothing.
 
-use super::{
-    DiskState, SyncTarget,
-    names::{NameChange, parent},
-};
+use super::{DiskState, SyncTarget, names::Node};
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
-use squall_collections::TinySort;
 use squall_effect::DiskAccess;
 use squall_env::{Disk, File, LocalInstant, OpenMode};
-use squall_history::{DiskHealth, Observation, SimTime};
+use squall_history::SimTime;
 use std::{
     borrow::Cow,
     future::Future,
@@ -21,7 +17,7 @@ use std::{
 /// The disk of a process' host.
 #[derive(Clone)]
 pub struct SimDisk {
-    process: Arc<Process>,
+    pub(super) process: Arc<Process>,
     /// The directory that it is, with its slash; empty: all of it.
     root: Arc<str>,
 }
@@ -46,20 +42,12 @@ impl SimDisk {
 
 impl SimDisk {
     /// The whole name of a file or a directory.
-    fn path<'p>(&self, path: &'p str) -> Cow<'p, str> {
+    pub(super) fn path<'p>(&self, path: &'p str) -> Cow<'p, str> {
         match (&*self.root, path) {
             ("", _) => path.into(),
             (root, "") => root[..root.len() - 1].to_string().into(),
             (root, _) => format!("{root}{path}").into(),
         }
-    }
-
-    /// As [`Disk::sync_dir`], for code that cannot wait: it is done at once. When it would have been done.
-    ///
-    /// # Errors
-    /// Where a fault makes it fail.
-    pub fn sync_dir_now(&self, dir: &str) -> io::Result<LocalInstant> {
-        sync_now(&self.process, |disk| SyncTarget::Dir { dir: self.path(dir).into(), upto: disk.changes })
     }
 
     /// What there is of this name: a file of this many bytes, or a directory (`None`).
@@ -68,13 +56,10 @@ impl SimDisk {
     /// `NotFound`.
     pub fn look_up(&self, path: &str) -> io::Result<Option<u64>> {
         let path = &*self.path(path);
-        on_disk(&self.process, |_, state, host| {
-            let disk = &mut state.hosts[host].disk;
-            if path.is_empty() || disk.dirs.contains(path) {
-                return Ok(None);
-            }
-            let inode = disk.lookup(path)?;
-            Ok(Some(disk.inode(inode).data().len() as u64))
+        on_disk(&self.process, |now, state, host| {
+            let Some(inode) = state.hosts[host].disk.names.current.get(path)?.inode() else { return Ok(None) };
+            state.note_disk_read(now, host);
+            Ok(Some(state.hosts[host].disk.inode(inode).data().len() as u64))
         })
     }
 
@@ -84,29 +69,24 @@ impl SimDisk {
     /// `NotFound`.
     pub fn read_dir(&self, dir: &str) -> io::Result<Vec<(String, bool)>> {
         let dir = &*self.path(dir);
-        on_disk(&self.process, |_, state, host| {
-            let disk = &state.hosts[host].disk;
-            if !dir.is_empty() && !disk.dirs.contains(dir) {
-                return Err(io::Error::new(io::ErrorKind::NotFound, format!("no directory {dir}")));
-            }
-            let last = |name: &str| name.rsplit('/').next().unwrap_or(name).to_string();
-            let files = disk.names.keys().filter(|name| parent(name) == dir).map(|name| (last(name), false));
-            let dirs = disk.dirs.iter().filter(|name| !name.is_empty() && parent(name) == dir).map(|name| (last(name), true));
-            let mut all: Vec<(String, bool)> = files.chain(dirs).collect();
-            all.tiny_sort();
-            Ok(all)
+        on_disk(&self.process, |now, state, host| {
+            state.note_disk_read(now, host);
+            let tree = &state.hosts[host].disk.names.current;
+            Ok(tree.children(tree.dir(dir)?).map(|(name, node)| (name.to_string(), node.inode().is_none())).collect())
         })
     }
 }
 
 impl SimFile {
-    /// As [`File::sync_data`], for code that cannot wait: it is done at once. When it would have been done.
+    /// Like [`File::sync_data`], for code that cannot await. Returns at once, with the time at which the sync will complete.
+    ///
+    /// Until then, whatever the process sends is held back. If it is killed or loses power first, that output and its later
+    /// changes to the disk are discarded, as if it had died inside this call.
     ///
     /// # Errors
-    /// Where a fault makes it fail.
+    /// If a fault makes the sync fail.
     pub fn sync_now(&self) -> io::Result<LocalInstant> {
-        let inode = self.inode;
-        sync_now(&self.process, |disk| SyncTarget::File { inode, layer: disk.inode(inode).sync_begins() })
+        sync_now(&self.process, |disk| disk.file_target(self.inode))
     }
 }
 
@@ -123,16 +103,14 @@ fn sync_begins(state: &mut State, now: SimTime, host: usize, target: impl FnOnce
     (ticket, at)
 }
 
-fn sync_now(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<LocalInstant> {
+pub(super) fn sync_now(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<LocalInstant> {
     on_disk(process, |now, state, host| {
         let (ticket, at) = sync_begins(state, now, host, target);
+        state.traffic().hold_output(host, ticket);
         let disk = &mut state.hosts[host].disk;
-        let damaged = disk.sync_done(ticket);
-        let failed = disk.syncs.remove(&ticket).and_then(|sync| sync.fails);
-        state.tell(at, host, DeviceEvent::Synced { ticket, failed: failed.is_some() });
-        if damaged {
-            state.observe(now, host, Observation::Disk { disk: DiskHealth::Damaged });
-        }
+        disk.book_sync(&mut state.queue, host, ticket, at);
+        disk.block_on(ticket);
+        let failed = disk.syncs[&ticket].fails.clone();
         let host = &mut state.hosts[host];
         host.was_failed |= failed.is_some();
         let clock = &host.clock;
@@ -150,7 +128,7 @@ impl Drop for SimFile {
     }
 }
 
-fn on_disk<T>(process: &Process, act: impl FnOnce(SimTime, &mut State, usize) -> io::Result<T>) -> io::Result<T> {
+pub(super) fn on_disk<T>(process: &Process, act: impl FnOnce(SimTime, &mut State, usize) -> io::Result<T>) -> io::Result<T> {
     if !process.is_alive() {
         return Err(io::Error::other("the process is dead"));
     }
@@ -159,7 +137,7 @@ fn on_disk<T>(process: &Process, act: impl FnOnce(SimTime, &mut State, usize) ->
 }
 
 /// Ends when the disk says so; never, once the process is dead or the power went.
-struct Syncing {
+pub(super) struct Syncing {
     process: Arc<Process>,
     ticket: u64,
 }
@@ -193,7 +171,7 @@ fn may_fail(host: &mut Host, access: DiskAccess) -> io::Result<()> {
     Err(io::Error::from_raw_os_error(errno.number()))
 }
 
-fn sync(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<Syncing> {
+pub(super) fn sync(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<Syncing> {
     let ticket = on_disk(process, |now, state, host| {
         let (ticket, at) = sync_begins(state, now, host, target);
         let State { hosts, queue, .. } = state;
@@ -214,11 +192,12 @@ impl Disk for SimDisk {
         let path = &*self.path(path);
         let inode = on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
-            let inode = match (disk.names.get(path).copied(), mode) {
-                (Some(_), OpenMode::New) => Err(io::Error::new(io::ErrorKind::AlreadyExists, format!("{path} is there already"))),
-                (Some(inode), OpenMode::Existing | OpenMode::OrCreate) => Ok(inode),
-                (None, OpenMode::Existing) => disk.lookup(path),
-                (None, OpenMode::OrCreate | OpenMode::New) => disk.create(path),
+            let inode = match (disk.names.current.get(path), mode) {
+                (Ok(_), OpenMode::New) => Err(io::Error::new(io::ErrorKind::AlreadyExists, format!("{path} already exists"))),
+                (Ok(Node::File(inode)), _) => Ok(inode),
+                (Ok(Node::Dir(_)), _) => Err(io::Error::new(io::ErrorKind::IsADirectory, format!("{path} is a directory"))),
+                (Err(error), OpenMode::Existing) => Err(error),
+                (Err(_), OpenMode::OrCreate | OpenMode::New) => disk.create(path),
             }?;
             disk.inode(inode).handles += 1;
             Ok(inode)
@@ -227,59 +206,47 @@ impl Disk for SimDisk {
     }
 
     async fn create_dir(&self, path: &str) -> io::Result<()> {
-        let path = &*self.path(path);
-        on_disk(&self.process, |_, state, host| {
-            let mut dir = path;
-            while !dir.is_empty() {
-                state.hosts[host].disk.dirs.insert(dir.to_string());
-                dir = parent(dir);
-            }
-            Ok(())
-        })
+        on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.create_dir_durably(&self.path(path)))
     }
 
     async fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        let (from, to) = (&*self.path(from), &*self.path(to));
         on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
-            let inode = disk.lookup(from)?;
-            disk.change(NameChange::Rename { from: from.to_string(), to: to.to_string(), inode });
+            let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
+            replaced.into_iter().for_each(|node| free_space_of(disk, node));
             Ok(())
         })
     }
 
     async fn remove(&self, path: &str) -> io::Result<()> {
-        let path = &*self.path(path);
         on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
-            let inode = disk.lookup(path)?;
-            let gone = disk.inode(inode).data().len();
-            disk.gives_back(gone);
-            disk.change(NameChange::Unlink { name: path.to_string() });
+            let removed = disk.names.remove(&self.path(path), false)?;
+            free_space_of(disk, removed);
             Ok(())
         })
     }
 
     async fn list(&self, dir: &str) -> io::Result<Vec<String>> {
-        let dir = &*self.path(dir);
-        on_disk(&self.process, |_, state, host| {
-            let disk = &state.hosts[host].disk;
-            if !disk.dirs.contains(dir) {
-                return Err(io::Error::new(io::ErrorKind::NotFound, format!("no directory {dir}")));
-            }
-            let in_dir = disk.names.keys().filter(|name| parent(name) == dir);
-            Ok(in_dir.map(|name| name.rsplit('/').next().unwrap_or(name).to_string()).collect())
-        })
+        Ok(self.read_dir(dir)?.into_iter().filter_map(|(name, is_dir)| (!is_dir).then_some(name)).collect())
     }
 
     async fn sync_dir(&self, dir: &str) -> io::Result<()> {
-        sync(&self.process, |disk| SyncTarget::Dir { dir: self.path(dir).into(), upto: disk.changes })?.await
+        let dir = on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.current.dir(&self.path(dir)))?;
+        sync(&self.process, |disk| SyncTarget::Dir { dir, upto: disk.names.changes })?.await
     }
+}
+
+/// Returns the space of a file that has lost its name.
+fn free_space_of(disk: &mut DiskState, node: Node) {
+    let bytes = node.inode().map_or(0, |inode| disk.inode(inode).data().len());
+    disk.gives_back(bytes);
 }
 
 impl File for SimFile {
     async fn read_at(&self, offset: u64, len: usize) -> io::Result<Vec<u8>> {
-        on_disk(&self.process, |_, state, host| {
+        on_disk(&self.process, |now, state, host| {
+            state.note_disk_read(now, host);
             may_fail(&mut state.hosts[host], DiskAccess::Read)?;
             let disk = &mut state.hosts[host].disk;
             let data = disk.inode(self.inode).data();
@@ -289,12 +256,16 @@ impl File for SimFile {
     }
 
     async fn write_at(&self, offset: u64, data: Vec<u8>) -> io::Result<()> {
+        // An empty write does not extend the file.
+        if data.is_empty() {
+            return Ok(());
+        }
         on_disk(&self.process, |_, state, host| {
             may_fail(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             let end = disk.inode(self.inode).data().len();
             disk.allocate((offset as usize + data.len()).saturating_sub(end))?;
-            disk.inode(self.inode).write(offset as usize, &data);
+            disk.write(self.inode, offset as usize, &data);
             Ok(())
         })
     }
@@ -304,9 +275,8 @@ impl File for SimFile {
             may_fail(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             disk.allocate(data.len())?;
-            let inode = disk.inode(self.inode);
-            let end = inode.data().len();
-            inode.write(end, &data);
+            let end = disk.inode(self.inode).data().len();
+            disk.write(self.inode, end, &data);
             Ok(end as u64)
         })
     }
@@ -318,7 +288,7 @@ impl File for SimFile {
             let before = disk.inode(self.inode).data().len();
             // What is made longer is a hole: it takes no space yet.
             disk.gives_back(before.saturating_sub(len as usize));
-            disk.inode(self.inode).truncate(len as usize);
+            disk.truncate(self.inode, len as usize);
             Ok(())
         })
     }
@@ -330,7 +300,7 @@ impl File for SimFile {
             let before = disk.inode(self.inode).data().len();
             if before < len as usize {
                 disk.allocate(len as usize - before)?;
-                disk.inode(self.inode).truncate(len as usize);
+                disk.truncate(self.inode, len as usize);
             }
             Ok(())
         })
@@ -338,7 +308,7 @@ impl File for SimFile {
 
     async fn sync_data(&self) -> io::Result<()> {
         let inode = self.inode;
-        sync(&self.process, |disk| SyncTarget::File { inode, layer: disk.inode(inode).sync_begins() })?.await
+        sync(&self.process, |disk| disk.file_target(inode))?.await
     }
 
     async fn len(&self) -> io::Result<u64> {

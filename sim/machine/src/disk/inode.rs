@@ -19,6 +19,21 @@ struct Layer {
     before: BTreeMap<usize, Before>,
 }
 
+/// How to revert one operation on an inode.
+pub(super) enum Undo {
+    /// A write or a truncation.
+    Data {
+        /// The file's length before.
+        len: usize,
+        /// The bytes that were overwritten or cut off, and their offset.
+        bytes: (usize, Vec<u8>),
+        /// For each affected sector, its `by_truncate` flag if it was already dirty.
+        sectors: Vec<(usize, Option<bool>)>,
+    },
+    /// The start of a sync.
+    SyncBegan,
+}
+
 #[derive(Default)]
 pub(crate) struct Inode {
     data: Vec<u8>,
@@ -85,6 +100,31 @@ impl Inode {
         let (low, high) = (len.min(self.data.len()), len.max(self.data.len()));
         self.remember(low, high, true);
         self.data.resize(len, 0);
+    }
+
+    /// Records what is needed to revert a change to the bytes `from..to`.
+    pub(super) fn undo_of(&self, from: usize, to: usize) -> Undo {
+        let len = self.data.len();
+        let from = from.min(len);
+        let sectors = (from / SECTOR..to.div_ceil(SECTOR)).map(|n| (n, self.unsynced.before.get(&n).map(|before| before.by_truncate)));
+        Undo::Data { len, bytes: (from, self.data[from..to.min(len)].to_vec()), sectors: sectors.collect() }
+    }
+
+    /// Reverts the most recent operation that has not been reverted yet.
+    pub(super) fn revert(&mut self, undo: Undo) {
+        match undo {
+            Undo::SyncBegan => self.unsynced = self.syncing.pop().expect("the reverted sync is in flight").1,
+            Undo::Data { len, bytes: (offset, bytes), sectors } => {
+                self.data.resize(len, 0);
+                self.data[offset..offset + bytes.len()].copy_from_slice(&bytes);
+                for (n, flag) in sectors {
+                    match flag {
+                        None => _ = self.unsynced.before.remove(&n),
+                        Some(flag) => self.unsynced.before.get_mut(&n).expect("the sector is still dirty").by_truncate = flag,
+                    }
+                }
+            }
+        }
     }
 
     /// A sync begins: it covers everything up to here. Returns the layer's number.

@@ -1,29 +1,31 @@
 //! What a power loss took, for whoever looks for the sync that is missing.
 
-use super::DiskState;
+use super::{DiskState, names::Node};
 use squall_collections::CollectTree;
 use squall_effect::PowerLoss;
 use squall_history::Loss;
 use std::collections::BTreeMap;
 
 impl DiskState {
-    /// The power goes. Answers what that did to each file that is not as it was.
+    /// Cuts the power, and returns what happened to each file and directory that changed.
     pub(crate) fn power_loss(&mut self, fate: PowerLoss) -> BTreeMap<String, Loss> {
-        let at_risk = |inode: &u64| self.inodes[inode].is_at_risk().then(|| self.inodes[inode].data().to_vec());
-        let before: BTreeMap<String, (u64, Option<Vec<u8>>)> =
-            self.names.iter().map(|(name, inode)| (name.clone(), (*inode, at_risk(inode)))).collect_tree();
+        let at_risk = |inode: u64| self.inodes[&inode].is_at_risk().then(|| (inode, self.inodes[&inode].data().to_vec()));
+        let before: BTreeMap<String, (Node, _)> =
+            self.names.current.paths().into_iter().map(|(path, node)| (path, (node, node.inode().and_then(at_risk)))).collect_tree();
         self.cut_power(fate);
-        let back = self.names.keys().filter(|name| !before.contains_key(*name)).map(|name| (name.clone(), Loss::Back));
+        let after = self.names.current.paths();
+        let back = after.keys().filter(|path| !before.contains_key(*path)).map(|path| (path.clone(), Loss::Back));
         let mut lost: BTreeMap<String, Loss> = back.collect_tree();
-        for (name, (inode, data)) in before {
-            if self.names.get(&name) != Some(&inode) {
-                lost.insert(name, Loss::Gone);
+        for (path, (node, data)) in before {
+            if after.get(&path) != Some(&node) {
+                lost.insert(path, Loss::Gone);
                 continue;
             }
-            let (Some(was), now) = (data, self.inodes[&inode].data()) else { continue };
+            let Some((inode, was)) = data else { continue };
+            let now = self.inodes[&inode].data();
             if was != now {
                 let same = was.iter().zip(now).take_while(|(a, b)| a == b).count();
-                lost.insert(name, Loss::From(same as u64));
+                lost.insert(path, Loss::From(same as u64));
             }
         }
         lost

@@ -8,28 +8,29 @@
 //! ```
 //!
 //! A process' death loses nothing: the kernel lives. Syncs are served one after another, each with a
-//! latency drawn from the disk's profile. Deliberately not here: directories themselves (they are made
-//! durably, as by a provisioning script), and reads that miss the cache (reads take no time).
+//! latency drawn from the disk's profile. Cache misses are not modelled: reads take no time.
 //!
 //! **Architecture Invariant:** what a completed `sync_data` covered is never changed by a power loss, unless a fault
 //! says so: a sync that failed, a write that went astray ([`inode`]), or damage to what was on the disk.
 
+mod blocking;
+mod dir;
 mod handle;
 mod inode;
 mod lost;
 mod names;
 mod shown;
 
+pub use dir::SimDir;
 pub use handle::{SimDisk, SimFile};
 
 use crate::queue::{Key, Queue, TimerEvent};
-use inode::Inode;
-use names::{NameChange, is_of, parent};
-use squall_collections::CollectTree;
+use inode::{Inode, Undo};
+use names::{Names, Node, is_of};
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability};
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, VecDeque},
     io,
     task::Waker,
     time::Duration,
@@ -54,7 +55,7 @@ enum SyncTarget {
     },
     /// The directory, and how many changes ever made to the disk's names it covers.
     Dir {
-        dir: String,
+        dir: u64,
         upto: u64,
     },
 }
@@ -81,6 +82,15 @@ impl Sync {
     }
 }
 
+/// A blocking sync in flight, and what the process did to the disk after starting it.
+struct Blocking {
+    ticket: u64,
+    /// The number of name changes when the sync began.
+    changes: u64,
+    /// How to revert each later change to a file, oldest first.
+    undo: Vec<(u64, Undo)>,
+}
+
 /// A host's disk, and the page cache in front of it.
 pub(crate) struct DiskState {
     profile: DiskProfile,
@@ -93,11 +103,8 @@ pub(crate) struct DiskState {
     /// Somebody put an empty disk here.
     pub(crate) wiped: bool,
     inodes: BTreeMap<u64, Inode>,
-    dirs: BTreeSet<String>,
-    names: BTreeMap<String, u64>,
-    durable_names: BTreeMap<String, u64>,
-    pending: Vec<(u64, NameChange)>,
-    changes: u64,
+    names: Names,
+    blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
     syncs: BTreeMap<u64, Box<Sync>>,
@@ -124,11 +131,8 @@ impl DiskState {
             free: 0,
             wiped: false,
             inodes: BTreeMap::new(),
-            dirs: BTreeSet::from([String::new()]),
-            names: BTreeMap::new(),
-            durable_names: BTreeMap::new(),
-            pending: Vec::new(),
-            changes: 0,
+            names: Names::default(),
+            blocking: VecDeque::new(),
             next_inode: 1,
             free_at: SimTime(0),
             syncs: BTreeMap::new(),
@@ -138,17 +142,7 @@ impl DiskState {
 
     /// No file at all.
     pub(crate) fn is_empty(&self) -> bool {
-        self.names.is_empty()
-    }
-
-    fn change(&mut self, change: NameChange) {
-        change.apply(&mut self.names);
-        self.changes += 1;
-        self.pending.push((self.changes, change));
-    }
-
-    fn lookup(&self, path: &str) -> io::Result<u64> {
-        self.names.get(path).copied().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file {path}")))
+        self.names.current.files().is_empty()
     }
 
     fn inode(&mut self, id: u64) -> &mut Inode {
@@ -156,13 +150,10 @@ impl DiskState {
     }
 
     fn create(&mut self, path: &str) -> io::Result<u64> {
-        if !self.dirs.contains(parent(path)) {
-            return Err(io::Error::new(io::ErrorKind::NotFound, format!("no directory {}", parent(path))));
-        }
         let inode = self.next_inode;
+        self.names.link(path, Node::File(inode))?;
         self.next_inode += 1;
         self.inodes.insert(inode, Inode::default());
-        self.change(NameChange::Link { name: path.to_string(), inode });
         Ok(inode)
     }
 
@@ -260,25 +251,7 @@ impl DiskState {
             // Names are journalled: they stay to be made durable.
             SyncTarget::Dir { .. } if sync.fails.is_some() => {}
             SyncTarget::Dir { dir, upto } => {
-                let (dir, upto) = (dir.clone(), *upto);
-                let covers = |(ordinal, change): &&(u64, NameChange)| *ordinal <= upto && change.dir() == dir;
-                // A rename from another directory is atomic: what made the file there comes with it.
-                let renamed: BTreeMap<u64, u64> = self
-                    .pending
-                    .iter()
-                    .filter(covers)
-                    .filter_map(|(ordinal, c)| matches!(c, NameChange::Rename { .. }).then(|| Some((c.inode()?, *ordinal)))?)
-                    .collect_tree();
-                let durable = &mut self.durable_names;
-                self.pending.retain(|entry| {
-                    let (ordinal, change) = entry;
-                    let with_rename = change.inode().and_then(|i| renamed.get(&i)).is_some_and(|renamed| ordinal < renamed);
-                    let covered = covers(&entry) || with_rename;
-                    if covered {
-                        change.apply(durable);
-                    }
-                    !covered
-                });
+                self.names.synced(*dir, *upto);
                 self.collect();
             }
         }
@@ -295,8 +268,7 @@ impl DiskState {
 
     /// Forgets the files that no name, durable or not, and no handle leads to.
     fn collect(&mut self) {
-        let mut named: BTreeSet<u64> = self.names.values().chain(self.durable_names.values()).copied().collect_tree();
-        named.extend(self.pending.iter().filter_map(|(_, change)| change.inode()));
+        let named = self.names.inodes();
         self.inodes.retain(|id, inode| inode.handles > 0 || named.contains(id));
     }
 
@@ -304,13 +276,10 @@ impl DiskState {
     fn cut_power(&mut self, fate: PowerLoss) {
         self.syncs.clear();
         self.free_at = SimTime(0);
-        let kept = self.draws.below(self.pending.len() as u64 + 1) as usize;
+        let kept = self.draws.below(self.names.pending() as u64 + 1) as usize;
         let kept = if fate == PowerLoss::Everything { 0 } else { kept };
-        for (_, change) in self.pending.drain(..).take(kept) {
-            change.apply(&mut self.durable_names);
-        }
-        self.names = self.durable_names.clone();
-        let live: BTreeSet<u64> = self.names.values().copied().collect_tree();
+        self.names.power_loss(kept);
+        let live = self.names.inodes();
         self.inodes.retain(|id, _| live.contains(id));
         for inode in self.inodes.values_mut() {
             inode.power_loss(fate, &mut self.draws);
@@ -322,12 +291,8 @@ impl DiskState {
     /// What is on the disk is damaged; how, in words, or `None` when there was nothing to damage.
     pub(crate) fn damage(&mut self, damage: &Damage) -> Option<String> {
         let (Damage::Flip { files, .. } | Damage::Cut { files, .. }) = damage;
-        let there: Vec<(String, u64)> = self
-            .names
-            .iter()
-            .filter(|(name, inode)| files.as_ref().is_none_or(|f| is_of(name, f)) && !self.inodes[inode].data().is_empty())
-            .map(|(name, inode)| (name.clone(), *inode))
-            .collect();
+        let mut there = self.names.current.files();
+        there.retain(|(name, inode)| files.as_ref().is_none_or(|f| is_of(name, f)) && !self.inodes[inode].data().is_empty());
         if there.is_empty() {
             return None;
         }
@@ -348,11 +313,8 @@ impl DiskState {
 
     /// An empty disk takes its place.
     pub(crate) fn wipe(&mut self) {
-        self.names.clear();
-        self.durable_names.clear();
-        self.pending.clear();
+        self.names = Names::default();
         self.syncs.clear();
-        self.dirs = BTreeSet::from([String::new()]);
         self.inodes.clear();
         self.wiped = true;
     }

@@ -1,25 +1,29 @@
 //! What people are shown of a disk.
 
-use super::{DiskState, SyncTarget};
+use super::{DiskState, SyncTarget, names::Node};
 use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 impl DiskState {
-    /// What a sync is about: a directory's name ends in a slash.
+    /// The path that a sync applies to. The path of a directory ends in a slash.
     pub(super) fn named(&self, target: &SyncTarget) -> String {
-        match target {
-            SyncTarget::Dir { dir, .. } => format!("{dir}/"),
-            SyncTarget::File { inode, .. } => {
-                let name = self.names.iter().find(|(_, named)| *named == inode).map(|(name, _)| name.clone());
-                name.unwrap_or_else(|| "a file without a name".to_string())
-            }
-        }
+        let node = match *target {
+            SyncTarget::Dir { dir, .. } => Node::Dir(dir),
+            SyncTarget::File { inode, .. } => Node::File(inode),
+        };
+        let mut paths = self.names.current.paths();
+        paths.extend(self.names.current.get("").map(|root| ("/".to_string(), root)));
+        let path = paths.into_iter().find(|(_, named)| *named == node).map(|(path, _)| path);
+        path.unwrap_or_else(|| "a file without a name".to_string())
     }
 
-    /// The files that are not durable as they are, and how many of their bytes; of one whose name is not, 0 at least.
+    /// The files that a power loss could change, with their unsynced bytes. That is 0 if only the file's path is not durable.
     pub(crate) fn not_durable(&self) -> BTreeMap<String, usize> {
-        let bytes =
-            self.names.iter().map(|(name, inode)| (name, self.durable_names.get(name) == Some(inode), self.inodes[inode].not_durable()));
-        bytes.filter(|(_, is_named, bytes)| !is_named || *bytes > 0).map(|(name, _, bytes)| (name.clone(), bytes)).collect_tree()
+        let durable = self.names.durable.paths();
+        let at_risk = |(path, inode): (String, u64)| {
+            let bytes = self.inodes[&inode].not_durable();
+            (bytes > 0 || durable.get(&path) != Some(&Node::File(inode))).then_some((path, bytes))
+        };
+        self.names.current.files().into_iter().filter_map(at_risk).collect_tree()
     }
 }

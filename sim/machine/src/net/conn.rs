@@ -1,6 +1,6 @@
 //! A connection: two ends, two pipes, and the segments in them.
 
-use super::WINDOW;
+use super::{ORPHAN_TIMEOUT, RETRANSMIT_TIMEOUT, WINDOW};
 use crate::queue::Key;
 use squall_history::SimTime;
 use std::{collections::VecDeque, io, net::SocketAddr, task::Waker, time::Duration};
@@ -35,7 +35,7 @@ pub(super) enum EndState {
     Open,
     /// The handle was dropped; what was written before is still delivered.
     Closed,
-    /// Nothing is known of it: its process died, or its host lost power.
+    /// Nothing is known of it: it was reset, or its host lost power.
     Gone,
 }
 
@@ -61,6 +61,30 @@ pub(super) struct Stall {
     pub(super) retry: Option<Key>,
 }
 
+/// TCP keepalive settings. The default values are Linux's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Keepalive {
+    /// How long the connection is idle before the first probe.
+    pub idle: Duration,
+    /// The time between unanswered probes.
+    pub interval: Duration,
+    /// How many unanswered probes end the connection.
+    pub retries: u32,
+}
+
+impl Default for Keepalive {
+    fn default() -> Keepalive {
+        Keepalive { idle: Duration::from_secs(7200), interval: Duration::from_secs(75), retries: 9 }
+    }
+}
+
+/// The keepalive state of one end.
+pub(super) struct Probing {
+    pub(super) settings: Keepalive,
+    pub(super) unanswered: u32,
+    pub(super) timer: Key,
+}
+
 /// One end of a connection.
 pub(super) struct End {
     pub(super) host: usize,
@@ -72,6 +96,18 @@ pub(super) struct End {
     pub(super) consumed: usize,
     pub(super) fin_received: bool,
     pub(super) error: Option<io::ErrorKind>,
+    /// Linux returns a socket's error once. Later reads see end-of-file, and later writes `BrokenPipe`.
+    error_reported: bool,
+    /// Whether `connect` or `accept` has handed this end to its process.
+    pub(super) is_owned: bool,
+    /// Whether the process has shut down its writing side.
+    pub(super) is_shut_down: bool,
+    /// Bytes written that wait for a blocking sync to complete.
+    pub(super) held: usize,
+    pub(super) user_timeout: Option<Duration>,
+    pub(super) keepalive: Option<Probing>,
+    /// When a segment or an acknowledgement last arrived from the peer.
+    pub(super) last_received: SimTime,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
     pub(super) pipe: Pipe,
@@ -89,6 +125,13 @@ impl End {
             consumed: 0,
             fin_received: false,
             error: None,
+            error_reported: false,
+            is_owned: false,
+            is_shut_down: false,
+            held: 0,
+            user_timeout: None,
+            keepalive: None,
+            last_received: SimTime(0),
             reader: None,
             writer: None,
             pipe: Pipe::default(),
@@ -97,12 +140,18 @@ impl End {
 
     /// How many bytes may be written now.
     pub(super) fn room(&self) -> usize {
-        WINDOW.saturating_sub(self.pipe.unacked)
+        WINDOW.saturating_sub(self.pipe.unacked + self.held)
     }
 
-    /// Whether nothing more may be written.
-    pub(super) fn fin_queued(&self) -> bool {
-        self.pipe.fin_queued
+    /// How long sent data may stay unacknowledged before the connection fails.
+    pub(super) fn retransmit_limit(&self) -> Duration {
+        self.user_timeout.unwrap_or(if self.state == EndState::Closed { ORPHAN_TIMEOUT } else { RETRANSMIT_TIMEOUT })
+    }
+
+    /// The connection's error, unless a read or a write has already returned it.
+    pub(super) fn take_error(&mut self) -> Option<io::ErrorKind> {
+        let error = self.error?;
+        (!std::mem::replace(&mut self.error_reported, true)).then_some(error)
     }
 
     /// There is something to read.

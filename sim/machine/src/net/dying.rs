@@ -64,6 +64,9 @@ impl Traffic<'_> {
     pub(super) fn close(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some(conn) = self.conn(id) else { return };
         let this = &mut conn.ends[end];
+        if this.state != EndState::Open {
+            return;
+        }
         this.reader = None;
         this.writer = None;
         let unread = !this.inbox.is_empty();
@@ -94,21 +97,30 @@ impl Traffic<'_> {
         }
     }
 
-    /// A process is dead. With `power_loss` its host is too: silence; else its kernel resets.
+    /// Ends the sockets of a dead process. After a power loss they are silent. Otherwise the kernel closes them as `close` would:
+    /// it delivers what was written and then FIN, or resets a connection that has unread data or was never accepted.
     pub(crate) fn process_sockets_die(&mut self, now: SimTime, host: usize, incarnation: u32, power_loss: bool) {
-        let mut dying = Vec::new();
+        let (mut closing, mut dying) = (Vec::new(), Vec::new());
         for (id, conn) in self.net.conns.iter_mut() {
             for end in [0, 1] {
                 let this = &mut conn.ends[end];
                 let ours = this.host == host && (power_loss || this.incarnation == incarnation);
-                // A kernel goes on delivering for a handle that was closed in good order before.
-                if ours && (this.state == EndState::Open || (power_loss && this.state == EndState::Closed)) {
+                // The kernel keeps delivering for a socket that was closed earlier, unless it loses power.
+                if !(ours && (this.state == EndState::Open || (power_loss && this.state == EndState::Closed))) {
+                    continue;
+                }
+                if !power_loss && this.is_owned && this.inbox.is_empty() {
+                    closing.push((id, end));
+                } else {
                     this.state = EndState::Gone;
                     (this.reader, this.writer) = (None, None);
                     this.inbox.clear();
                     dying.push((id, end));
                 }
             }
+        }
+        for (id, end) in closing {
+            self.close(now, id, end);
         }
         for (id, end) in dying {
             self.clear_stalled(id, end);

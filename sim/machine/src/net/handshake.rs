@@ -1,36 +1,46 @@
 //! Listening, and becoming connected: SYN, its answer, its retries, the accept queue.
 
 use super::{
-    BACKLOG, USER_TIMEOUT,
+    BACKLOG, CONNECT_TIMEOUT,
     conn::{Body, Conn, End, EndState},
-    network::{Attempt, Connecting, Listening},
+    network::{Attempt, Connecting, EPHEMERAL_PORTS},
     traffic::Traffic,
 };
 use crate::{ids::ConnId, queue::TimerEvent, tap::WireEvent};
 use squall_history::SimTime;
-use std::{collections::VecDeque, io, net::SocketAddr, time::Duration};
+use std::{
+    io,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    task::Waker,
+    time::Duration,
+};
 
 /// The first SYN retry comes after one second, then two, then four (RFC 6298, section 5.7).
 const SYN_RTO: Duration = Duration::from_secs(1);
 
 impl Traffic<'_> {
-    pub(super) fn listen(&mut self, host: usize, incarnation: u32, addr: SocketAddr) -> io::Result<()> {
-        if addr.ip() != self.net.nics[host].ip {
-            return Err(io::Error::new(
-                io::ErrorKind::AddrNotAvailable,
-                format!("{addr} is not an address of {}", self.net.nics[host].label),
-            ));
+    /// Binds a listener and returns its address. Port 0 selects a free port.
+    pub(super) fn listen(&mut self, host: usize, incarnation: u32, mut addr: SocketAddr) -> io::Result<SocketAddr> {
+        let nic = &mut self.net.nics[host];
+        if !(addr.ip() == nic.ip || addr.ip().is_loopback() || addr.ip().is_unspecified()) {
+            return Err(io::Error::new(io::ErrorKind::AddrNotAvailable, format!("{addr} is not an address of {}", nic.label)));
         }
-        if self.net.listening.contains_key(&addr) {
-            return Err(io::Error::new(io::ErrorKind::AddrInUse, format!("something listens on {addr} already")));
+        let listeners = &mut self.net.listening;
+        if addr.port() == 0 {
+            let mut candidates = EPHEMERAL_PORTS.map(|_| SocketAddr::new(addr.ip(), nic.take_port()));
+            let free = candidates.find(|candidate| !listeners.is_in_use(host, *candidate));
+            addr = free.ok_or_else(|| io::Error::new(io::ErrorKind::AddrInUse, "all ephemeral ports are in use"))?;
         }
-        self.net.listening.insert(addr, Listening { host, incarnation, ready: VecDeque::new(), waker: None });
-        Ok(())
+        if listeners.is_in_use(host, addr) {
+            return Err(io::Error::new(io::ErrorKind::AddrInUse, format!("{addr} is already in use")));
+        }
+        listeners.insert(host, addr, incarnation);
+        Ok(addr)
     }
 
-    /// A listener is closed: connections that wait for `accept` are reset.
-    pub(super) fn unlisten(&mut self, now: SimTime, addr: SocketAddr) {
-        let Some(listening) = self.net.listening.remove(&addr) else { return };
+    /// Closes a listener. Connections that wait for `accept` are reset.
+    pub(super) fn unlisten(&mut self, now: SimTime, host: usize, addr: SocketAddr) {
+        let Some(listening) = self.net.listening.remove(host, addr) else { return };
         for id in listening.ready {
             if let Some(conn) = self.net.conns.get_mut(id) {
                 conn.ends[1].state = EndState::Gone;
@@ -43,9 +53,12 @@ impl Traffic<'_> {
     pub(super) fn connect(&mut self, now: SimTime, host: usize, incarnation: u32, remote: SocketAddr) -> ConnId {
         let id = ConnId(self.net.next_conn);
         self.net.next_conn += 1;
-        let port = self.net.nics[host].take_port();
-        let local = SocketAddr::new(self.net.nics[host].ip, port);
-        let target = self.net.host_of(remote.ip());
+        let loopback: IpAddr = if remote.ip().to_canonical().is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
+        // On Linux, connecting to the wildcard address reaches the local host.
+        let remote = SocketAddr::new(if remote.ip().is_unspecified() { loopback } else { remote.ip().to_canonical() }, remote.port());
+        let (source, target) =
+            if remote.ip().is_loopback() { (loopback, Some(host)) } else { (self.net.nics[host].ip, self.net.host_of(remote.ip())) };
+        let local = SocketAddr::new(source, self.net.nics[host].take_port());
         let attempt = Attempt::Waiting;
         let connecting =
             Connecting { host, incarnation, local, remote, target, started: now, rto: SYN_RTO, retry: None, waker: None, attempt };
@@ -59,7 +72,7 @@ impl Traffic<'_> {
 
     fn send_syn(&mut self, now: SimTime, id: ConnId) {
         let Some(c) = self.net.connecting.get_mut(&id) else { return };
-        let (from, target, rto, deadline) = (c.host, c.target, c.rto, c.started + USER_TIMEOUT);
+        let (from, target, rto, deadline) = (c.host, c.target, c.rto, c.started + CONNECT_TIMEOUT);
         c.rto *= 2;
         c.retry = Some(self.queue.push((now + rto).min(deadline), TimerEvent::SynRetry { conn: id }));
         if let Some(to) = target
@@ -76,7 +89,7 @@ impl Traffic<'_> {
         if c.attempt != Attempt::Waiting {
             return;
         }
-        match now >= c.started + USER_TIMEOUT {
+        match now >= c.started + CONNECT_TIMEOUT {
             true => self.attempt_ends(now, id, Attempt::Failed(io::ErrorKind::TimedOut)),
             false => self.send_syn(now, id),
         }
@@ -109,8 +122,9 @@ impl Traffic<'_> {
         if self.net.is_cut(from, to) || !self.net.nics[to].powered {
             return;
         }
-        let accepted = match self.net.listening.get(&remote) {
-            _ if self.net.refuses(to) => false,
+        let refuses = self.net.refuses(to) && !remote.ip().is_loopback();
+        let accepted = match self.net.listening.receiving(to, remote) {
+            _ if refuses => false,
             None => false,
             Some(listening) if listening.ready.len() >= BACKLOG => return,
             Some(listening) => {
@@ -140,21 +154,19 @@ impl Traffic<'_> {
         }
     }
 
-    pub(super) fn backlog_is_full(&self, id: ConnId) -> bool {
-        let listening = self.net.conns.get(id).and_then(|conn| self.net.listening.get(&conn.ends[1].addr));
-        listening.is_some_and(|l| l.ready.len() >= BACKLOG)
+    pub(super) fn backlog_is_full(&mut self, id: ConnId) -> bool {
+        let Some(conn) = self.net.conns.get(id) else { return false };
+        self.net.listening.receiving(conn.ends[1].host, conn.ends[1].addr).is_some_and(|l| l.ready.len() >= BACKLOG)
     }
 
     /// The handshake is complete at the accepting host.
     pub(super) fn hello_arrives(&mut self, now: SimTime, id: ConnId) {
         let Some(conn) = self.net.conns.get(id) else { return };
         let (addr, incarnation, open) = (conn.ends[1].addr, conn.ends[1].incarnation, conn.ends[1].state == EndState::Open);
-        match self.net.listening.get_mut(&addr) {
+        match self.net.listening.receiving(conn.ends[1].host, addr) {
             Some(listening) if open && listening.incarnation == incarnation => {
                 listening.ready.push_back(id);
-                if let Some(waker) = listening.waker.take() {
-                    waker.wake();
-                }
+                std::mem::take(&mut listening.waiters).into_values().for_each(Waker::wake);
             }
             _ => self.send_reset(now, id, 1),
         }
@@ -181,12 +193,10 @@ impl Traffic<'_> {
         for id in dead {
             self.connect_dropped(now, id);
         }
-        let closed: Vec<SocketAddr> =
-            self.net.listening.iter().filter(|(_, l)| l.host == host && l.incarnation == incarnation).map(|(addr, _)| *addr).collect();
-        for addr in closed {
+        for addr in self.net.listening.of_process(host, incarnation) {
             match self.net.nics[host].powered {
-                true => self.unlisten(now, addr),
-                false => _ = self.net.listening.remove(&addr),
+                true => self.unlisten(now, host, addr),
+                false => _ = self.net.listening.remove(host, addr),
             }
         }
     }

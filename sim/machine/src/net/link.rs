@@ -4,6 +4,9 @@ use squall_effect::{LinkChange, Probability};
 use squall_history::{SeededStream, SimTime};
 use std::time::Duration;
 
+/// Random loss stops delaying a segment once its retransmission timeout reaches this value, so loss alone never ends a connection.
+const LOSS_RTO_MAX: Duration = Duration::from_secs(20);
+
 /// Whether it happens this time. It spends some of the luck: what is left of it is uniform again.
 fn happens(how_often: Probability, luck: &mut u64) -> bool {
     let wide = u128::from(*luck) * u128::from(how_often.denominator);
@@ -136,7 +139,7 @@ impl Link {
         let mut corrupt = self.changes.iter().filter_map(|change| if let LinkChange::Corrupt(rate) = change { Some(rate) } else { None });
         let flips = corrupt.any(|rate| happens(*rate, &mut more)).then_some((more >> 61) as u32);
         let mut rto = self.rto();
-        while self.is_lost(&mut luck) && rto < super::USER_TIMEOUT {
+        while self.is_lost(&mut luck) && rto < LOSS_RTO_MAX {
             arrives = arrives + rto;
             rto *= 2;
         }

@@ -1,9 +1,10 @@
 //! The state of the network: interfaces, links, listeners, connections.
 
 use super::{
-    conn::Conn,
+    conn::{Body, Conn},
     conns::Conns,
     link::{Link, LinkProfile},
+    listeners::Listeners,
 };
 use crate::{
     ids::{ConnId, HostId},
@@ -15,17 +16,16 @@ use std::{
     collections::{BTreeMap, VecDeque},
     io,
     net::{IpAddr, SocketAddr},
+    ops::RangeInclusive,
     sync::Arc,
     task::Waker,
     time::Duration,
 };
 
-/// A listener, and the connections that wait for `accept`.
-pub(super) struct Listening {
-    pub(super) host: usize,
-    pub(super) incarnation: u32,
-    pub(super) ready: VecDeque<ConnId>,
-    pub(super) waker: Option<Waker>,
+/// What a process does to a connection that its peer can observe.
+pub(super) enum Output {
+    Send(Body),
+    Close,
 }
 
 /// What became of an attempt to connect.
@@ -50,6 +50,9 @@ pub(super) struct Connecting {
     pub(super) attempt: Attempt,
 }
 
+/// The ports that the kernel assigns (Linux: `ip_local_port_range`).
+pub(super) const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
+
 /// What the network knows of a host: its interface.
 pub(crate) struct Nic {
     /// The host's name.
@@ -60,18 +63,22 @@ pub(crate) struct Nic {
     pub(crate) powered: bool,
     /// Where the next connection from here comes from.
     next_port: u16,
+    /// The ticket of the last blocking sync in flight on this host.
+    pub(super) blocked_on: Option<u64>,
+    /// Output that waits for a blocking sync: the sync's ticket, the connection and its end.
+    pub(super) held: VecDeque<(u64, ConnId, usize, Output)>,
 }
 
 impl Nic {
     /// That of a host with power.
     pub(crate) fn new(label: String, ip: IpAddr) -> Nic {
-        Nic { label, ip, powered: true, next_port: 32_768 }
+        Nic { label, ip, powered: true, next_port: *EPHEMERAL_PORTS.start(), blocked_on: None, held: VecDeque::new() }
     }
 
     /// A port for a connection from here.
     pub(super) fn take_port(&mut self) -> u16 {
         let port = self.next_port;
-        self.next_port = if port == 60_999 { 32_768 } else { port + 1 };
+        self.next_port = if port == *EPHEMERAL_PORTS.end() { *EPHEMERAL_PORTS.start() } else { port + 1 };
         port
     }
 }
@@ -92,7 +99,7 @@ pub(crate) struct Network {
     pub(crate) nics: Vec<Nic>,
     pub(super) conns: Conns,
     pub(super) connecting: BTreeMap<ConnId, Connecting>,
-    pub(super) listening: BTreeMap<SocketAddr, Listening>,
+    pub(super) listening: Listeners,
     pub(super) next_conn: u64,
     /// How many links are cut.
     cuts: usize,
@@ -113,7 +120,7 @@ impl Network {
             nics,
             conns: Conns::default(),
             connecting: BTreeMap::new(),
-            listening: BTreeMap::new(),
+            listening: Listeners::default(),
             next_conn: 1,
             cuts: 0,
             refusing: BTreeMap::new(),

@@ -2,8 +2,8 @@
 //! A dead process' handles do nothing: reads and writes never end, a drop sends nothing.
 
 use super::{
-    conn::{Body, EndState},
-    network::Attempt,
+    conn::{Body, Keepalive},
+    network::{Attempt, Output},
 };
 use crate::{ids::ConnId, machine::State, process::Process};
 use spin::MutexGuard;
@@ -14,10 +14,17 @@ use std::{
     io,
     net::{IpAddr, SocketAddr},
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     task::{Context, Poll},
+    time::Duration,
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+/// The kernel stores a user timeout as an `int` of milliseconds.
+const USER_TIMEOUT_MAX: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// The network of a process' host.
 #[derive(Clone)]
@@ -51,12 +58,17 @@ impl Net for SimNet {
         if !self.process.is_alive() {
             return std::future::pending().await;
         }
-        self.process.machine().lock().1.traffic().listen(self.process.host, self.process.incarnation, addr)?;
-        Ok(SimListener { process: self.process.clone(), addr })
+        let addr = self.process.machine().lock().1.traffic().listen(self.process.host, self.process.incarnation, addr)?;
+        Ok(SimListener { process: self.process.clone(), addr, next_waiter: AtomicU64::new(POLLING_WAITER + 1) })
     }
 
     fn connect(&self, remote: SocketAddr) -> impl Future<Output = io::Result<SimStream>> + Send {
         ConnectFuture { process: self.process.clone(), remote, id: None }
+    }
+
+    fn set_user_timeout(stream: &SimStream, timeout: Option<Duration>) -> io::Result<()> {
+        stream.set_user_timeout(timeout);
+        Ok(())
     }
 }
 
@@ -87,8 +99,12 @@ impl Future for ConnectFuture {
             }
             Attempt::Established => {
                 this.id = None;
+                let (local, peer) = (connecting.local, connecting.remote);
                 state.net.connecting.remove(&id);
-                Poll::Ready(Ok(SimStream { process: this.process.clone(), id, end: 0 }))
+                if let Some(conn) = state.net.conns.get_mut(id) {
+                    conn.ends[0].is_owned = true;
+                }
+                Poll::Ready(Ok(SimStream { process: this.process.clone(), id, end: 0, local, peer }))
             }
             Attempt::Failed(kind) => Poll::Ready(Err(kind.into())),
         }
@@ -110,6 +126,25 @@ impl Drop for ConnectFuture {
 pub struct SimListener {
     process: Arc<Process>,
     addr: SocketAddr,
+    next_waiter: AtomicU64,
+}
+
+/// The waiter number that all callers of [`SimListener::poll_accept`] share.
+const POLLING_WAITER: u64 = 0;
+
+/// A task in [`SimListener::accept_shared`]. Dropping it removes the task's waker.
+struct Waiter<'l>(&'l SimListener, u64);
+
+impl Drop for Waiter<'_> {
+    fn drop(&mut self) {
+        let Waiter(listener, number) = *self;
+        if listener.process.is_alive() {
+            let (_, mut state) = listener.process.machine().lock();
+            if let Some(listening) = state.net.listening.bound_to(listener.process.host, listener.addr) {
+                listening.waiters.remove(&number);
+            }
+        }
+    }
 }
 
 impl Listener for SimListener {
@@ -125,27 +160,44 @@ impl Listener for SimListener {
 }
 
 impl SimListener {
-    /// The next established connection, and its peer's address. The last one who asked is woken.
+    /// Accepts the next connection. Any number of tasks may wait here at once.
+    ///
+    /// # Errors
+    /// None today.
+    pub async fn accept_shared(&self) -> io::Result<(SimStream, SocketAddr)> {
+        let waiter = Waiter(self, self.next_waiter.fetch_add(1, Ordering::Relaxed));
+        poll_fn(|cx| self.poll_accept_as(waiter.1, cx)).await
+    }
+
+    /// Polls for the next connection and its peer's address. As in tokio, only the most recent caller is woken.
     ///
     /// # Errors
     /// None today.
     pub fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<io::Result<(SimStream, SocketAddr)>> {
+        self.poll_accept_as(POLLING_WAITER, cx)
+    }
+
+    fn poll_accept_as(&self, waiter: u64, cx: &mut Context<'_>) -> Poll<io::Result<(SimStream, SocketAddr)>> {
         if !self.process.is_alive() {
             return Poll::Pending;
         }
         let (_, mut state) = self.process.machine().lock();
         let net = &mut state.net;
-        let Some(listening) = net.listening.get_mut(&self.addr) else { return Poll::Pending };
-        match listening.ready.pop_front() {
-            Some(id) => {
-                let peer = net.conns.get(id).map_or(self.addr, |c| c.ends[0].addr);
-                Poll::Ready(Ok((SimStream { process: self.process.clone(), id, end: 1 }, peer)))
-            }
-            None => {
-                listening.waker = Some(cx.waker().clone());
-                Poll::Pending
-            }
-        }
+        let Some(listening) = net.listening.bound_to(self.process.host, self.addr) else { return Poll::Pending };
+        let Some(id) = listening.ready.pop_front() else {
+            listening.waiters.insert(waiter, cx.waker().clone());
+            return Poll::Pending;
+        };
+        let addrs = net.conns.get_mut(id).map_or([self.addr; 2], |conn| {
+            conn.ends[1].is_owned = true;
+            [conn.ends[1].addr, conn.ends[0].addr]
+        });
+        // An IPv6 socket reports IPv4 addresses in their mapped form.
+        let [local, peer] = addrs.map(|addr| match addr.ip() {
+            IpAddr::V4(ip) if self.addr.is_ipv6() => SocketAddr::new(ip.to_ipv6_mapped().into(), addr.port()),
+            IpAddr::V4(_) | IpAddr::V6(_) => addr,
+        });
+        Poll::Ready(Ok((SimStream { process: self.process.clone(), id, end: 1, local, peer }, peer)))
     }
 }
 
@@ -153,7 +205,7 @@ impl Drop for SimListener {
     fn drop(&mut self) {
         if self.process.is_alive() {
             let (now, mut state) = self.process.machine().lock();
-            state.traffic().unlisten(now, self.addr);
+            state.traffic().unlisten(now, self.process.host, self.addr);
         }
     }
 }
@@ -163,17 +215,50 @@ pub struct SimStream {
     process: Arc<Process>,
     id: ConnId,
     end: usize,
+    local: SocketAddr,
+    peer: SocketAddr,
 }
 
 impl SimStream {
-    /// The addresses of this end and of the other one.
+    /// The address of this end.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.local
+    }
+
+    /// The addresses of this end and of its peer.
     ///
     /// # Errors
-    /// `NotConnected`, once the connection is gone.
+    /// `NotConnected`, once the connection has been reset or has timed out.
     pub fn addrs(&self) -> io::Result<(SocketAddr, SocketAddr)> {
         let (_, state) = self.process.machine().lock();
-        let conn = state.net.conns.get(self.id).ok_or(io::ErrorKind::NotConnected)?;
-        Ok((conn.ends[self.end].addr, conn.ends[1 - self.end].addr))
+        let is_connected = state.net.conns.get(self.id).is_some_and(|conn| conn.ends[self.end].error.is_none());
+        if is_connected { Ok((self.local, self.peer)) } else { Err(io::ErrorKind::NotConnected.into()) }
+    }
+
+    /// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut`, like `TCP_USER_TIMEOUT`.
+    /// `None` or zero restores the default, [`RETRANSMIT_TIMEOUT`](crate::RETRANSMIT_TIMEOUT).
+    pub fn set_user_timeout(&self, timeout: Option<Duration>) {
+        let Some((_, mut state)) = self.live() else { return };
+        if let Some(conn) = state.net.conns.get_mut(self.id) {
+            conn.ends[self.end].user_timeout = timeout.filter(|timeout| !timeout.is_zero()).map(|timeout| timeout.min(USER_TIMEOUT_MAX));
+        }
+    }
+
+    /// Enables TCP keepalive with these settings, or disables it.
+    ///
+    /// # Errors
+    /// `InvalidInput` if a setting is outside the range that Linux accepts: 1 to 32,767 seconds, and 1 to 127 retries.
+    pub fn set_keepalive(&self, settings: Option<Keepalive>) -> io::Result<()> {
+        if let Some(Keepalive { idle, interval, retries }) = settings
+            && !([idle, interval].iter().all(|time| (1..=32_767).contains(&time.as_secs())) && (1..=127).contains(&retries))
+        {
+            let message = format!("keepalive needs times of 1 to 32767 s and 1 to 127 retries, found {idle:?}, {interval:?} and {retries}");
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+        }
+        if let Some((now, mut state)) = self.live() {
+            state.traffic().set_keepalive(now, self.id, self.end, settings);
+        }
+        Ok(())
     }
 
     /// The machine's state, unless the process is dead.
@@ -186,10 +271,11 @@ impl SimStream {
         let Some((now, mut state)) = self.live() else { return Poll::Pending };
         let Some(conn) = state.net.conns.get_mut(self.id) else { return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into())) };
         let this = &mut conn.ends[self.end];
-        if let Some(error) = this.error {
+        // On Linux, a reset that follows the peer's FIN is reported as `BrokenPipe`.
+        if let Some(error) = this.take_error().filter(|error| !(this.fin_received && *error == io::ErrorKind::ConnectionReset)) {
             return Poll::Ready(Err(error.into()));
         }
-        if this.fin_queued() {
+        if this.error.is_some() || this.is_shut_down {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
         let n = len.min(this.room());
@@ -200,7 +286,7 @@ impl SimStream {
         if n > 0 {
             let mut bytes = Vec::with_capacity(n);
             copy(&mut bytes, n);
-            state.traffic().send(now, self.id, self.end, Body::Data(bytes));
+            state.traffic().output(now, self.process.host, self.id, self.end, Output::Send(Body::Data(bytes)));
         }
         Poll::Ready(Ok(n))
     }
@@ -233,8 +319,8 @@ impl AsyncRead for SimStream {
             return Poll::Ready(Ok(()));
         }
         // As on Linux: what arrived before the reset can still be read, then the error is seen.
-        if let Some(error) = this.error {
-            return Poll::Ready(Err(error.into()));
+        if this.error.is_some() {
+            return Poll::Ready(this.take_error().map_or(Ok(()), |error| Err(error.into())));
         }
         if !this.reader.as_ref().is_some_and(|reader| reader.will_wake(cx.waker())) {
             this.reader = Some(cx.waker().clone());
@@ -269,12 +355,11 @@ impl AsyncWrite for SimStream {
 
     fn poll_shutdown(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let Some((now, mut state)) = self.live() else { return Poll::Pending };
-        let half_open = state.net.conns.get(self.id).is_some_and(|c| {
-            let this = &c.ends[self.end];
-            this.error.is_none() && !this.fin_queued() && this.state == EndState::Open
-        });
-        if half_open {
-            state.traffic().send(now, self.id, self.end, Body::Fin);
+        if let Some(conn) = state.net.conns.get_mut(self.id)
+            && conn.ends[self.end].error.is_none()
+            && !std::mem::replace(&mut conn.ends[self.end].is_shut_down, true)
+        {
+            state.traffic().output(now, self.process.host, self.id, self.end, Output::Send(Body::Fin));
         }
         Poll::Ready(Ok(()))
     }
@@ -284,7 +369,7 @@ impl Drop for SimStream {
     fn drop(&mut self) {
         if self.process.is_alive() {
             let (now, mut state) = self.process.machine().lock();
-            state.traffic().close(now, self.id, self.end);
+            state.traffic().output(now, self.process.host, self.id, self.end, Output::Close);
         }
     }
 }

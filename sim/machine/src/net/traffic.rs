@@ -7,7 +7,7 @@
 //! ```
 
 use super::{
-    RTO_MAX, USER_TIMEOUT,
+    RTO_MAX,
     conn::{Body, Conn, EndState, Segment, Stall},
     network::Network,
 };
@@ -92,8 +92,9 @@ impl Traffic<'_> {
         self.net.tell(now, id, end, (from, to), WireEvent::HeldUp);
         let first_rto = self.net.link(from, to).rto();
         let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
+        let limit = sender.retransmit_limit();
         let pipe = &mut sender.pipe;
-        // A dead process, or a host without power, retransmits nothing.
+        // A socket that was reset, or whose host lost power, retransmits nothing.
         if sender.state == EndState::Gone {
             return pipe.queue.clear();
         }
@@ -105,7 +106,7 @@ impl Traffic<'_> {
             Some(Stall { since, rto, retry: None }) => (*since, (*rto * 2).min(RTO_MAX)),
             None => (now, first_rto),
         };
-        let retry = (now + rto).min(since + USER_TIMEOUT);
+        let retry = (now + rto).min(since + limit).max(now);
         let key = self.queue.push(retry, TimerEvent::Retransmit { conn: id, end });
         self.net.conns.get_mut(id).expect("routed").ends[end].pipe.stall = Some(Stall { since, rto, retry: Some(key) });
     }
@@ -113,10 +114,12 @@ impl Traffic<'_> {
     pub(crate) fn retransmit(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else { return };
         let cut = self.net.is_cut(from, to);
-        let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
+        let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
+        let limit = sender.retransmit_limit();
+        let pipe = &mut sender.pipe;
         let Some(stall) = &mut pipe.stall else { return };
         stall.retry = None;
-        if now >= stall.since + USER_TIMEOUT {
+        if now >= stall.since + limit {
             return self.abort(now, id, end, io::ErrorKind::TimedOut);
         }
         let size = pipe.queue.iter().map(|s| s.body.len()).sum();
@@ -158,6 +161,7 @@ impl Traffic<'_> {
                 break;
             }
             sender.pipe.stall = None;
+            peer.last_received = now;
             match sender.pipe.queue.pop_front().map(|s| s.body) {
                 Some(Body::Hello) => self.hello_arrives(now, id),
                 Some(Body::Data(bytes)) => {
@@ -200,9 +204,10 @@ impl Traffic<'_> {
     fn acknowledge(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else { return };
         let rto_if_cut = self.net.is_cut(to, from).then(|| self.net.link(from, to).rto());
-        let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
-        match (rto_if_cut, &mut pipe.ack_stall) {
-            (None, None) | (Some(_), Some(_)) => {}
+        let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
+        match (rto_if_cut, &mut sender.pipe.ack_stall) {
+            (None, None) => sender.last_received = now,
+            (Some(_), Some(_)) => {}
             (None, Some(_)) => self.ack_restored(id, end),
             (Some(rto), stall @ None) => {
                 let key = self.queue.push(now + rto, TimerEvent::AckProbe { conn: id, end });
@@ -231,15 +236,16 @@ impl Traffic<'_> {
         let open = !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
         let conn = self.net.conns.get_mut(id).expect("routed");
         let peer_gone = conn.ends[1 - end].state == EndState::Gone;
+        let limit = conn.ends[end].retransmit_limit();
         let Some(stall) = &mut conn.ends[end].pipe.ack_stall else { return };
         if open && !peer_gone {
             return self.ack_restored(id, end);
         }
-        if now >= stall.since + USER_TIMEOUT {
+        if now >= stall.since + limit {
             return self.abort(now, id, end, io::ErrorKind::TimedOut);
         }
         stall.rto = (stall.rto * 2).min(RTO_MAX);
-        let retry = (now + stall.rto).min(stall.since + USER_TIMEOUT);
+        let retry = (now + stall.rto).min(stall.since + limit);
         stall.retry = Some(self.queue.push(retry, TimerEvent::AckProbe { conn: id, end }));
         if open {
             // The probe reached a host that knows nothing of the connection.

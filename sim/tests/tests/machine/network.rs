@@ -3,7 +3,7 @@
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::{LinkChange, Probability, Span};
 use squall_env::{Env, Listener, Net};
-use squall_machine::{HostId, Machine, SimEnv, SimNet, SimStream, USER_TIMEOUT};
+use squall_machine::{CONNECT_TIMEOUT, HostId, Keepalive, Machine, RETRANSMIT_TIMEOUT, SimEnv, SimNet, SimStream, USER_TIMEOUT};
 use std::{
     io,
     sync::{Arc, Mutex},
@@ -56,6 +56,11 @@ fn boot_reader(machine: &Arc<Machine>, log: &Log) {
 
 /// n1 connects and writes 1, 2, 3 ... every `every` ms, `count` times, then waits for the stream's end.
 fn boot_writer(machine: &Arc<Machine>, log: &Log, every: u64, count: u8) {
+    boot_writer_with(machine, log, every, count, |_| {});
+}
+
+/// Like [`boot_writer`], with socket options.
+fn boot_writer_with(machine: &Arc<Machine>, log: &Log, every: u64, count: u8, configure: fn(&SimStream)) {
     let (log, m) = (log.clone(), machine.clone());
     let addr = machine.addr(n(machine, 2), 80);
     machine.boot(n(machine, 1), |_| async move {
@@ -66,6 +71,7 @@ fn boot_writer(machine: &Arc<Machine>, log: &Log, every: u64, count: u8) {
                 return std::future::pending().await;
             }
         };
+        configure(&stream);
         log.add(&m, "connected");
         for i in 1..=count {
             if let Err(e) = stream.write_all(&[i]).await {
@@ -93,11 +99,26 @@ fn cut_both(machine: &Machine, cut: bool) {
 
 /// Runs the pair: `script` drives the faults; the log is what it is judged by.
 fn story<F: Future<Output = ()>>(seed: u64, every: u64, count: u8, script: impl FnOnce(Arc<Machine>) -> F + Send + 'static) -> Log {
+    story_with(seed, every, count, |_| {}, script)
+}
+
+fn with_user_timeout(stream: &SimStream) {
+    stream.set_user_timeout(Some(USER_TIMEOUT));
+}
+
+/// Like [`story`], with options on the writer's socket.
+fn story_with<F: Future<Output = ()>>(
+    seed: u64,
+    every: u64,
+    count: u8,
+    configure: fn(&SimStream),
+    script: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+) -> Log {
     on_machine(seed, move |machine| async move {
         let log = Log::default();
         boot_reader(&machine, &log);
         sleep(&machine, 1).await;
-        boot_writer(&machine, &log, every, count);
+        boot_writer_with(&machine, &log, every, count, configure);
         script(machine).await;
         log
     })
@@ -120,7 +141,7 @@ fn data_sent_into_a_partition_arrives_late_after_the_heal() {
 
 #[test]
 fn a_one_way_cut_delivers_but_the_sender_gives_up_in_the_end() {
-    let log = story(2, 100, 250, |machine| async move {
+    let log = story_with(2, 100, 250, with_user_timeout, |machine| async move {
         sleep(&machine, 500).await;
         machine.cut(n(&machine, 2), n(&machine, 1));
         sleep(&machine, 30_000).await;
@@ -133,7 +154,7 @@ fn a_one_way_cut_delivers_but_the_sender_gives_up_in_the_end() {
 
 #[test]
 fn unacknowledged_data_aborts_the_connection_after_the_user_timeout() {
-    let log = story(3, 100, 30, |machine| async move {
+    let log = story_with(3, 100, 30, with_user_timeout, |machine| async move {
         sleep(&machine, 500).await;
         cut_both(&machine, true);
         sleep(&machine, 30_000).await;
@@ -145,14 +166,75 @@ fn unacknowledged_data_aborts_the_connection_after_the_user_timeout() {
 }
 
 #[test]
-fn a_killed_process_resets_its_peers_at_once() {
-    let log = story(4, 100, 5, |machine| async move {
-        sleep(&machine, 2000).await;
-        machine.end_process(n(&machine, 2), false);
-        sleep(&machine, 100).await;
-    });
-    let reset = log.expect("writer: ConnectionReset");
-    assert!((2001..2015).contains(&reset), "reset at {reset} ms, one way away");
+fn without_a_user_timeout_data_is_retransmitted_for_fifteen_minutes() {
+    for one_way in [false, true] {
+        let log = story(3, 100, 30, move |machine| async move {
+            sleep(&machine, 500).await;
+            if one_way {
+                machine.cut(n(&machine, 2), n(&machine, 1))
+            } else {
+                cut_both(&machine, true)
+            }
+            sleep(&machine, 1_000_000).await;
+        });
+        let waited = log.expect("writer: TimedOut") - RETRANSMIT_TIMEOUT.as_millis() as u64;
+        assert!((400..1_000).contains(&waited), "one way {one_way}: {waited} ms");
+    }
+}
+
+#[test]
+fn keepalive_detects_a_dead_host_only_if_it_is_set() {
+    let keepalive = |stream: &SimStream| {
+        stream.set_keepalive(Some(Keepalive { idle: Duration::from_secs(10), interval: Duration::from_secs(2), retries: 3 })).unwrap();
+    };
+    let after = |configure, reboots: bool| {
+        story_with(15, 1, 1, configure, move |machine| async move {
+            sleep(&machine, 35_000).await;
+            machine.end_process(n(&machine, 2), true);
+            if reboots {
+                machine.power_on(n(&machine, 2));
+            }
+            sleep(&machine, 10_000_000).await;
+        })
+    };
+    // The last probe that gets a response is the one at 30 s.
+    assert!((46_000..46_100).contains(&after(keepalive, false).expect("writer: TimedOut")));
+    assert!((40_000..40_100).contains(&after(keepalive, true).expect("writer: ConnectionReset")));
+    let log = after(|_| {}, false);
+    assert!(!log.0.lock().unwrap().iter().any(|(_, what)| what.starts_with("writer")), "an idle socket waits for ever");
+}
+
+#[test]
+fn a_killed_process_closes_with_end_of_file_unless_it_had_unread_data() {
+    for (has_unread, expected) in [(false, "writer read 0"), (true, "writer: ConnectionReset")] {
+        let log = story(4, 100, 5, move |machine| async move {
+            sleep(&machine, 200).await;
+            if has_unread {
+                machine.pause(n(&machine, 2));
+            }
+            sleep(&machine, 1800).await;
+            machine.end_process(n(&machine, 2), false);
+            sleep(&machine, 100).await;
+        });
+        let closed = log.expect(expected);
+        assert!((2001..2015).contains(&closed), "{expected} at {closed} ms");
+    }
+}
+
+#[test]
+fn the_kernel_delivers_what_a_killed_process_wrote_until_the_orphan_timeout() {
+    for (partition, delivered) in [(3_000, true), (110_000, false)] {
+        let log = story(16, 100, 8, move |machine| async move {
+            sleep(&machine, 250).await;
+            cut_both(&machine, true);
+            sleep(&machine, 1_000).await;
+            machine.end_process(n(&machine, 1), false);
+            sleep(&machine, partition).await;
+            cut_both(&machine, false);
+            sleep(&machine, 200_000).await;
+        });
+        assert_eq!((log.at("got 8").is_some(), log.at("end").is_some()), (delivered, delivered), "after {partition} ms");
+    }
 }
 
 #[test]
@@ -171,7 +253,10 @@ fn a_host_without_power_is_silent_until_it_is_back() {
 
 #[test]
 fn a_reset_into_a_cut_link_is_lost_and_the_peer_stays_half_open() {
-    let log = story(6, 1, 1, |machine| async move {
+    let log = story(6, 100, 4, |machine| async move {
+        sleep(&machine, 100).await;
+        // Unread data makes the kill a reset, which is not retransmitted.
+        machine.pause(n(&machine, 2));
         sleep(&machine, 500).await;
         cut_both(&machine, true);
         machine.end_process(n(&machine, 2), false);
@@ -179,7 +264,7 @@ fn a_reset_into_a_cut_link_is_lost_and_the_peer_stays_half_open() {
         cut_both(&machine, false);
         sleep(&machine, 60_000).await;
     });
-    assert_eq!(log.at("writer: ConnectionReset"), None, "an idle peer never learns");
+    assert_eq!(log.at("writer: ConnectionReset").or(log.at("writer read 0")), None, "an idle peer never learns");
 }
 
 #[test]
@@ -200,8 +285,10 @@ fn what_is_written_while_a_retransmission_is_in_flight_is_not_forgotten() {
 
 #[test]
 fn data_for_a_dead_process_is_retransmitted_until_its_reset_gets_through() {
-    let log = story(14, 3000, 2, |machine| async move {
+    let log = story(14, 3000, 3, |machine| async move {
         sleep(&machine, 500).await;
+        machine.pause(n(&machine, 2));
+        sleep(&machine, 3000).await;
         machine.cut(n(&machine, 2), n(&machine, 1));
         machine.end_process(n(&machine, 2), false);
         sleep(&machine, 5000).await;
@@ -209,7 +296,7 @@ fn data_for_a_dead_process_is_retransmitted_until_its_reset_gets_through() {
         sleep(&machine, 20_000).await;
     });
     let reset = log.expect("writer: ConnectionReset");
-    assert!((5500..12_000).contains(&reset), "reset at {reset} ms");
+    assert!((8500..15_000).contains(&reset), "reset at {reset} ms");
 }
 
 #[test]
@@ -231,12 +318,13 @@ fn a_connect_into_a_partition_is_silent_and_completes_after_the_heal() {
 
 #[test]
 fn a_connect_to_a_dead_process_is_refused_and_to_a_dead_host_times_out() {
-    for (power_loss, expect, at) in [(false, "connect: ConnectionRefused", 2..30), (true, "connect: TimedOut", 20_000..20_100)] {
+    let limit = CONNECT_TIMEOUT.as_millis() as u64;
+    for (power_loss, expect, at) in [(false, "connect: ConnectionRefused", 2..30), (true, "connect: TimedOut", limit..limit + 100)] {
         let log = on_machine(8, move |machine| async move {
             let log = Log::default();
             machine.end_process(n(&machine, 2), power_loss);
             boot_writer(&machine, &log, 1, 1);
-            sleep(&machine, 25_000).await;
+            sleep(&machine, 2 * limit).await;
             log
         });
         let failed = log.expect(expect);

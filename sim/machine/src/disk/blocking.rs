@@ -1,0 +1,72 @@
+//! Blocking syncs, and the changes to files that follow them.
+//!
+//! A simulated process cannot be suspended inside a function call, so the code after a blocking sync runs before the sync completes.
+//! Its changes are applied at once, so that it reads what it wrote, and are reverted if the process dies during the sync.
+
+use super::{Blocking, DiskState, SyncTarget, inode::Undo};
+use crate::queue::Queue;
+
+impl DiskState {
+    pub(super) fn write(&mut self, inode: u64, offset: usize, data: &[u8]) {
+        self.record(inode, offset, offset + data.len());
+        self.inode(inode).write(offset, data);
+    }
+
+    pub(super) fn truncate(&mut self, inode: u64, len: usize) {
+        let before = self.inode(inode).data().len();
+        self.record(inode, len.min(before), len.max(before));
+        self.inode(inode).truncate(len);
+    }
+
+    /// Starts a new layer in the file, and returns the target for a sync of everything before it.
+    pub(super) fn file_target(&mut self, inode: u64) -> SyncTarget {
+        if let Some(blocking) = self.blocking.back_mut() {
+            blocking.undo.push((inode, Undo::SyncBegan));
+        }
+        SyncTarget::File { inode, layer: self.inode(inode).sync_begins() }
+    }
+
+    fn record(&mut self, inode: u64, from: usize, to: usize) {
+        if let Some(blocking) = self.blocking.back_mut() {
+            blocking.undo.push((inode, self.inodes[&inode].undo_of(from, to)));
+        }
+    }
+
+    /// Marks the sync that has just started as blocking.
+    pub(super) fn block_on(&mut self, ticket: u64) {
+        self.blocking.push_back(Blocking { ticket, changes: self.names.changes, undo: Vec::new() });
+    }
+
+    /// If this completed sync is the oldest blocking one, makes the changes that followed it final and returns true.
+    pub(crate) fn unblock(&mut self, ticket: u64) -> bool {
+        let was_blocking = self.blocking.pop_front_if(|blocking| blocking.ticket == ticket).is_some();
+        if was_blocking {
+            self.syncs.remove(&ticket);
+        }
+        was_blocking
+    }
+
+    /// Removes the syncs up to the last blocking one from the event queue, and returns their tickets in order.
+    pub(crate) fn unbook_blocking(&mut self, queue: &mut Queue) -> Vec<u64> {
+        let Some(last) = self.blocking.back() else { return Vec::new() };
+        let booked = self.syncs.range_mut(..=last.ticket).filter_map(|(ticket, sync)| queue.cancel(sync.due.take()?).then_some(*ticket));
+        booked.collect()
+    }
+
+    /// Reverts everything that followed the start of the oldest blocking sync. That sync itself stays in flight.
+    pub(crate) fn revert_to_blocking_sync(&mut self, queue: &mut Queue) {
+        let Some(&Blocking { ticket, changes, .. }) = self.blocking.front() else { return };
+        for (inode, undo) in self.blocking.drain(..).flat_map(|blocking| blocking.undo).rev() {
+            // A file that has lost its last name and handle may be gone already.
+            if let Some(inode) = self.inodes.get_mut(&inode) {
+                inode.revert(undo);
+            }
+        }
+        self.names.revert_to(changes);
+        for key in self.syncs.split_off(&(ticket + 1)).into_values().filter_map(|sync| sync.due) {
+            queue.cancel(key);
+        }
+        let sync = &self.syncs[&ticket];
+        self.free_at = sync.began + sync.max_duration();
+    }
+}

@@ -1,0 +1,73 @@
+//! An open directory, and the directory operations that [`squall_env::Disk`] does not have.
+
+use super::{
+    DiskState, SyncTarget,
+    handle::{SimDisk, on_disk, sync, sync_now},
+};
+use crate::process::Process;
+use squall_env::LocalInstant;
+use std::{io, sync::Arc};
+
+/// An open directory. It stays valid when the directory is renamed.
+pub struct SimDir {
+    process: Arc<Process>,
+    id: u64,
+}
+
+impl SimDir {
+    fn target(&self, disk: &DiskState) -> SyncTarget {
+        SyncTarget::Dir { dir: self.id, upto: disk.names.changes }
+    }
+
+    /// Makes the directory's entries durable. Its own entry needs a sync of its parent.
+    ///
+    /// # Errors
+    /// If a fault makes the sync fail.
+    pub async fn sync(&self) -> io::Result<()> {
+        let syncing = sync(&self.process, |disk| self.target(disk))?;
+        syncing.await
+    }
+
+    /// Like [`SimDir::sync`], but blocking: see [`SimFile::sync_now`](super::SimFile::sync_now).
+    ///
+    /// # Errors
+    /// If a fault makes the sync fail.
+    pub fn sync_now(&self) -> io::Result<LocalInstant> {
+        sync_now(&self.process, |disk| self.target(disk))
+    }
+}
+
+impl SimDisk {
+    /// Opens a directory.
+    ///
+    /// # Errors
+    /// `NotFound` or `NotADirectory`.
+    pub fn open_dir(&self, path: &str) -> io::Result<SimDir> {
+        let id = on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.current.dir(&self.path(path)))?;
+        Ok(SimDir { process: self.process.clone(), id })
+    }
+
+    /// Creates one directory, like `mkdir`. A power loss can lose it until its parent is synced.
+    ///
+    /// # Errors
+    /// `AlreadyExists`, or `NotFound` or `NotADirectory` for its parent.
+    pub fn mkdir(&self, path: &str) -> io::Result<()> {
+        on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.create_dir(&self.path(path)))
+    }
+
+    /// Removes an empty directory, like `rmdir`. A power loss can restore it until its parent is synced.
+    ///
+    /// # Errors
+    /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
+    pub fn rmdir(&self, path: &str) -> io::Result<()> {
+        on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.remove(&self.path(path), true).map(drop))
+    }
+
+    /// Like [`squall_env::Disk::sync_dir`], but blocking: see [`SimFile::sync_now`](super::SimFile::sync_now).
+    ///
+    /// # Errors
+    /// `NotFound`, or if a fault makes the sync fail.
+    pub fn sync_dir_now(&self, dir: &str) -> io::Result<LocalInstant> {
+        self.open_dir(dir)?.sync_now()
+    }
+}

@@ -1,0 +1,53 @@
+//! Output that waits for a blocking sync.
+//!
+//! A simulated process cannot be suspended inside a function call, so the code after a blocking sync runs before the sync completes.
+//! Whatever that code sends is held here until then, and is discarded if the process dies first.
+
+use super::{network::Output, traffic::Traffic};
+use crate::ids::ConnId;
+use squall_history::SimTime;
+
+impl Traffic<'_> {
+    /// Performs an output of a process on `host`, or holds it if the process is in a blocking sync.
+    #[inline]
+    pub(super) fn output(&mut self, now: SimTime, host: usize, id: ConnId, end: usize, output: Output) {
+        let Some(ticket) = self.net.nics[host].blocked_on else {
+            return match output {
+                Output::Send(body) => self.send(now, id, end, body),
+                Output::Close => self.close(now, id, end),
+            };
+        };
+        if let (Output::Send(body), Some(conn)) = (&output, self.conn(id)) {
+            conn.ends[end].held += body.len();
+        }
+        self.net.nics[host].held.push_back((ticket, id, end, output));
+    }
+
+    /// Holds the host's further output until the sync with this ticket completes.
+    pub(crate) fn hold_output(&mut self, host: usize, ticket: u64) {
+        self.net.nics[host].blocked_on = Some(ticket);
+    }
+
+    /// Performs the output that waited for the sync with this ticket.
+    pub(crate) fn release_output(&mut self, now: SimTime, host: usize, ticket: u64) {
+        self.net.nics[host].blocked_on.take_if(|last| *last <= ticket);
+        while let Some((_, id, end, output)) = self.net.nics[host].held.pop_front_if(|(after, ..)| *after <= ticket) {
+            let Some(conn) = self.conn(id) else { continue };
+            match output {
+                Output::Send(body) => {
+                    conn.ends[end].held -= body.len();
+                    if conn.ends[end].error.is_none() {
+                        self.send(now, id, end, body);
+                    }
+                }
+                Output::Close => self.close(now, id, end),
+            }
+        }
+    }
+
+    /// Discards the host's held output, because its process died before producing it.
+    pub(crate) fn discard_output(&mut self, host: usize) {
+        self.net.nics[host].blocked_on = None;
+        self.net.nics[host].held.clear();
+    }
+}

@@ -1,0 +1,57 @@
+//! The listening sockets of all hosts, and which one receives a connection to a given address.
+
+use crate::ids::ConnId;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    net::{IpAddr, SocketAddr},
+    task::Waker,
+};
+
+/// A listener, and the connections that wait for `accept`.
+pub(super) struct Listening {
+    pub(super) incarnation: u32,
+    pub(super) ready: VecDeque<ConnId>,
+    /// The tasks in `accept`, by waiter number.
+    pub(super) waiters: BTreeMap<u64, Waker>,
+}
+
+/// Listeners by host and bound address. Loopback and wildcard addresses exist on every host.
+#[derive(Default)]
+pub(super) struct Listeners(BTreeMap<(usize, SocketAddr), Listening>);
+
+/// Whether a socket bound to `bound` receives what is sent to `target`. As on Linux, `[::]` also covers IPv4.
+fn covers(bound: IpAddr, target: IpAddr) -> bool {
+    bound == target || (bound.is_unspecified() && (bound.is_ipv6() || target.is_ipv4()))
+}
+
+impl Listeners {
+    /// Whether a listener on `host` prevents binding `addr`.
+    pub(super) fn is_in_use(&self, host: usize, addr: SocketAddr) -> bool {
+        let overlaps = |other: IpAddr| covers(other, addr.ip()) || covers(addr.ip(), other);
+        self.0.keys().any(|(on, bound)| *on == host && bound.port() == addr.port() && overlaps(bound.ip()))
+    }
+
+    /// The listener on `host` that receives connections to `target`.
+    pub(super) fn receiving(&mut self, host: usize, target: SocketAddr) -> Option<&mut Listening> {
+        let receives = |(on, bound): &(usize, SocketAddr)| *on == host && bound.port() == target.port() && covers(bound.ip(), target.ip());
+        self.0.iter_mut().find(|(key, _)| receives(key)).map(|(_, listening)| listening)
+    }
+
+    /// The listener on `host` that is bound to exactly `addr`.
+    pub(super) fn bound_to(&mut self, host: usize, addr: SocketAddr) -> Option<&mut Listening> {
+        self.0.get_mut(&(host, addr))
+    }
+
+    /// The addresses on which one process listens.
+    pub(super) fn of_process(&self, host: usize, incarnation: u32) -> Vec<SocketAddr> {
+        self.0.iter().filter(|((on, _), listening)| *on == host && listening.incarnation == incarnation).map(|(key, _)| key.1).collect()
+    }
+
+    pub(super) fn insert(&mut self, host: usize, addr: SocketAddr, incarnation: u32) {
+        self.0.insert((host, addr), Listening { incarnation, ready: VecDeque::new(), waiters: BTreeMap::new() });
+    }
+
+    pub(super) fn remove(&mut self, host: usize, addr: SocketAddr) -> Option<Listening> {
+        self.0.remove(&(host, addr))
+    }
+}

@@ -1,0 +1,41 @@
+//! What happens to a host's disk and network when a sync completes, or when its process dies during a blocking sync.
+
+use crate::{
+    ids::HostId,
+    machine::{Machine, State},
+    tap::DeviceEvent,
+};
+use squall_history::{DiskHealth, Observation, SimTime};
+
+impl State {
+    /// Completes a sync, and sends the output that waited for it.
+    pub(crate) fn sync_completed(&mut self, now: SimTime, host: usize, ticket: u64) {
+        let disk = &mut self.hosts[host].disk;
+        let (damaged, failed) = (disk.sync_done(ticket), disk.has_failed(ticket));
+        let was_blocking = disk.unblock(ticket);
+        self.tell(now, host, DeviceEvent::Synced { ticket, failed });
+        if damaged {
+            self.observe(now, host, Observation::Disk { disk: DiskHealth::Damaged });
+        }
+        if was_blocking {
+            self.traffic().release_output(now, host, ticket);
+        }
+    }
+
+    /// Undoes what the host's process did after starting a blocking sync that is still in flight: it dies inside that call.
+    pub(crate) fn interrupt_blocking_syncs(&mut self, host: usize) {
+        self.hosts[host].disk.revert_to_blocking_sync(&mut self.queue);
+        self.traffic().discard_output(host);
+    }
+}
+
+impl Machine {
+    /// Completes the host's blocking syncs now. An exit, a panic or a failpoint that follows them in program order must not undo them.
+    pub(crate) fn finish_blocking_syncs(&self, host: HostId) {
+        let (now, mut guard) = self.lock();
+        let state = &mut *guard;
+        for ticket in state.hosts[host.0].disk.unbook_blocking(&mut state.queue) {
+            state.sync_completed(now, host.0, ticket);
+        }
+    }
+}
