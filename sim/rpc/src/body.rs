@@ -14,24 +14,13 @@ pub(crate) struct Incoming {
     stream: RecvStream,
     /// Whether its data is read, so that only trailers may come.
     is_read: bool,
-    /// By which resets the other end says that this is all.
-    ends: &'static [Reason],
+    /// Whether the trailers have been read. A reset after them does not affect the call.
+    is_complete: bool,
 }
 
 impl Incoming {
-    /// Of a request: a client that cancels it has not said all of it.
-    pub(crate) fn request(stream: RecvStream) -> Incoming {
-        Incoming { stream, is_read: false, ends: &[Reason::NO_ERROR] }
-    }
-
-    /// Of an answer: a server that cancels the rest has said all that it wants to say.
-    pub(crate) fn answer(stream: RecvStream) -> Incoming {
-        Incoming { stream, is_read: false, ends: &[Reason::NO_ERROR, Reason::CANCEL] }
-    }
-
-    fn broke_off(&self, error: h2::Error) -> Option<Result<Frame<Bytes>, Status>> {
-        let is_end = error.reason().is_some_and(|reason| self.ends.contains(&reason));
-        (!is_end).then(|| Err(failed(error)))
+    pub(crate) fn new(stream: RecvStream) -> Incoming {
+        Incoming { stream, is_read: false, is_complete: false }
     }
 }
 
@@ -47,14 +36,16 @@ impl http_body::Body for Incoming {
                     let _ = self.stream.flow_control().release_capacity(data.len());
                     return Poll::Ready(Some(Ok(Frame::data(data))));
                 }
-                Some(Err(error)) => return Poll::Ready(self.broke_off(error)),
+                Some(Err(error)) => return Poll::Ready(Some(Err(status_of(&error)))),
                 None => self.is_read = true,
             }
         }
-        Poll::Ready(match ready!(self.stream.poll_trailers(cx)) {
-            Ok(trailers) => trailers.map(|trailers| Ok(Frame::trailers(trailers))),
-            Err(error) => self.broke_off(error),
-        })
+        if self.is_complete {
+            return Poll::Ready(None);
+        }
+        let trailers = ready!(self.stream.poll_trailers(cx)).map_err(|error| status_of(&error))?;
+        self.is_complete = true;
+        Poll::Ready(trailers.map(|trailers| Ok(Frame::trailers(trailers))))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -62,10 +53,12 @@ impl http_body::Body for Incoming {
     }
 }
 
-/// What a call is told whose stream broke off, or its whole connection.
-fn failed(error: h2::Error) -> Status {
-    // As gRPC's "HTTP2 Transport Mapping" has it. tonic knows that only when it is built with hyper.
-    let code = match error.reason() {
+/// The status of a call whose stream was reset or whose connection failed, as in "gRPC over HTTP2", section "Errors".
+///
+/// A reset before the end of the stream is an error whatever its code, including `NO_ERROR`. Any failure of the whole connection,
+/// including GOAWAY, is `Unavailable`.
+pub(crate) fn status_of(error: &h2::Error) -> Status {
+    let code = match error.reason().filter(|_| !error.is_go_away()) {
         None => return Status::unavailable(error.to_string()),
         Some(Reason::REFUSED_STREAM) => Code::Unavailable,
         Some(Reason::CANCEL) => Code::Cancelled,
@@ -130,6 +123,14 @@ impl Outgoing {
                 // The other end may want no more.
                 Poll::Pending => return self.stream.poll_reset(cx).map(drop),
             }
+        }
+    }
+
+    /// Ends a response with this status instead of the rest of its body.
+    pub(crate) fn fail(&mut self, status: &Status) {
+        let mut trailers = http::HeaderMap::new();
+        if status.add_header(&mut trailers).is_err() || self.stream.send_trailers(trailers).is_err() {
+            self.cancel();
         }
     }
 

@@ -6,7 +6,10 @@ use http_body::{Frame, SizeHint};
 use std::{
     fmt,
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     task::{Context, Poll, ready},
 };
 use tonic::{Code, Status, body::Body};
@@ -34,13 +37,20 @@ pub(crate) struct Call {
     observer: Arc<dyn CallObserver>,
     method: String,
     over: bool,
+    /// Set when the deadline expires while the response is being sent.
+    pub(crate) expired: Arc<AtomicBool>,
 }
 
 impl Calls {
     pub(crate) fn began(&self, path: &str, headers: &HeaderMap) -> Option<Call> {
         let observer = self.0.as_ref()?;
         let method = path.strip_prefix('/').unwrap_or(path);
-        observer.began(method, headers).then(|| Call { observer: observer.clone(), method: method.to_string(), over: false })
+        observer.began(method, headers).then(|| Call {
+            observer: observer.clone(),
+            method: method.to_string(),
+            over: false,
+            expired: Arc::default(),
+        })
     }
 }
 
@@ -63,7 +73,8 @@ impl Call {
 
 impl Drop for Call {
     fn drop(&mut self) {
-        self.ends(Code::Cancelled);
+        let expired = self.expired.load(Ordering::Relaxed);
+        self.ends(if expired { Code::DeadlineExceeded } else { Code::Cancelled });
     }
 }
 

@@ -1,14 +1,15 @@
 //! A long-lived connection to one address, dialled again with backoff when it dies.
 //!
-//! Every call has a deadline: the request's `grpc-timeout`, or the channel's default, which is then
-//! put on the wire, so that the server enforces it too. What a request asks for is the deadline of the whole
-//! call; the default is that of the answer's beginning, since some answers are streams without an end.
+//! A request's `grpc-timeout` is the deadline of the whole call. The channel's default deadline only limits the time until the response
+//! begins, because some responses are endless streams. Such a limit is sent in a header of its own, so that the server enforces it
+//! without ending the stream.
 //! HTTP/2 pings find out a dead peer.
 
 use crate::{
+    body::status_of,
     connection::Requests,
     deadline, format_timeout,
-    options::ChannelOptions,
+    options::{ChannelOptions, set_user_timeout},
     outcome::never_sent,
     parse_timeout,
     reply::{Reply, dropped},
@@ -129,6 +130,7 @@ impl<E: Env> Channel<E> {
 
     async fn dial(&self) -> Result<Requests, String> {
         let stream = self.net.connect(self.addr).await.map_err(|e| e.kind().to_string())?;
+        set_user_timeout::<E::Net>(&stream, self.options.ping_timeout).map_err(|e| e.to_string())?;
         Requests::over::<E>(stream, self.options.clone()).await.map_err(|e| e.to_string())
     }
 }
@@ -148,7 +150,11 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
         let limit = asked.or(channel.options.default_deadline);
         if let (None, Some(limit)) = (asked, limit) {
             let value = format_timeout(limit).parse().expect("digits and a letter make a header value");
-            request.headers_mut().insert(&deadline::HEADER, value);
+            request.headers_mut().insert(&deadline::RESPONSE_HEADER, value);
+        } else if !channel.options.whole_answers
+            && let Some(value) = request.headers_mut().remove(&deadline::HEADER)
+        {
+            request.headers_mut().insert(&deadline::RESPONSE_HEADER, value);
         }
         for (name, value) in channel.options.header.iter().chain(&channel.header) {
             request.headers_mut().insert(name, value.clone());
@@ -184,7 +190,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
             };
             match answer {
                 Some(Ok(answer)) => Ok(answer.map(|body| Reply::new(body, whole, call))),
-                Some(Err(e)) => Err(Status::unavailable(e.to_string())),
+                Some(Err(e)) => Err(status_of(&e)),
                 None => Err(Status::deadline_exceeded(format!("no answer from {} in time", channel.addr))),
             }
         })

@@ -75,7 +75,7 @@ impl Requests {
             })));
             uploading
         });
-        Ok(answered.await?.map(|stream| Answer { body: Incoming::answer(stream), _uploading: uploading }))
+        Ok(answered.await?.map(|stream| Answer { body: Incoming::new(stream), _uploading: uploading }))
     }
 }
 

@@ -7,6 +7,9 @@ pub const GRPC_TIMEOUT: &str = "grpc-timeout";
 /// The same, parsed once.
 pub(crate) static HEADER: http::HeaderName = http::HeaderName::from_static(GRPC_TIMEOUT);
 
+/// Like `grpc-timeout`, but limits only the time until the response headers. A stream may stay open after it.
+pub(crate) static RESPONSE_HEADER: http::HeaderName = http::HeaderName::from_static("squall-response-timeout");
+
 /// Reads a header value; `None` when it is not of the protocol's form.
 pub fn parse_timeout(value: &str) -> Option<Duration> {
     let (digits, unit) = value.split_at_checked(value.len().checked_sub(1)?)?;

@@ -1,14 +1,30 @@
 //! How a client's channel behaves, and a server.
 
 use crate::{calls::Calls, shutdown::Shutdown};
-use std::time::Duration;
+use squall_env::Net;
+use std::{io, time::Duration};
+
+/// How long sent data may stay unacknowledged, unless the ping timeout is longer. This is gRPC's default.
+const USER_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Limits how long the kernel retransmits. Linux's default is 15 minutes, and it continues after the socket is closed.
+pub(crate) fn set_user_timeout<N: Net>(stream: &N::Stream, ping_timeout: Duration) -> io::Result<()> {
+    // The kernel takes an `int` of milliseconds.
+    let timeout = ping_timeout.clamp(USER_TIMEOUT, Duration::from_millis(i32::MAX as u64));
+    match N::set_user_timeout(stream, Some(timeout)) {
+        // Pings still detect a dead peer on a network that has no such option.
+        Err(error) if error.kind() == io::ErrorKind::Unsupported => Ok(()),
+        result => result,
+    }
+}
 
 /// How a channel behaves.
 #[derive(Clone, Debug)]
 pub struct ChannelOptions {
     /// Within which time the answer begins to a call that brings no deadline. `None`: such a call may wait for ever.
     pub default_deadline: Option<Duration>,
-    /// Whether the deadline that a request brings is that of the whole answer. Members that keep streams to each other mean its beginning.
+    /// Whether a request's timeout covers the whole call. If false, it only limits the time until the response begins, and is not sent
+    /// as `grpc-timeout`. Use that for long-lived streams whose timeout is meant for opening them.
     pub whole_answers: bool,
     /// How long a dial may take.
     pub dial_timeout: Duration,
@@ -45,7 +61,7 @@ impl Default for ChannelOptions {
 /// How a server behaves.
 #[derive(Clone, Debug)]
 pub struct ServerOptions {
-    /// The longest that a request may ask for; also the deadline of one that asks for none.
+    /// The longest that a request may ask for; also the time in which the response must begin if it asks for none.
     /// `None`: no deadline but the client's.
     pub deadline_max: Option<Duration>,
     /// A ping is sent when nothing was heard for this long, so that half-open connections end.

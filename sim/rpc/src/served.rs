@@ -18,10 +18,11 @@ use h2::{
     server::{self, SendResponse},
 };
 use http_body::Body as _;
-use squall_env::{ByteStream, Env, Listed, timeout};
+use squall_env::{ByteStream, Env, Listed, LocalInstant, timeout};
 use std::{
     future::{Future, poll_fn},
-    pin::pin,
+    pin::{Pin, pin},
+    sync::atomic::Ordering,
     task::{Poll, ready},
     time::Duration,
 };
@@ -86,8 +87,12 @@ async fn call<E: Env>(
     deadline_max: Option<Duration>,
     observed: Option<Call>,
 ) {
+    // A malformed header is rejected by `answer`.
+    let requested = timeout_in(request.headers(), &deadline::HEADER).ok().flatten();
+    let deadline = requested.map(|requested| E::now() + deadline_max.map_or(requested, |max| requested.min(max)));
+    let expired = observed.as_ref().map(|call| call.expired.clone());
     let answered = {
-        let mut answer = pin!(answer::<E>(routes, request.map(Incoming::request), deadline_max));
+        let mut answer = pin!(answer::<E>(routes, request.map(Incoming::new), deadline_max));
         poll_fn(|cx| match answer.as_mut().poll(cx) {
             Poll::Ready(answer) => Poll::Ready(Some(answer)),
             Poll::Pending => respond.poll_reset(cx).map(|_| None),
@@ -104,14 +109,46 @@ async fn call<E: Env>(
     match respond.send_response(http::Response::from_parts(head, ()), is_all) {
         Ok(stream) if !is_all => {
             let mut sending = Outgoing::new(body, stream);
-            poll_fn(|cx| sending.poll(cx)).await;
+            if !send_until::<E>(&mut sending, deadline).await {
+                expired.inspect(|expired| expired.store(true, Ordering::Relaxed));
+                sending.fail(&deadline_exceeded());
+            }
         }
         Ok(_) => {}
         Err(_) => respond.send_reset(Reason::INTERNAL_ERROR),
     }
 }
 
-/// What is answered to a request, under its deadline.
+/// Sends a response body. Returns false if the deadline expires first.
+async fn send_until<E: Env>(sending: &mut Outgoing, deadline: Option<LocalInstant>) -> bool {
+    // Most responses are sent in one poll and need no timer.
+    let mut timer: Option<E::Sleep> = None;
+    poll_fn(|cx| {
+        if timer.as_mut().is_some_and(|timer| Pin::new(timer).poll(cx).is_ready()) {
+            return Poll::Ready(false);
+        }
+        if sending.poll(cx).is_ready() {
+            return Poll::Ready(true);
+        }
+        match (deadline, &timer) {
+            (Some(deadline), None) => Pin::new(timer.insert(E::sleep_until(deadline))).poll(cx).map(|()| false),
+            _ => Poll::Pending,
+        }
+    })
+    .await
+}
+
+fn deadline_exceeded() -> Status {
+    Status::deadline_exceeded("the server's deadline passed")
+}
+
+/// The timeout in the header `name`, if the request has one.
+fn timeout_in(headers: &http::HeaderMap, name: &http::HeaderName) -> Result<Option<Duration>, Status> {
+    let Some(value) = headers.get(name) else { return Ok(None) };
+    value.to_str().ok().and_then(parse_timeout).map(Some).ok_or_else(|| Status::internal(format!("malformed {name} header")))
+}
+
+/// The response to a request, or `DeadlineExceeded` if it does not begin in time.
 async fn answer<E: Env>(routes: Routes, request: http::Request<Incoming>, deadline_max: Option<Duration>) -> http::Response<Body> {
     // A probe that asks for something else must not take an answer for a good one.
     if !request.headers().get(http::header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
@@ -119,19 +156,16 @@ async fn answer<E: Env>(routes: Routes, request: http::Request<Incoming>, deadli
         *refused.status_mut() = http::StatusCode::UNSUPPORTED_MEDIA_TYPE;
         return refused;
     }
-    let asked = match request.headers().get(&deadline::HEADER) {
-        None => None,
-        Some(value) => match value.to_str().ok().and_then(parse_timeout) {
-            Some(asked) => Some(asked),
-            None => return Status::internal("malformed grpc-timeout header").into_http(),
-        },
-    };
-    let limit = match (asked, deadline_max) {
-        (Some(asked), Some(max)) => Some(asked.min(max)),
-        (asked, max) => asked.or(max),
+    if request.method() != http::Method::POST {
+        let mut rejected = Status::internal(format!("a gRPC request must use the method POST, found {}", request.method())).into_http();
+        *rejected.status_mut() = http::StatusCode::METHOD_NOT_ALLOWED;
+        rejected.headers_mut().insert(http::header::ALLOW, http::HeaderValue::from_static("POST"));
+        return rejected;
+    }
+    let limit = match [&deadline::HEADER, &deadline::RESPONSE_HEADER].map(|name| timeout_in(request.headers(), name)) {
+        [Ok(whole), Ok(opening)] => [whole, opening, deadline_max].into_iter().flatten().min(),
+        [Err(malformed), _] | [_, Err(malformed)] => return malformed.into_http(),
     };
     let Some(limit) = limit else { return routes.call(request).await };
-    timeout::<E, _>(limit, routes.call(request))
-        .await
-        .unwrap_or_else(|_| Status::deadline_exceeded("the server's deadline passed").into_http())
+    timeout::<E, _>(limit, routes.call(request)).await.unwrap_or_else(|_| deadline_exceeded().into_http())
 }

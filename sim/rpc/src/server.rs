@@ -1,6 +1,10 @@
 //! The serve loop.
 
-use crate::{options::ServerOptions, routes::Routes, served};
+use crate::{
+    options::{ServerOptions, set_user_timeout},
+    routes::Routes,
+    served,
+};
 use squall_env::{Env, Listener};
 use std::time::Duration;
 
@@ -27,6 +31,9 @@ pub async fn serve<E: Env>(
             }
         };
         failures = 0;
+        if set_user_timeout::<E::Net>(&stream, options.ping_timeout).is_err() {
+            continue;
+        }
         // Refused at the door: those who are in are not to suffer.
         let Some(place) = options.stopping.place(options.connections_max) else { continue };
         let (routes, options) = (routes.clone(), options.clone());

@@ -13,6 +13,7 @@ use squall_rpc::{
 use std::{
     convert::Infallible,
     future::Future,
+    net::SocketAddr,
     pin::Pin,
     sync::{Arc, Mutex},
     task::{Context, Poll},
@@ -279,4 +280,181 @@ fn a_call_is_one_packet_and_whoever_drops_it_says_so() {
         .await;
     });
     ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+}
+
+/// Starts its response at once and never ends it. With a message, it sends that message for ever.
+#[derive(Clone)]
+struct Streams(Option<&'static [u8]>);
+
+impl NamedService for Streams {
+    const NAME: &'static str = "test.Streams";
+}
+
+impl hyper::body::Body for Streams {
+    type Data = bytes::Bytes;
+    type Error = Infallible;
+    fn poll_frame(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<Option<Result<hyper::body::Frame<Self::Data>, Infallible>>> {
+        self.0.map_or(Poll::Pending, |message| Poll::Ready(Some(Ok(hyper::body::Frame::data(message.into())))))
+    }
+}
+
+impl Service<http::Request<Body>> for Streams {
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = std::future::Ready<Result<Self::Response, Infallible>>;
+
+    fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, _request: http::Request<Body>) -> Self::Future {
+        std::future::ready(Ok(http::Response::new(Body::new(self.clone()))))
+    }
+}
+
+/// Runs `client` on n1 with the address of a server that has `routes`.
+fn against<T: Send + 'static, F>(routes: Routes, client: impl FnOnce(SocketAddr) -> F + Send + 'static) -> T
+where
+    F: Future<Output = T> + Send + 'static,
+{
+    on_machine(5, |machine| async move {
+        let addr = machine.addr(n(&machine, 2), 80);
+        machine.boot(n(&machine, 2), |_| async move {
+            let listener = SimNet::current().listen(addr).await.unwrap();
+            serve::<SimEnv>(listener, routes, ServerOptions::default()).await.map_err(|e| e.to_string())
+        });
+        sleep(&machine, 10).await;
+        run_on(&machine, 1, move || client(addr)).await
+    })
+}
+
+fn grpc_request(method: &str, addr: SocketAddr, path: &str) -> http::request::Builder {
+    http::Request::builder().method(method).uri(format!("http://{addr}{path}")).header("content-type", "application/grpc")
+}
+
+/// Sends a request with a client that enforces no deadline of its own.
+async fn send_raw(addr: SocketAddr, request: http::request::Builder) -> http::Response<hyper::body::Incoming> {
+    let stream = SimNet::current().connect(addr).await.unwrap();
+    let (mut sender, connection) = hyper::client::conn::http2::handshake::<_, _, Body>(Spawn, TokioIo::new(stream)).await.unwrap();
+    drop(SimEnv::spawn(async move { connection.await.is_ok() }));
+    sender.send_request(request.body(Body::empty()).unwrap()).await.unwrap()
+}
+
+/// Reads a response body to its end, and returns the status in its trailers.
+async fn final_status<B: hyper::body::Body + Unpin>(mut body: B) -> Result<Option<tonic::Code>, B::Error> {
+    let mut code = None;
+    while let Some(frame) = std::future::poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
+        code = frame?.trailers_ref().and_then(Status::from_header_map).map(|status| status.code());
+    }
+    Ok(code)
+}
+
+#[test]
+fn the_server_rejects_methods_other_than_post() {
+    against(Routes::new(Slow), |addr| async move {
+        for method in ["GET", "PUT", "DELETE", "OPTIONS"] {
+            let response = send_raw(addr, grpc_request(method, addr, "/test.Slow/Call")).await;
+            assert_eq!(response.status(), 405, "{method}");
+            assert_eq!([&response.headers()["allow"], &response.headers()["grpc-status"]], ["POST", "13"]);
+        }
+        assert_eq!(send_raw(addr, grpc_request("POST", addr, "/test.Slow/Call")).await.headers()["grpc-status"], "0");
+    });
+}
+
+#[test]
+fn grpc_timeout_ends_a_silent_or_a_busy_stream() {
+    for message in [None, Some(&[0; 5 * 1024][..])] {
+        let (code, took) = against(Routes::new(Streams(message)), |addr| async move {
+            let response = send_raw(addr, grpc_request("POST", addr, "/test.Streams/Call").header("grpc-timeout", "100m")).await;
+            let began = SimEnv::now();
+            (final_status(response.into_body()).await.unwrap(), SimEnv::now().since(began))
+        });
+        assert_eq!(code, Some(tonic::Code::DeadlineExceeded));
+        assert!((80..160).contains(&took.as_millis()), "{took:?}");
+    }
+}
+
+#[test]
+fn a_timeout_for_opening_does_not_end_a_stream() {
+    for (whole_answers, timeout) in [(true, None), (false, None), (false, Some("1S"))] {
+        let is_open = against(Routes::new(Streams(None)), move |addr| async move {
+            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions { whole_answers, ..Default::default() });
+            let mut request = grpc_request("POST", addr, "/test.Streams/Call");
+            if let Some(timeout) = timeout {
+                request = request.header("grpc-timeout", timeout);
+            }
+            let response = channel.call(request.body(Body::empty()).unwrap()).await.unwrap();
+            squall_env::timeout::<SimEnv, _>(Duration::from_secs(20), final_status(response.into_body())).await.is_err()
+        });
+        assert!(is_open, "whole_answers {whole_answers}, timeout {timeout:?}");
+    }
+}
+
+#[test]
+fn stream_resets_have_the_status_codes_of_the_grpc_specification() {
+    use h2::Reason;
+    use tonic::Code;
+    let table = [
+        (Reason::NO_ERROR, Code::Internal),
+        (Reason::PROTOCOL_ERROR, Code::Internal),
+        (Reason::INTERNAL_ERROR, Code::Internal),
+        (Reason::FLOW_CONTROL_ERROR, Code::Internal),
+        (Reason::REFUSED_STREAM, Code::Unavailable),
+        (Reason::CANCEL, Code::Cancelled),
+        (Reason::ENHANCE_YOUR_CALM, Code::ResourceExhausted),
+        (Reason::INADEQUATE_SECURITY, Code::PermissionDenied),
+    ];
+    // Each reset is tried before and after the response headers.
+    let cases = move || table.into_iter().flat_map(|(reason, code)| [false, true].map(|responds| (reason, code, responds)));
+    on_machine(6, move |machine| async move {
+        let addr = machine.addr(n(&machine, 2), 80);
+        machine.boot(n(&machine, 2), |_| async move {
+            let (stream, _) = SimNet::current().listen(addr).await.unwrap().accept().await.unwrap();
+            let mut connection = h2::server::handshake(stream).await.unwrap();
+            for (reason, _, responds) in cases() {
+                let (_request, mut respond) = connection.accept().await.unwrap().unwrap();
+                drop(SimEnv::spawn(async move {
+                    let _body = responds.then(|| respond.send_response(http::Response::new(()), false).unwrap());
+                    SimEnv::sleep(Duration::from_millis(30)).await;
+                    respond.send_reset(reason);
+                }));
+            }
+            connection.accept().await;
+            Ok(())
+        });
+        sleep(&machine, 10).await;
+        run_on(&machine, 1, move || async move {
+            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+            for (reason, code, responds) in cases() {
+                let status = match channel.call(grpc_request("POST", addr, "/any/Call").body(Body::empty()).unwrap()).await {
+                    Ok(response) => final_status(response.into_body()).await.unwrap_err(),
+                    Err(status) => status,
+                };
+                assert_eq!((status.code(), classify(&status, &Refusals::NONE)), (code, Certainty::Unknown), "{reason:?}, {responds}");
+            }
+        })
+        .await;
+    });
+}
+
+#[test]
+fn end_of_file_in_the_middle_of_a_response_is_an_unknown_outcome() {
+    let status = on_machine(7, |machine| async move {
+        let addr = machine.addr(n(&machine, 2), 80);
+        machine.boot(n(&machine, 2), |_| async move {
+            let listener = SimNet::current().listen(addr).await.unwrap();
+            let exits = Duration::from_millis(300);
+            let _ =
+                squall_env::timeout::<SimEnv, _>(exits, serve::<SimEnv>(listener, Routes::new(Streams(None)), Default::default())).await;
+            Ok(())
+        });
+        sleep(&machine, 10).await;
+        run_on(&machine, 1, move || async move {
+            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+            let response = channel.call(grpc_request("POST", addr, "/test.Streams/Call").body(Body::empty()).unwrap()).await.unwrap();
+            final_status(response.into_body()).await.unwrap_err()
+        })
+        .await
+    });
+    assert_eq!((status.code(), classify(&status, &Refusals::NONE)), (tonic::Code::Unavailable, Certainty::Unknown), "{status:?}");
 }
