@@ -59,7 +59,7 @@ fn content(bytes: &[u8], deep: usize) -> String {
     let readable = std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control));
     match readable {
         Some(text) => format!("{text:?}"),
-        None => match fields(bytes, deep.saturating_sub(1)).filter(|_| deep > 0) {
+        None => match deep.checked_sub(1).and_then(|deep| fields(bytes, deep)) {
             Some(inner) => format!("{{{inner}}}"),
             None => format!("<{} bytes>", bytes.len()),
         },
