@@ -39,7 +39,7 @@ mod trap;
 mod watcher;
 
 pub use clock::SimSleep;
-pub use disk::{DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
+pub use disk::{BlockingSync, DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
 pub use env::SimEnv;
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};

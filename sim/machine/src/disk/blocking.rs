@@ -32,9 +32,13 @@ impl DiskState {
         }
     }
 
-    /// Marks the sync that has just started as blocking.
-    pub(super) fn block_on(&mut self, ticket: u64) {
-        self.blocking.push_back(Blocking { ticket, changes: self.names.changes, undo: Vec::new() });
+    /// Records that the process goes on ahead of this sync. Returns false if it is already ahead of a later one, which covers it.
+    pub(super) fn block_on(&mut self, ticket: u64) -> bool {
+        let is_latest = self.blocking.back().is_none_or(|last| last.ticket < ticket);
+        if is_latest {
+            self.blocking.push_back(Blocking { ticket, changes: self.names.changes, next_ticket: self.next_ticket, undo: Vec::new() });
+        }
+        is_latest
     }
 
     /// If this completed sync is the oldest blocking one, makes the changes that followed it final and returns true.
@@ -55,7 +59,7 @@ impl DiskState {
 
     /// Reverts everything that followed the start of the oldest blocking sync. That sync itself stays in flight.
     pub(crate) fn revert_to_blocking_sync(&mut self, queue: &mut Queue) {
-        let Some(&Blocking { ticket, changes, .. }) = self.blocking.front() else { return };
+        let Some(&Blocking { next_ticket, changes, .. }) = self.blocking.front() else { return };
         for (inode, undo) in self.blocking.drain(..).flat_map(|blocking| blocking.undo).rev() {
             // A file that has lost its last name and handle may be gone already.
             if let Some(inode) = self.inodes.get_mut(&inode) {
@@ -63,10 +67,9 @@ impl DiskState {
             }
         }
         self.names.revert_to(changes);
-        for key in self.syncs.split_off(&(ticket + 1)).into_values().filter_map(|sync| sync.due) {
+        for key in self.syncs.split_off(&next_ticket).into_values().filter_map(|sync| sync.due) {
             queue.cancel(key);
         }
-        let sync = &self.syncs[&ticket];
-        self.free_at = sync.began + sync.max_duration();
+        self.free_at = self.syncs.values().map(|sync| sync.began + sync.max_duration()).max().unwrap_or(self.free_at);
     }
 }

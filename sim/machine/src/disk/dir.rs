@@ -2,7 +2,7 @@
 
 use super::{
     DiskState, SyncTarget,
-    handle::{SimDisk, on_disk, sync, sync_now},
+    handle::{BlockingSync, SimDisk, on_disk, sync},
 };
 use crate::process::Process;
 use squall_env::LocalInstant;
@@ -28,12 +28,12 @@ impl SimDir {
         syncing.await
     }
 
-    /// Like [`SimDir::sync`], but blocking: see [`SimFile::sync_now`](super::SimFile::sync_now).
+    /// Starts a sync for code that cannot await.
     ///
     /// # Errors
-    /// If a fault makes the sync fail.
-    pub fn sync_now(&self) -> io::Result<LocalInstant> {
-        sync_now(&self.process, |disk| self.target(disk))
+    /// If the process is dead.
+    pub fn start_sync(&self) -> io::Result<BlockingSync> {
+        BlockingSync::start(&self.process, |disk| self.target(disk))
     }
 }
 
@@ -68,6 +68,6 @@ impl SimDisk {
     /// # Errors
     /// `NotFound`, or if a fault makes the sync fail.
     pub fn sync_dir_now(&self, dir: &str) -> io::Result<LocalInstant> {
-        self.open_dir(dir)?.sync_now()
+        self.open_dir(dir)?.start_sync()?.finish()
     }
 }

@@ -78,15 +78,20 @@ impl SimDisk {
 }
 
 impl SimFile {
-    /// Like [`File::sync_data`], for code that cannot await. Returns at once, with the time at which the sync will complete.
+    /// Starts a sync for code that cannot await.
     ///
-    /// Until then, whatever the process sends is held back. If it is killed or loses power first, that output and its later
-    /// changes to the disk are discarded, as if it had died inside this call.
+    /// # Errors
+    /// If the process is dead.
+    pub fn start_sync(&self) -> io::Result<BlockingSync> {
+        BlockingSync::start(&self.process, |disk| disk.file_target(self.inode))
+    }
+
+    /// Starts a sync and calls [`BlockingSync::finish`] at once. Returns the time at which the sync will complete.
     ///
     /// # Errors
     /// If a fault makes the sync fail.
     pub fn sync_now(&self) -> io::Result<LocalInstant> {
-        sync_now(&self.process, |disk| disk.file_target(self.inode))
+        self.start_sync()?.finish()
     }
 }
 
@@ -103,19 +108,49 @@ fn sync_begins(state: &mut State, now: SimTime, host: usize, target: impl FnOnce
     (ticket, at)
 }
 
-pub(super) fn sync_now(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<LocalInstant> {
-    on_disk(process, |now, state, host| {
-        let (ticket, at) = sync_begins(state, now, host, target);
-        state.traffic().hold_output(host, ticket);
-        let disk = &mut state.hosts[host].disk;
-        disk.book_sync(&mut state.queue, host, ticket, at);
-        disk.block_on(ticket);
-        let failed = disk.syncs[&ticket].fails.clone();
-        let host = &mut state.hosts[host];
-        host.was_failed |= failed.is_some();
-        let clock = &host.clock;
-        failed.map_or(Ok(clock.local(at)), |(_, errno)| Err(io::Error::from_raw_os_error(errno.number())))
-    })
+/// A sync that blocks the calling thread. The caller waits until [`BlockingSync::completes_at`] if it can, and then finishes it.
+#[must_use = "the sync's result comes from `finish`"]
+pub struct BlockingSync {
+    process: Arc<Process>,
+    ticket: u64,
+    completes_at: LocalInstant,
+}
+
+impl BlockingSync {
+    pub(super) fn start(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<BlockingSync> {
+        on_disk(process, |now, state, host| {
+            let (ticket, at) = sync_begins(state, now, host, target);
+            state.hosts[host].disk.book_sync(&mut state.queue, host, ticket, at);
+            Ok(BlockingSync { process: process.clone(), ticket, completes_at: state.hosts[host].clock.local(at) })
+        })
+    }
+
+    /// When the sync is expected to complete, by the host's clock.
+    pub fn completes_at(&self) -> LocalInstant {
+        self.completes_at
+    }
+
+    /// Lets the caller continue as if the sync had completed, and returns [`BlockingSync::completes_at`].
+    ///
+    /// While the sync is still in flight, whatever the process sends is held back. If the process is killed or loses power first,
+    /// that output and its further changes to the disk are discarded, as if it had died inside the sync.
+    ///
+    /// # Errors
+    /// If a fault makes the sync fail, or the process is dead.
+    pub fn finish(self) -> io::Result<LocalInstant> {
+        on_disk(&self.process, |_, state, host| {
+            let disk = &mut state.hosts[host].disk;
+            let sync = disk.syncs.get(&self.ticket).ok_or_else(|| io::Error::other("the disk was replaced"))?;
+            let errno = sync.fails.as_ref().map(|(_, errno)| errno.number());
+            if sync.done {
+                disk.syncs.remove(&self.ticket);
+            } else if disk.block_on(self.ticket) {
+                state.traffic().hold_output(host, self.ticket);
+            }
+            state.hosts[host].was_failed |= errno.is_some();
+            errno.map_or(Ok(self.completes_at), |errno| Err(io::Error::from_raw_os_error(errno)))
+        })
+    }
 }
 
 impl Drop for SimFile {

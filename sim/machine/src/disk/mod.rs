@@ -22,7 +22,7 @@ mod names;
 mod shown;
 
 pub use dir::SimDir;
-pub use handle::{SimDisk, SimFile};
+pub use handle::{BlockingSync, SimDisk, SimFile};
 
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::{Inode, Undo};
@@ -85,8 +85,9 @@ impl Sync {
 /// A blocking sync in flight, and what the process did to the disk after starting it.
 struct Blocking {
     ticket: u64,
-    /// The number of name changes when the sync began.
+    /// The number of name changes, and the next ticket, when the process went on ahead of the sync.
     changes: u64,
+    next_ticket: u64,
     /// How to revert each later change to a file, oldest first.
     undo: Vec<(u64, Undo)>,
 }

@@ -305,7 +305,7 @@ mod tests {
                     0 => names.synced(names.current.dir(dir).unwrap(), names.changes),
                     _ if names.current.get(&target).is_ok() => {}
                     1 => names.create_dir(&target).unwrap(),
-                    _ => renames += usize::from(names.rename(draws.pick(&paths), &target).is_ok()),
+                    _ => renames += usize::from(names.rename(draws.pick(&paths).as_str(), &target).is_ok()),
                 }
             }
             let before = names.current.paths();
