@@ -44,3 +44,27 @@ async fn files_and_directories() {
     conformance::files_read_what_was_written::<TokioEnv>(disk.clone()).await;
     conformance::directories_list_what_is_there::<TokioEnv>(disk).await;
 }
+
+#[tokio::test]
+async fn a_user_timeout_reaches_the_kernel() {
+    use squall_env::{Listener, Net};
+    let listener = RealNet.listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
+    let stream = RealNet.connect(listener.local_addr()).await.unwrap();
+    for timeout in [Some(std::time::Duration::from_secs(20)), None] {
+        RealNet::set_user_timeout(&stream, timeout).unwrap();
+        assert_eq!(socket2::SockRef::from(&stream).tcp_user_timeout().unwrap(), timeout);
+    }
+}
+
+#[tokio::test]
+async fn a_mapping_is_unaffected_by_other_writers() {
+    use squall_env::{Disk, File, OpenMode};
+    let dir = tempfile::tempdir().unwrap();
+    let disk = RealDisk::open(dir.path()).unwrap();
+    std::fs::write(dir.path().join("file"), [7; 10_000]).unwrap();
+    let mapped = disk.open("file", OpenMode::Existing).await.unwrap().map().await.unwrap().expect("a mapping");
+    std::fs::write(dir.path().join("file"), "short").unwrap();
+    mapped.give_back();
+    assert_eq!(mapped.bytes, [7; 10_000][..]);
+    assert_eq!(disk.list("").await.unwrap(), ["file", "lock"]);
+}

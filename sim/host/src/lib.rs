@@ -61,6 +61,8 @@ pub mod task;
 #[cfg(madsim)]
 pub mod tokio_fs;
 
+pub mod tcp;
+
 #[cfg(madsim)]
 pub use bell::outside;
 #[cfg(madsim)]

@@ -1,15 +1,17 @@
-//! `tokio::net` over the simulated machine's network. Hosts have names (`n1`, `c1`); 0.0.0.0 and 127.0.0.1 are the host itself.
+//! `tokio::net` over the simulated machine's network. Hosts have names (`n1`, `c1`), and each has its own loopback addresses.
 
-use crate::bell::{outside, poll_outside};
+use crate::{
+    bell::{outside, poll_outside},
+    inside::on_machine,
+};
 use squall_env::{Listener as _, Net as _};
 use squall_machine::{SimListener, SimNet, SimStream};
 use std::{
-    fmt,
-    future::poll_fn,
-    io,
-    net::{IpAddr, SocketAddr},
+    fmt, io,
+    net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, SocketAddrV6},
     pin::Pin,
-    task::{Context, Poll},
+    sync::{Arc, Mutex, PoisonError},
+    task::{Context, Poll, Waker},
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -20,6 +22,18 @@ pub trait ToSocketAddrs {
 }
 
 impl ToSocketAddrs for SocketAddr {
+    fn written(&self) -> String {
+        self.to_string()
+    }
+}
+
+impl ToSocketAddrs for SocketAddrV4 {
+    fn written(&self) -> String {
+        self.to_string()
+    }
+}
+
+impl ToSocketAddrs for SocketAddrV6 {
     fn written(&self) -> String {
         self.to_string()
     }
@@ -71,9 +85,8 @@ fn resolve(written: &str) -> io::Result<SocketAddr> {
     let net = SimNet::current();
     let known = name.trim_matches(['[', ']']).parse::<IpAddr>().ok();
     let ip = match known {
-        Some(ip) if ip.is_loopback() => net.ip(),
         Some(ip) => ip,
-        None if name == "localhost" => net.ip(),
+        None if name == "localhost" => Ipv4Addr::LOCALHOST.into(),
         None => net.resolve(name).ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no host is called {name}")))?,
     };
     Ok(SocketAddr::new(ip, port))
@@ -89,7 +102,7 @@ impl fmt::Debug for TcpListener {
 }
 
 impl TcpListener {
-    /// Binds and listens.
+    /// Binds and listens. Port 0 selects a free port.
     ///
     /// # Errors
     /// `AddrInUse`; `AddrNotAvailable` where the address is another host's; `Unsupported` outside of a simulation, where only clients are.
@@ -97,23 +110,19 @@ impl TcpListener {
         if !is_simulated() {
             return Err(io::Error::new(io::ErrorKind::Unsupported, "a client of a cluster that really runs does not listen"));
         }
-        let net = SimNet::current();
-        let mut addr = resolve(&addr.written())?;
-        if addr.ip().is_unspecified() {
-            addr.set_ip(net.ip());
-        }
-        outside(net.listen(addr)).await.map(TcpListener)
+        let addr = resolve(&addr.written())?;
+        outside(SimNet::current().listen(addr)).await.map(TcpListener)
     }
 
-    /// The next connection, and who made it.
+    /// Returns the next connection and its peer's address. Any number of tasks may wait here at once.
     ///
     /// # Errors
     /// As the machine's network has them.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
-        poll_fn(|cx| self.poll_accept(cx)).await
+        outside(self.0.accept_shared()).await.map(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
     }
 
-    /// The same, polled.
+    /// Polls for the next connection. As in tokio, only the most recent caller is woken.
     ///
     /// # Errors
     /// As the machine's network has them.
@@ -134,6 +143,28 @@ impl TcpListener {
     }
 }
 
+#[cfg(feature = "axum")]
+impl axum::serve::Listener for TcpListener {
+    type Io = TcpStream;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (TcpStream, SocketAddr) {
+        TcpListener::accept(self).await.expect("a simulated accept does not fail")
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.addr())
+    }
+}
+
+/// The halves of a split [`TcpStream`], under the names that they have in tokio.
+pub mod tcp {
+    /// The reading half from [`TcpStream::into_split`](super::TcpStream::into_split).
+    pub type OwnedReadHalf = tokio::io::ReadHalf<super::TcpStream>;
+    /// The writing half from [`TcpStream::into_split`](super::TcpStream::into_split). Dropping it shuts down the writing side.
+    pub type OwnedWriteHalf = tokio::io::WriteHalf<super::TcpStream>;
+}
+
 /// One end of a connection.
 pub struct TcpStream(End);
 
@@ -141,6 +172,35 @@ enum End {
     Simulated(SimStream),
     /// Of a client of a cluster that really runs.
     Real(tokio::net::TcpStream),
+    /// Inside a half from [`TcpStream::into_split`], where only reading and writing can reach it.
+    Half(Half),
+}
+
+/// The socket behind a [`TcpStream`].
+pub(crate) enum Socket<'s> {
+    Simulated(&'s SimStream),
+    Real(&'s tokio::net::TcpStream),
+}
+
+/// One of the two owners of a split stream.
+struct Half {
+    stream: Arc<Mutex<TcpStream>>,
+    is_writer: bool,
+}
+
+impl Half {
+    fn with<T>(&self, act: impl FnOnce(Pin<&mut TcpStream>) -> T) -> T {
+        act(Pin::new(&mut self.stream.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+}
+
+impl Drop for Half {
+    fn drop(&mut self) {
+        if self.is_writer {
+            // A shutdown never waits, and tokio ignores its error here too.
+            let _ = self.with(|stream| stream.poll_shutdown(&mut Context::from_waker(Waker::noop())));
+        }
+    }
 }
 
 impl fmt::Debug for TcpStream {
@@ -150,7 +210,7 @@ impl fmt::Debug for TcpStream {
 }
 
 impl TcpStream {
-    /// Connects. Without a deadline it waits for as long as nobody answers. Outside of a simulation it is tokio's own.
+    /// Connects. Without a response it fails with `TimedOut` after 127 s. Outside of a simulation it is tokio's own.
     ///
     /// # Errors
     /// `ConnectionRefused` where nothing listens; `NotFound` where no host has that name.
@@ -162,87 +222,97 @@ impl TcpStream {
         outside(SimNet::current().connect(addr)).await.map(|stream| TcpStream(End::Simulated(stream)))
     }
 
-    /// This end's address.
+    pub(crate) fn socket(&self) -> Socket<'_> {
+        match &self.0 {
+            End::Simulated(stream) => Socket::Simulated(stream),
+            End::Real(stream) => Socket::Real(stream),
+            End::Half(_) => unreachable!("tokio's halves do not expose their stream"),
+        }
+    }
+
+    /// The address of this end.
     ///
     /// # Errors
-    /// `NotConnected`, once the connection is gone.
+    /// None in a simulation.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            End::Simulated(stream) => stream.addrs().map(|(this, _)| this),
-            End::Real(stream) => stream.local_addr(),
+        match self.socket() {
+            Socket::Simulated(stream) => Ok(stream.local_addr()),
+            Socket::Real(stream) => stream.local_addr(),
         }
     }
 
-    /// The other end's.
+    /// The address of the peer.
     ///
     /// # Errors
-    /// `NotConnected`, once the connection is gone.
+    /// `NotConnected`, once the connection has been reset or has timed out.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
-            End::Simulated(stream) => stream.addrs().map(|(_, other)| other),
-            End::Real(stream) => stream.peer_addr(),
+        match self.socket() {
+            Socket::Simulated(stream) => on_machine(|| stream.addrs()).map(|(_, peer)| peer),
+            Socket::Real(stream) => stream.peer_addr(),
         }
     }
 
-    /// Nothing waits to be sent with more: the machine sends at once.
+    /// Sets `TCP_NODELAY`. The simulated network has no Nagle delay, so it always behaves as if this were set.
     ///
     /// # Errors
     /// None in a simulation.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
-        match &self.0 {
-            End::Simulated(_) => Ok(()),
-            End::Real(stream) => stream.set_nodelay(nodelay),
+        match self.socket() {
+            Socket::Simulated(_) => Ok(()),
+            Socket::Real(stream) => stream.set_nodelay(nodelay),
         }
     }
 
-    /// A half to read from, and one to write to.
-    pub fn into_split(self) -> (tokio::io::ReadHalf<TcpStream>, tokio::io::WriteHalf<TcpStream>) {
+    /// Splits the stream into halves that borrow it. Dropping them has no effect on the connection.
+    pub fn split(&mut self) -> (tokio::io::ReadHalf<&mut TcpStream>, tokio::io::WriteHalf<&mut TcpStream>) {
         tokio::io::split(self)
     }
+
+    /// Splits the stream into owned halves. Dropping the writing half sends FIN, and dropping both closes the socket.
+    /// The halves cannot be joined again.
+    pub fn into_split(self) -> (tokio::io::ReadHalf<TcpStream>, tokio::io::WriteHalf<TcpStream>) {
+        // Each of tokio's generic halves is the only owner of its `Half`, so that its drop can be observed.
+        let stream = Arc::new(Mutex::new(self));
+        let half = |is_writer| tokio::io::split(TcpStream(End::Half(Half { stream: stream.clone(), is_writer })));
+        (half(false).0, half(true).1)
+    }
+}
+
+/// Calls a `poll_*` method on whatever is behind a stream.
+macro_rules! delegate {
+    ($this:ident.$method:ident($cx:ident $(, $argument:ident)?)) => {
+        match &mut $this.0 {
+            End::Simulated(stream) => poll_outside($cx, |cx| Pin::new(stream).$method(cx $(, $argument)?)),
+            End::Real(stream) => Pin::new(stream).$method($cx $(, $argument)?),
+            End::Half(half) => half.with(|stream| stream.$method($cx $(, $argument)?)),
+        }
+    };
 }
 
 impl AsyncRead for TcpStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, to: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        match &mut self.0 {
-            End::Simulated(stream) => poll_outside(cx, |cx| Pin::new(stream).poll_read(cx, to)),
-            End::Real(stream) => Pin::new(stream).poll_read(cx, to),
-        }
+        delegate!(self.poll_read(cx, to))
     }
 }
 
 impl AsyncWrite for TcpStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
-        match &mut self.0 {
-            End::Simulated(stream) => poll_outside(cx, |cx| Pin::new(stream).poll_write(cx, from)),
-            End::Real(stream) => Pin::new(stream).poll_write(cx, from),
-        }
+        delegate!(self.poll_write(cx, from))
     }
 
     fn poll_write_vectored(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
-        match &mut self.0 {
-            End::Simulated(stream) => poll_outside(cx, |cx| Pin::new(stream).poll_write_vectored(cx, from)),
-            End::Real(stream) => Pin::new(stream).poll_write_vectored(cx, from),
-        }
+        delegate!(self.poll_write_vectored(cx, from))
     }
 
     fn is_write_vectored(&self) -> bool {
-        match &self.0 {
-            End::Simulated(stream) => stream.is_write_vectored(),
-            End::Real(stream) => stream.is_write_vectored(),
-        }
+        true
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &mut self.0 {
-            End::Simulated(stream) => poll_outside(cx, |cx| Pin::new(stream).poll_flush(cx)),
-            End::Real(stream) => Pin::new(stream).poll_flush(cx),
-        }
+        delegate!(self.poll_flush(cx))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &mut self.0 {
-            End::Simulated(stream) => poll_outside(cx, |cx| Pin::new(stream).poll_shutdown(cx)),
-            End::Real(stream) => Pin::new(stream).poll_shutdown(cx),
-        }
+        delegate!(self.poll_shutdown(cx))
     }
 }

@@ -10,7 +10,7 @@ use crate::{
 use rand_chacha::ChaCha8Rng;
 use squall_env::{Bug, Disk, Env, Failpoint, File, Listener, LocalInstant, Net, OpenMode, WallTime, real::TokioEnv};
 use squall_machine::{SimDisk, SimEnv, SimFile};
-use std::{future::Future, io, net::SocketAddr, pin::Pin};
+use std::{future::Future, io, net::SocketAddr, pin::Pin, time::Duration};
 
 /// The marker of a tokio runtime inside a node. Of a client of a cluster that really runs, it is [`TokioEnv`].
 #[derive(Clone, Copy, Debug)]
@@ -75,6 +75,10 @@ impl Net for HostNet {
 
     async fn connect(&self, addr: SocketAddr) -> io::Result<TcpStream> {
         TcpStream::connect(addr).await
+    }
+
+    fn set_user_timeout(stream: &TcpStream, timeout: Option<Duration>) -> io::Result<()> {
+        crate::tcp::set_user_timeout(stream, timeout)
     }
 }
 

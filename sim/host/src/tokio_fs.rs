@@ -2,7 +2,7 @@
 
 use crate::{bell::outside, fs};
 pub use fs::Metadata;
-use squall_env::{Disk as _, File as _};
+use squall_env::File as _;
 use std::{
     io::{self, Read, Seek, SeekFrom, Write},
     path::Path,
@@ -15,12 +15,11 @@ use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 #[derive(Debug)]
 pub struct File {
     inner: fs::File,
-    sought: u64,
 }
 
 impl From<fs::File> for File {
     fn from(inner: fs::File) -> File {
-        File { inner, sought: 0 }
+        File { inner }
     }
 }
 
@@ -41,6 +40,19 @@ impl File {
         fs::File::create(path).map(File::from)
     }
 
+    /// Converts a file from [`fs`].
+    pub fn from_std(file: fs::File) -> File {
+        File::from(file)
+    }
+
+    /// Returns another handle that shares this one's position.
+    ///
+    /// # Errors
+    /// None.
+    pub async fn try_clone(&self) -> io::Result<File> {
+        self.inner.try_clone().map(File::from)
+    }
+
     /// Cuts it, or extends it with zeros.
     ///
     /// # Errors
@@ -54,9 +66,9 @@ impl File {
     /// # Errors
     /// Where a fault makes it fail.
     pub async fn sync_data(&self) -> io::Result<()> {
-        match self.inner.parts() {
-            Ok(file) => outside(file.sync_data()).await,
-            Err((disk, name)) => outside(disk.sync_dir(name)).await,
+        match self.inner.what() {
+            fs::What::File(file) => outside(file.sync_data()).await,
+            fs::What::Dir(dir) => outside(dir.sync()).await,
         }
     }
 
@@ -106,12 +118,11 @@ impl AsyncWrite for File {
 
 impl AsyncSeek for File {
     fn start_seek(mut self: Pin<&mut Self>, to: SeekFrom) -> io::Result<()> {
-        self.sought = self.inner.seek(to)?;
-        Ok(())
+        self.inner.seek(to).map(drop)
     }
 
-    fn poll_complete(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<io::Result<u64>> {
-        Poll::Ready(Ok(self.sought))
+    fn poll_complete(mut self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<io::Result<u64>> {
+        Poll::Ready(self.inner.stream_position())
     }
 }
 
@@ -159,7 +170,13 @@ as_of_std! {
     create_dir_all(path) -> ();
     /// Makes a directory.
     create_dir(path) -> ();
-    /// Renames a file; what has that name is replaced.
+    /// Removes an empty directory.
+    remove_dir(path) -> ();
+    /// Removes a directory and everything in it.
+    remove_dir_all(path) -> ();
+    /// Copies a file's contents, and returns their length.
+    copy(from, to) -> u64;
+    /// Renames a file or a directory.
     rename(from, to) -> ();
     /// Unlinks a file.
     remove_file(path) -> ();

@@ -1,8 +1,11 @@
 //! tonic's own transport over the simulated machine's network: the same lines for each version of tonic that a service may have.
 
 macro_rules! transport {
-    ($tonic:ident) => {
-        use crate::net::{TcpListener, TcpStream};
+    ($tonic:ident, $keepalive_of:ident) => {
+        use crate::{
+            net::{TcpListener, TcpStream},
+            tcp::{Keepalive, set_keepalive},
+        };
         use hyper_util::rt::TokioIo;
         use std::{error::Error, future::Future, io, net::SocketAddr};
         use $tonic::transport::{
@@ -18,14 +21,20 @@ macro_rules! transport {
             }
         }
 
-        async fn connect_to(uri: Uri) -> io::Result<TokioIo<TcpStream>> {
-            let addr = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(80));
-            Ok(TokioIo::new(TcpStream::connect(addr).await?))
+        async fn connect_to(uri: Uri, keepalive: Option<Keepalive>) -> io::Result<TokioIo<TcpStream>> {
+            let default_port = if uri.scheme_str() == Some("https") { 443 } else { 80 };
+            let stream = TcpStream::connect((uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(default_port))).await?;
+            // tonic also ignores invalid settings, which leave keepalive enabled with the kernel's defaults.
+            if keepalive.is_some() && set_keepalive(&stream, keepalive).is_err() {
+                set_keepalive(&stream, Some(Keepalive::default()))?;
+            }
+            Ok(TokioIo::new(stream))
         }
 
         /// Connects when it is first used, as [`Endpoint::connect_lazy`] does.
         pub fn connect_lazy(endpoint: Endpoint) -> Channel {
-            endpoint.connect_with_connector_lazy(tower::service_fn(connect_to))
+            let keepalive = $keepalive_of(&endpoint);
+            endpoint.connect_with_connector_lazy(tower::service_fn(move |uri| connect_to(uri, keepalive)))
         }
 
         /// Connects, as [`Endpoint::connect`] does.
@@ -33,7 +42,8 @@ macro_rules! transport {
         /// # Errors
         /// As tonic's.
         pub async fn connect(endpoint: Endpoint) -> Result<Channel, $tonic::transport::Error> {
-            endpoint.connect_with_connector(tower::service_fn(connect_to)).await
+            let keepalive = $keepalive_of(&endpoint);
+            endpoint.connect_with_connector(tower::service_fn(move |uri| connect_to(uri, keepalive))).await
         }
 
         /// Serves, as [`Router::serve`] does.

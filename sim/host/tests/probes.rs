@@ -203,7 +203,7 @@ fn connections_by_name_and_on_every_address() {
     let echoed = on_machine(7, |machine| async move {
         support::boot(&machine, 1, || async {
             let listener = net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
-            assert_eq!(listener.local_addr().unwrap().to_string(), "10.0.0.1:7000");
+            assert_eq!(listener.local_addr().unwrap().to_string(), "0.0.0.0:7000");
             loop {
                 let (stream, from) = listener.accept().await.unwrap();
                 assert!(from.ip().to_string().starts_with("10.0.0.2"));
@@ -353,6 +353,7 @@ fn what_was_not_synced_is_lost_with_the_power() {
     let (synced, not, named) = on_machine(7, |machine| async move {
         support::result_of(&machine, 1, || async {
             fs::create_dir_all("d").unwrap();
+            fs::File::open(".").unwrap().sync_all().unwrap();
             fs::write("d/synced", "kept").unwrap();
             fs::File::open("d/synced").unwrap().sync_all().unwrap();
             tokio_fs::File::open("d").await.unwrap().sync_all().await.unwrap();

@@ -24,15 +24,30 @@ pub(super) fn disk() -> io::Result<SimDisk> {
     SimDisk::try_current().ok_or_else(|| io::Error::other("no node runs here, so there is no disk"))
 }
 
-/// The machine's name of a path.
-pub(super) fn name(path: impl AsRef<Path>) -> String {
+/// The path on the simulated disk, without `.`, `..` or a leading slash.
+///
+/// As on Linux, the empty path does not exist, and whatever precedes `..` or a trailing slash must be a directory.
+pub(super) fn name(path: impl AsRef<Path>) -> io::Result<String> {
+    let path = path.as_ref();
+    if path.as_os_str().is_empty() {
+        return Err(io::Error::new(io::ErrorKind::NotFound, "the path is empty; the current directory is \".\""));
+    }
     let mut parts: Vec<String> = vec![];
-    for part in path.as_ref().components() {
+    for part in path.components() {
         match part {
             Component::Normal(part) => parts.push(part.to_string_lossy().into_owned()),
-            Component::ParentDir => _ = parts.pop(),
+            Component::ParentDir => {
+                disk()?.open_dir(&parts.join("/"))?;
+                parts.pop();
+            }
             Component::Prefix(_) | Component::RootDir | Component::CurDir => {}
         }
     }
-    parts.join("/")
+    let name = parts.join("/");
+    if path.as_os_str().as_encoded_bytes().ends_with(b"/")
+        && disk()?.open_dir(&name).is_err_and(|e| e.kind() == io::ErrorKind::NotADirectory)
+    {
+        return Err(io::Error::new(io::ErrorKind::NotADirectory, format!("{name} is not a directory")));
+    }
+    Ok(name)
 }

@@ -1,14 +1,21 @@
 //! Open files and directories.
 
-use super::disk::{at_once, disk, name};
-use crate::{inside::As, runtime::blocks_until};
+use super::{
+    disk::{at_once, disk, name},
+    metadata::Metadata,
+};
+use crate::{inside::on_machine, runtime::blocks_until};
 use squall_env::{Disk, File as _, OpenMode};
-use squall_machine::{SimDisk, SimFile};
+use squall_machine::{SimDir, SimFile};
 use std::{
     fmt,
     io::{self, Read, Seek, SeekFrom, Write},
+    os::unix::fs::FileExt,
     path::Path,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 /// What a file is to be opened for.
@@ -81,56 +88,62 @@ impl OpenOptions {
     /// Opens a file, or to read a directory.
     ///
     /// # Errors
-    /// `NotFound`, `AlreadyExists`, `InvalidInput` where nothing is allowed.
+    /// `NotFound`, `AlreadyExists`, `IsADirectory`, or `InvalidInput` for a combination of options that std rejects.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        if !(self.wanted.read || self.wanted.write || self.wanted.append) {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "to be opened to read, to write or to append"));
+        let Wanted { read, write, append, truncate, create, create_new } = self.wanted;
+        let writes = write || append;
+        let invalid = |message| Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+        if !writes && (truncate || create || create_new) {
+            return invalid("creating or truncating a file requires write or append access");
         }
-        let (disk, name) = (disk()?, name(path));
-        let writes = self.wanted.write || self.wanted.append;
-        let is_dir = matches!(disk.look_up(&name), Ok(None));
-        if is_dir && writes {
-            return Err(io::ErrorKind::IsADirectory.into());
+        if !writes && !read {
+            return invalid("must specify at least one of read, write, or append access");
         }
-        let what = if is_dir {
-            What::Dir(disk, name)
-        } else {
-            let mode = match (self.wanted.create_new, self.wanted.create) {
-                (true, _) => OpenMode::New,
-                (false, true) => OpenMode::OrCreate,
-                (false, false) => OpenMode::Existing,
-            };
-            let file = at_once(disk.open(&name, mode))?;
-            if self.wanted.truncate && self.wanted.write {
-                at_once(file.truncate(0))?;
+        if append && truncate && !create_new {
+            return invalid("a file cannot be opened with both append and truncate");
+        }
+        let (disk, name) = (disk()?, name(path)?);
+        let what = match disk.open_dir(&name) {
+            Ok(dir) if !writes => What::Dir(dir),
+            _ => {
+                let mode = match (create_new, create) {
+                    (true, _) => OpenMode::New,
+                    (false, true) => OpenMode::OrCreate,
+                    (false, false) => OpenMode::Existing,
+                };
+                let file = at_once(disk.open(&name, mode))?;
+                if truncate {
+                    at_once(file.truncate(0))?;
+                }
+                What::File(file)
             }
-            What::File(file)
         };
-        Ok(File { what: Arc::new(what), reads: self.wanted.read, writes, appends: self.wanted.append, at: 0 })
+        Ok(File(Arc::new(Description { what, reads: read, writes, appends: append, position: AtomicU64::new(0) })))
     }
 }
 
-enum What {
+/// What an open [`File`] refers to.
+pub(crate) enum What {
     File(SimFile),
-    Dir(SimDisk, String),
+    Dir(SimDir),
 }
 
-/// The file of the machine, or a directory and its path.
-pub(crate) type Parts<'f> = Result<&'f SimFile, (&'f SimDisk, &'f str)>;
-
-/// An open file, or directory.
-pub struct File {
-    what: Arc<What>,
+/// An open file description, which all clones of a [`File`] share.
+struct Description {
+    what: What,
     reads: bool,
     writes: bool,
     appends: bool,
-    at: u64,
+    position: AtomicU64,
 }
+
+/// An open file or directory.
+pub struct File(Arc<Description>);
 
 // std's and tokio's files have it, so structs with a file derive it.
 impl fmt::Debug for File {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("File").field("at", &self.at).finish_non_exhaustive()
+        f.debug_struct("File").field("position", &self.position()).finish_non_exhaustive()
     }
 }
 
@@ -164,153 +177,152 @@ impl File {
         OpenOptions::new()
     }
 
-    fn file(&self) -> io::Result<&SimFile> {
-        match &*self.what {
+    pub(crate) fn what(&self) -> &What {
+        &self.0.what
+    }
+
+    fn position(&self) -> u64 {
+        self.0.position.load(Ordering::Relaxed)
+    }
+
+    fn set_position(&self, position: u64) {
+        self.0.position.store(position, Ordering::Relaxed);
+    }
+
+    /// The file, if it was opened with the access that `allowed` stands for.
+    fn file_if(&self, allowed: bool) -> io::Result<&SimFile> {
+        match self.what() {
+            _ if !allowed => Err(io::Error::from_raw_os_error(libc::EBADF)),
             What::File(file) => Ok(file),
-            What::Dir(..) => Err(io::ErrorKind::IsADirectory.into()),
+            What::Dir(_) => Err(io::Error::from_raw_os_error(libc::EISDIR)),
         }
     }
 
-    /// The file of the machine, or the directory.
-    pub(crate) fn parts(&self) -> Parts<'_> {
-        match &*self.what {
-            What::File(file) => Ok(file),
-            What::Dir(disk, name) => Err((disk, name)),
-        }
-    }
-
-    fn may(&self, allowed: bool) -> io::Result<&SimFile> {
-        // EBADF.
-        if allowed { self.file() } else { Err(io::Error::from_raw_os_error(9)) }
-    }
-
-    /// Cuts it, or extends it with zeros.
+    /// Truncates the file, or extends it with zeros. The position does not change.
     ///
     /// # Errors
-    /// Where it is not open to write, or a fault makes it fail.
+    /// If the file is not open for writing, or a fault makes the call fail.
     pub fn set_len(&self, len: u64) -> io::Result<()> {
-        at_once(self.may(self.writes)?.truncate(len))
+        if !self.0.writes || i64::try_from(len).is_err() {
+            return Err(io::Error::from_raw_os_error(libc::EINVAL));
+        }
+        at_once(self.file_if(true)?.truncate(len))
     }
 
-    /// What was written is durable after this; of a directory: its names.
+    /// Makes a file's contents or a directory's entries durable, and blocks the calling thread meanwhile. A power loss or a kill can
+    /// interrupt it.
     ///
     /// # Errors
-    /// Where a fault makes it fail.
+    /// If a fault makes the sync fail.
     pub fn sync_data(&self) -> io::Result<()> {
-        let done = {
-            let _as_machine = As::machine();
-            match &*self.what {
-                What::File(file) => file.sync_now(),
-                What::Dir(disk, name) => disk.sync_dir_now(name),
-            }?
-        };
-        blocks_until(done);
-        Ok(())
+        let sync = on_machine(|| match self.what() {
+            What::File(file) => file.start_sync(),
+            What::Dir(dir) => dir.start_sync(),
+        })?;
+        blocks_until(sync.completes_at());
+        on_machine(|| sync.finish()).map(drop)
     }
 
-    /// The same: the machine keeps a file's length with its data.
+    /// The same as [`File::sync_data`]: the simulated disk stores a file's length with its data.
     ///
     /// # Errors
-    /// Where a fault makes it fail.
+    /// If a fault makes the sync fail.
     pub fn sync_all(&self) -> io::Result<()> {
         self.sync_data()
     }
 
-    /// The same file, with the place where this one is.
+    /// Returns another handle that shares this one's position.
     ///
     /// # Errors
     /// None.
     pub fn try_clone(&self) -> io::Result<File> {
-        Ok(File { what: self.what.clone(), reads: self.reads, writes: self.writes, appends: self.appends, at: self.at })
+        Ok(File(self.0.clone()))
     }
 
-    /// What it is.
+    /// Returns the type and length.
     ///
     /// # Errors
     /// None.
     pub fn metadata(&self) -> io::Result<Metadata> {
-        match &*self.what {
+        match self.what() {
             What::File(file) => Ok(Metadata(Some(at_once(file.len())?))),
-            What::Dir(..) => Ok(Metadata(None)),
+            What::Dir(_) => Ok(Metadata(None)),
         }
     }
 
-    /// As `std::os::unix::fs::FileExt::read_at`.
+    /// Like [`FileExt::read_at`].
     ///
     /// # Errors
-    /// Where it is not open to read, or a fault makes it fail.
+    /// If the file is not open for reading, or a fault makes the call fail.
     pub fn read_at(&self, to: &mut [u8], at: u64) -> io::Result<usize> {
-        let data = at_once(self.may(self.reads)?.read_at(at, to.len()))?;
+        let data = at_once(self.file_if(self.0.reads)?.read_at(at, to.len()))?;
         to[..data.len()].copy_from_slice(&data);
         Ok(data.len())
     }
 
-    /// As `std::os::unix::fs::FileExt::write_at`.
+    /// Like [`FileExt::write_at`]. As on Linux, a file that was opened for appending ignores the offset.
     ///
     /// # Errors
-    /// Where it is not open to write, or a fault makes it fail.
+    /// If the file is not open for writing, or a fault makes the call fail.
     pub fn write_at(&self, from: &[u8], at: u64) -> io::Result<usize> {
-        let file = self.may(self.writes)?;
-        at_once(file.write_at(at, from.to_vec()))?;
-        Ok(from.len())
+        self.write_from(from, at).map(|_| from.len())
     }
-}
 
-impl Read for File {
-    fn read(&mut self, to: &mut [u8]) -> io::Result<usize> {
-        let read = self.read_at(to, self.at)?;
-        self.at += read as u64;
-        Ok(read)
-    }
-}
-
-impl Write for File {
-    fn write(&mut self, from: &[u8]) -> io::Result<usize> {
-        if self.appends {
-            let began = at_once(self.may(self.writes)?.append(from.to_vec()))?;
-            self.at = began + from.len() as u64;
-            return Ok(from.len());
+    /// Writes all of `data`, and returns the offset at which it was written.
+    fn write_from(&self, data: &[u8], at: u64) -> io::Result<u64> {
+        let file = self.file_if(self.0.writes)?;
+        if self.0.appends && !data.is_empty() {
+            return at_once(file.append(data.to_vec()));
         }
-        let written = self.write_at(from, self.at)?;
-        self.at += written as u64;
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
+        at_once(file.write_at(at, data.to_vec())).map(|()| at)
     }
 }
 
-impl Seek for File {
-    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        let place = match to {
-            SeekFrom::Start(at) => i128::from(at),
-            SeekFrom::Current(by) => i128::from(self.at) + i128::from(by),
-            SeekFrom::End(by) => i128::from(at_once(self.file()?.len())?) + i128::from(by),
-        };
-        self.at = u64::try_from(place).map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "before the beginning of the file"))?;
-        Ok(self.at)
+impl FileExt for File {
+    fn read_at(&self, to: &mut [u8], at: u64) -> io::Result<usize> {
+        File::read_at(self, to, at)
+    }
+
+    fn write_at(&self, from: &[u8], at: u64) -> io::Result<usize> {
+        File::write_at(self, from, at)
     }
 }
 
-/// What a name stands for.
-#[derive(Clone, Copy, Debug)]
-pub struct Metadata(pub(super) Option<u64>);
+/// Implements the I/O traits, which std has for both `File` and `&File`.
+macro_rules! io_traits {
+    ($($file:ty),*) => {$(
+        impl Read for $file {
+            fn read(&mut self, to: &mut [u8]) -> io::Result<usize> {
+                let read = File::read_at(self, to, self.position())?;
+                self.set_position(self.position() + read as u64);
+                Ok(read)
+            }
+        }
 
-impl Metadata {
-    /// In bytes; 0 of a directory.
-    #[allow(clippy::len_without_is_empty, reason = "as std::fs::Metadata")]
-    pub fn len(&self) -> u64 {
-        self.0.unwrap_or(0)
-    }
+        impl Write for $file {
+            fn write(&mut self, from: &[u8]) -> io::Result<usize> {
+                self.set_position(self.write_from(from, self.position())? + from.len() as u64);
+                Ok(from.len())
+            }
 
-    /// Whether it is a file.
-    pub fn is_file(&self) -> bool {
-        self.0.is_some()
-    }
+            fn flush(&mut self) -> io::Result<()> {
+                Ok(())
+            }
+        }
 
-    /// Whether it is a directory.
-    pub fn is_dir(&self) -> bool {
-        self.0.is_none()
-    }
+        impl Seek for $file {
+            fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+                let position = match to {
+                    SeekFrom::Start(at) => Some(at),
+                    SeekFrom::Current(by) => self.position().checked_add_signed(by),
+                    SeekFrom::End(by) => self.metadata()?.len().checked_add_signed(by),
+                };
+                let position = position.filter(|at| i64::try_from(*at).is_ok()).ok_or(io::Error::from_raw_os_error(libc::EINVAL))?;
+                self.set_position(position);
+                Ok(position)
+            }
+        }
+    )*};
 }
+
+io_traits!(File, &File);

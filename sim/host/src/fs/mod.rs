@@ -6,10 +6,12 @@
 
 mod disk;
 mod file;
+mod metadata;
 
 use disk::{at_once, disk, name};
-pub(crate) use file::open_options;
-pub use file::{File, Metadata, OpenOptions};
+pub use file::{File, OpenOptions};
+pub(crate) use file::{What, open_options};
+pub use metadata::Metadata;
 use squall_env::Disk;
 use std::{
     io::{self, Read, Write},
@@ -21,7 +23,7 @@ use std::{
 /// # Errors
 /// `NotFound`.
 pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
-    disk()?.look_up(&name(path)).map(Metadata)
+    disk()?.look_up(&name(path)?).map(Metadata)
 }
 
 /// Whether there is something of this name.
@@ -62,33 +64,70 @@ pub fn write(path: impl AsRef<Path>, data: impl AsRef<[u8]>) -> io::Result<()> {
     File::create(path)?.write_all(data.as_ref())
 }
 
-/// Makes a directory and those above it.
+/// Copies a file's contents, and returns their length. The copy is not durable yet.
 ///
 /// # Errors
-/// None today.
-pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    at_once(disk()?.create_dir(&name(path)))
-}
-
-/// Makes a directory.
-///
-/// # Errors
-/// `AlreadyExists`; `NotFound` without the one above it.
-pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
-    let (disk, name) = (disk()?, name(path));
-    if disk.look_up(&name).is_ok() {
-        return Err(io::ErrorKind::AlreadyExists.into());
+/// As [`File::open`] and [`File::create`], or `InvalidInput` if `from` is a directory.
+pub fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
+    let mut source = File::open(from)?;
+    if source.metadata()?.is_dir() {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "the source path is not a regular file"));
     }
-    disk.read_dir(name.rsplit_once('/').map_or("", |(above, _)| above))?;
-    at_once(disk.create_dir(&name))
+    io::copy(&mut source, &mut File::create(to)?)
 }
 
-/// Renames a file; what has that name is replaced.
+/// Creates a directory and its missing parents. A power loss can lose each new directory until its parent is synced.
 ///
 /// # Errors
-/// `NotFound`.
+/// `AlreadyExists` or `NotADirectory` if a file is in the way.
+pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
+    let path = path.as_ref();
+    if path.as_os_str().is_empty() {
+        return Ok(());
+    }
+    let created = match (create_dir(path), path.parent()) {
+        (Err(e), Some(parent)) if e.kind() == io::ErrorKind::NotFound => create_dir_all(parent).and_then(|()| create_dir(path)),
+        (created, _) => created,
+    };
+    created.or_else(|e| if metadata(path).is_ok_and(|found| found.is_dir()) { Ok(()) } else { Err(e) })
+}
+
+/// Creates a directory. A power loss can lose it, with everything in it, until its parent is synced.
+///
+/// # Errors
+/// `AlreadyExists`, or `NotFound` or `NotADirectory` for its parent.
+pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
+    // Without a trailing slash, so that an existing file gives `AlreadyExists`.
+    disk()?.mkdir(&name(path.as_ref().components().as_path())?)
+}
+
+/// Removes an empty directory.
+///
+/// # Errors
+/// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
+pub fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
+    disk()?.rmdir(&name(path)?)
+}
+
+/// Removes a directory and everything in it. This is not atomic: a power loss can keep some of the removals.
+///
+/// # Errors
+/// `NotFound` or `NotADirectory`.
+pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
+    let dir = name(path)?;
+    for (entry, is_dir) in disk()?.read_dir(&dir)? {
+        let entry = format!("{dir}/{entry}");
+        if is_dir { remove_dir_all(entry) } else { remove_file(entry) }?;
+    }
+    disk()?.rmdir(&dir)
+}
+
+/// Renames a file or a directory. A file replaces a file, and a directory replaces an empty directory.
+///
+/// # Errors
+/// `NotFound`, `IsADirectory`, `NotADirectory`, `DirectoryNotEmpty`, or `InvalidInput` for moving a directory into itself.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    at_once(disk()?.rename(&name(from), &name(to)))
+    at_once(disk()?.rename(&name(from)?, &name(to)?))
 }
 
 /// Unlinks a file.
@@ -96,7 +135,7 @@ pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
 /// # Errors
 /// `NotFound`.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
-    at_once(disk()?.remove(&name(path)))
+    at_once(disk()?.remove(&name(path)?))
 }
 
 /// What is in a directory, in order of names.
@@ -105,7 +144,7 @@ pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
 /// `NotFound`.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<impl Iterator<Item = io::Result<DirEntry>>> {
     let dir = path.as_ref().to_path_buf();
-    let all = disk()?.read_dir(&name(&dir))?;
+    let all = disk()?.read_dir(&name(&dir)?)?;
     Ok(all.into_iter().map(move |(name, _)| Ok(DirEntry { path: dir.join(&name), name })))
 }
 

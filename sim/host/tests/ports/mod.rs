@@ -1,5 +1,7 @@
 //! The conformance suite of the ports on a node's own tokio runtime. `sim/env/tests/real.rs` and `sim/tests/tests/machine` run it elsewhere.
 
+mod linux;
+
 use crate::support::{n, on_machine, on_node, result_of};
 use squall_env::conformance::{self, NetBed};
 use squall_host::ports::{HostDisk, HostEnv, HostNet};
