@@ -105,6 +105,10 @@ impl Log {
     /// That of a directory.
     pub fn open(dir: &Path) -> io::Result<Log> {
         fs::create_dir_all(dir)?;
+        // A new directory survives a power loss only once its parent is synced. An earlier start may have died before doing that.
+        for parent in dir.ancestors().skip(1) {
+            File::open(Path::new(".").join(parent))?.sync_all()?;
+        }
         let path = dir.join("log");
         let file = File::create(dir.join("log.new"))?;
         let mut held = Held { file, vote: None, purged: None, committed: None, entries: BTreeMap::new() };
