@@ -202,21 +202,53 @@ mod tests {
         assert_eq!(told(&dialogue), expected);
     }
 
-    #[test]
-    fn whatever_comes_is_no_reason_to_panic() {
-        let mut draws = squall_history::stream(7, "garbage");
-        let (client, server) = call();
-        for _ in 0..5_000 {
-            let mut dialogue = Dialogue::default();
-            for (by, bytes) in [(End::Client, &client), (End::Server, &server)] {
-                let mut bytes = bytes.clone();
-                for _ in 0..draws.in_range(1..=6) {
-                    let at = draws.in_range(0..=bytes.len() as u64 - 1) as usize;
-                    bytes[at] = draws.in_range(0..=255) as u8;
-                }
-                dialogue.sent(SimTime(1), by, &bytes);
-                dialogue.arrived(SimTime(2), by, bytes.len());
+    /// Flips, overwrites, inserts, removes or repeats bytes, one to four times.
+    fn mutated(bytes: &[u8], draws: &mut squall_history::SeededStream) -> Vec<u8> {
+        let mut bytes = bytes.to_vec();
+        for _ in 0..draws.in_range(1..=4) {
+            let at = draws.below(bytes.len() as u64) as usize;
+            let end = bytes.len().min(at + draws.in_range(1..=12) as usize);
+            match draws.below(6) {
+                0 => bytes[at] ^= 1 << draws.below(8),
+                1 => bytes[at] = draws.bits() as u8,
+                2 => bytes[at..end].fill(*draws.pick(&[0, 0x7f, 0x80, 0xff])),
+                3 => bytes.insert(at, draws.bits() as u8),
+                4 => _ = bytes.drain(at + 1..end),
+                _ => bytes.extend_from_within(at..end),
             }
         }
+        bytes
+    }
+
+    #[test]
+    fn mutated_connections_are_decoded_without_panic_however_they_are_split() {
+        let mut draws = squall_history::stream(7, "mutations");
+        let (client, server) = call();
+        let mut with_messages = 0;
+        for _ in 0..3_000 {
+            let sides = [(End::Client, mutated(&client, &mut draws)), (End::Server, mutated(&server, &mut draws))];
+            let (mut dialogue, size) = (Dialogue::default(), *draws.pick(&[3, 17, 4096]));
+            for (by, bytes) in &sides {
+                bytes.chunks(size).for_each(|part| dialogue.sent(SimTime(1), *by, part));
+                dialogue.arrived(SimTime(2), *by, bytes.len());
+            }
+            assert!(dialogue.messages().iter().all(|message| message.arrived == Some(SimTime(2))), "{sides:?}");
+            with_messages += usize::from(dialogue.messages().iter().any(|message| matches!(message.what, What::Message(_))));
+        }
+        assert!(with_messages > 300, "too few inputs get past the framing: {with_messages}");
+    }
+
+    #[test]
+    fn mutated_header_lists_and_messages_are_decoded_without_panic() {
+        let mut draws = squall_history::stream(8, "mutations");
+        // The Huffman-coded request of RFC 7541, C.4.1, and a message with every wire type and two levels of nesting.
+        let list = [0x82, 0x86, 0x84, 0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff];
+        let message = [8, 150, 1, 18, 2, b'h', b'i', 26, 6, 8, 1, 18, 2, 8, 2, 33, 1, 0, 0, 0, 0, 0, 0, 0, 45, 1, 0, 0, 0];
+        let (mut lists, mut messages) = (0, 0);
+        for _ in 0..3_000 {
+            lists += usize::from(crate::hpack::Lists::default().read(mutated(&list, &mut draws)).get(":authority").is_some());
+            messages += usize::from(crate::protobuf::protobuf(&mutated(&message, &mut draws)).is_some());
+        }
+        assert!((100..2_900).contains(&lists) && (100..2_900).contains(&messages), "{lists} lists and {messages} messages decoded");
     }
 }

@@ -79,4 +79,13 @@ mod tests {
         assert_eq!(protobuf(b"").as_deref(), Some(""));
         assert_eq!(protobuf(b"GET / HTTP/1.1"), None);
     }
+
+    #[test]
+    fn deep_nesting_is_cut_off_before_the_stack_overflows() {
+        // Each level is a key and a length of three bytes.
+        let length = |n: u32| [n as u8 | 0x80, (n >> 7) as u8 | 0x80, (n >> 14) as u8];
+        let message: Vec<u8> = (0..100_000).rev().flat_map(|below| [10].into_iter().chain(length(4 * below))).collect();
+        let hidden = message.len() - 4 * (DEEP + 1);
+        assert_eq!(protobuf(&message), Some(format!("{}1:<{hidden} bytes>{}", "1:{".repeat(DEEP), "}".repeat(DEEP))));
+    }
 }
