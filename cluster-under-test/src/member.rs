@@ -81,11 +81,23 @@ macro_rules! by_group {
 
 pub(crate) use by_group;
 
-/// How a channel to another member behaves.
-pub(crate) fn channel_options(cluster_id: u64, deadline: Duration) -> ChannelOptions {
+/// How long one round trip to a peer may take. Operators of slow links raise the election timeout, and this follows it.
+pub(crate) fn round_trip_timeout(election_timeout: Duration) -> Duration {
+    election_timeout.max(Duration::from_secs(1))
+}
+
+/// How a channel to another member behaves. `round_trip` limits dials and pings, and `deadline` calls that have none of their own.
+pub(crate) fn channel_options(cluster_id: u64, round_trip: Duration, deadline: Duration) -> ChannelOptions {
     let ours = http::HeaderValue::from_str(&format!("{cluster_id:x}")).expect("digits are a header value");
     let header = Some((http::HeaderName::from_static(CLUSTER), ours));
-    ChannelOptions { default_deadline: Some(deadline), whole_answers: false, header, ..Default::default() }
+    ChannelOptions {
+        default_deadline: Some(deadline),
+        whole_answers: false,
+        header,
+        dial_timeout: round_trip,
+        ping_timeout: round_trip,
+        ..Default::default()
+    }
 }
 
 /// Refuses requests from another cluster. One that wants to join does not know the cluster's id yet,

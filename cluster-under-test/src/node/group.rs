@@ -31,8 +31,15 @@ pub(super) struct Shared<E: Env> {
 }
 
 impl<E: Env> Shared<E> {
-    pub(super) fn new(cluster_id: u64, groups: u64, net: E::Net, disk: E::Disk, observer: Arc<dyn Observer>) -> Self {
-        Shared { wires: Wires::new(net.clone(), cluster_id, groups), net, disk, observer, channels: Arc::default() }
+    pub(super) fn new(config: &NodeConfig, net: E::Net, disk: E::Disk, observer: Arc<dyn Observer>) -> Self {
+        let round_trip = crate::member::round_trip_timeout(config.election_timeout_min);
+        Shared {
+            wires: Wires::new(net.clone(), config.cluster_id, config.groups(), round_trip),
+            net,
+            disk,
+            observer,
+            channels: Arc::default(),
+        }
     }
 }
 

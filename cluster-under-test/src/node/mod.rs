@@ -71,15 +71,11 @@ impl<E: Env> Node<E> {
         let clients = for_clients.as_ref().map_or(peers, Listener::local_addr);
         // Before anything else is touched: a member that starts in another one's place would vote twice.
         let others = config.members.iter().filter(|(id, _)| **id != config.id).filter_map(|(_, urls)| peer_addr(urls)).collect::<Vec<_>>();
-        if !config.founding
-            && !others.is_empty()
-            && is_empty::<E>(&disk).await?
-            && had_data::<E>(&net, config.cluster_id, config.id, &others).await
-        {
+        if !config.founding && !others.is_empty() && is_empty::<E>(&disk).await? && had_data::<E>(&net, &config, &others).await {
             return Err(StartError::Lost(config.id));
         }
         let calls = observer.calls();
-        let shared = Shared::<E>::new(config.cluster_id, config.groups(), net, disk, observer);
+        let shared = Shared::<E>::new(&config, net, disk, observer);
         let mut groups = Vec::new();
         for group in 0..config.groups() {
             groups.push(Group::<E>::start(&config, group, &shared).await?);

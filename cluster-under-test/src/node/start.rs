@@ -3,7 +3,7 @@
 use super::{config::NodeConfig, error::StartError};
 use crate::{
     identity,
-    member::channel_options,
+    member::{channel_options, round_trip_timeout},
     observe::Observer,
     pb::peer::{MembersRequest, peer_client::PeerClient},
     raft::{LogStore, StateMachine},
@@ -38,10 +38,10 @@ pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError>
 
 /// Whether this member votes in the cluster that these are of, or has acknowledged anything to its leader. Asks until
 /// the leader answers, confirmed by a quorum.
-pub(super) async fn had_data<E: Env>(net: &E::Net, cluster_id: u64, id: u64, others: &[SocketAddr]) -> bool {
-    let patience = Duration::from_secs(1);
-    let mut peers: Vec<_> =
-        others.iter().map(|addr| PeerClient::new(Channel::<E>::new(net.clone(), *addr, channel_options(cluster_id, patience)))).collect();
+pub(super) async fn had_data<E: Env>(net: &E::Net, config: &NodeConfig, others: &[SocketAddr]) -> bool {
+    let (id, round_trip) = (config.id, round_trip_timeout(config.election_timeout_min));
+    let options = || channel_options(config.cluster_id, round_trip, round_trip);
+    let mut peers: Vec<_> = others.iter().map(|addr| PeerClient::new(Channel::<E>::new(net.clone(), *addr, options()))).collect();
     loop {
         for peer in &mut peers {
             if let Ok(reply) = peer.members(MembersRequest { confirmed: true }).await
@@ -50,6 +50,6 @@ pub(super) async fn had_data<E: Env>(net: &E::Net, cluster_id: u64, id: u64, oth
                 return reply.get_ref().voters.contains(&id) || reply.get_ref().replicated.contains(&id);
             }
         }
-        E::sleep(patience / 5).await;
+        E::sleep(Duration::from_millis(200)).await;
     }
 }

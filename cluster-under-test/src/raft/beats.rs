@@ -31,9 +31,6 @@ fn turns(groups: u64) -> usize {
     if groups > 1 { TURNS } else { 0 }
 }
 
-/// How long it may take until the peer takes the stream.
-const OPENED_WITHIN: Duration = Duration::from_secs(1);
-
 /// What a member reports about itself in response to a beat without an append.
 pub(super) trait Promises {
     /// The highest term in which it has voted.
@@ -50,11 +47,13 @@ pub(super) struct Beats<E: Env> {
     client: RaftClient<Channel<E>>,
     asking: Exchange<pb::Beat, pb::AppendReply>,
     turns: usize,
+    /// How long the peer may take to accept the stream.
+    open_timeout: Duration,
 }
 
 impl<E: Env> Beats<E> {
-    pub(super) fn new(channel: Channel<E>, groups: u64) -> Self {
-        Beats { client: RaftClient::new(channel), asking: Exchange::default(), turns: turns(groups) }
+    pub(super) fn new(channel: Channel<E>, groups: u64, open_timeout: Duration) -> Self {
+        Beats { client: RaftClient::new(channel), asking: Exchange::default(), turns: turns(groups), open_timeout }
     }
 
     /// Sends a heartbeat of this group and waits for the response. The caller must apply a deadline.
@@ -74,7 +73,9 @@ impl<E: Env> Beats<E> {
     }
 
     async fn ask(&self, beat: pb::Beat) -> Result<pb::AppendReply, Status> {
-        self.asking.ask(beat, |beats| drop(E::spawn(converse(self.client.clone(), self.asking.clone(), beats, self.turns)))).await
+        self.asking
+            .ask(beat, |beats| drop(E::spawn(converse(self.client.clone(), self.asking.clone(), beats, self.turns, self.open_timeout))))
+            .await
     }
 }
 
@@ -84,9 +85,10 @@ async fn converse<E: Env>(
     asking: Exchange<pb::Beat, pb::AppendReply>,
     beats: Questions<pb::Beat, pb::AppendReply>,
     turns: usize,
+    open_timeout: Duration,
 ) {
     let beats = beats.map(|(number, beat)| pb::Beat { number, ..beat });
-    let why = match client.beat(request(together(beats, turns, |beats| pb::Beats { beats }), OPENED_WITHIN)).await {
+    let why = match client.beat(request(together(beats, turns, |beats| pb::Beats { beats }), open_timeout)).await {
         Err(refused) => refused,
         Ok(replies) => {
             let mut replies = replies.into_inner();

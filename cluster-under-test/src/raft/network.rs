@@ -63,16 +63,26 @@ pub(crate) struct Wires<E: Env> {
     /// The stream that carries the heartbeats of all groups to each peer.
     beats: Mutex<BTreeMap<SocketAddr, Arc<Beats<E>>>>,
     groups: u64,
+    /// How long one round trip may take.
+    round_trip: Duration,
 }
 
 impl<E: Env> Wires<E> {
-    pub(crate) fn new(net: E::Net, cluster_id: u64, groups: u64) -> Arc<Self> {
-        Arc::new(Wires { net, cluster_id, channels: Mutex::default(), twins: Mutex::default(), beats: Mutex::default(), groups })
+    pub(crate) fn new(net: E::Net, cluster_id: u64, groups: u64, round_trip: Duration) -> Arc<Self> {
+        Arc::new(Wires {
+            net,
+            cluster_id,
+            channels: Mutex::default(),
+            twins: Mutex::default(),
+            beats: Mutex::default(),
+            groups,
+            round_trip,
+        })
     }
 
     fn beats(&self, addr: SocketAddr) -> Arc<Beats<E>> {
         let mut beats = self.beats.lock().expect("no panic under this lock");
-        beats.entry(addr).or_insert_with(|| Arc::new(Beats::new(self.to(addr, false), self.groups))).clone()
+        beats.entry(addr).or_insert_with(|| Arc::new(Beats::new(self.to(addr, false), self.groups, self.round_trip))).clone()
     }
 
     /// Whether a member of this group has promised its vote for no higher term than this one. Whoever asks has a deadline.
@@ -86,7 +96,7 @@ impl<E: Env> Wires<E> {
     }
 
     fn to(&self, addr: SocketAddr, endless: bool) -> Channel<E> {
-        let mut options = channel_options(self.cluster_id, Duration::from_secs(2));
+        let mut options = channel_options(self.cluster_id, self.round_trip, 2 * self.round_trip);
         if endless {
             options.ping_after = FOR_EVER;
         }
@@ -95,7 +105,7 @@ impl<E: Env> Wires<E> {
     }
 
     fn twin(&self, addr: SocketAddr) -> Channel<E> {
-        let options = || channel_options(self.cluster_id, Duration::from_secs(2));
+        let options = || channel_options(self.cluster_id, self.round_trip, 2 * self.round_trip);
         let mut twins = self.twins.lock().expect("no panic under this lock");
         twins.entry(addr).or_insert_with(|| Channel::new(self.net.clone(), addr, options())).clone()
     }

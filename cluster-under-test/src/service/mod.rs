@@ -9,6 +9,7 @@ mod election;
 mod epoch;
 mod follow;
 mod kv;
+mod leadership;
 mod lease;
 mod line;
 mod lock;

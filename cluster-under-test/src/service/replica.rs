@@ -18,11 +18,8 @@ use crate::{
     raft::{Command, Heard, LogReader, LogSpace, Raft, StateMachine, Told, Types, Wires},
 };
 use bytes::Bytes;
-use openraft::{
-    ServerState,
-    errors::{ClientWriteError, ForwardToLeader, RaftError},
-};
-use openraft_rt::{Instant as _, WatchReceiver as _};
+use openraft::errors::{ClientWriteError, ForwardToLeader, RaftError};
+use openraft_rt::WatchReceiver as _;
 use prost::Message;
 use squall_env::{Env, timeout, timeout_at};
 use squall_rpc::{
@@ -176,70 +173,10 @@ impl<E: Env> Replica<E> {
         self.header(applying.store.revision(), applying.term())
     }
 
-    /// The term in which this node leads, as far as it knows.
-    pub(crate) fn leads(&self) -> Option<u64> {
-        let metrics = self.raft.server_metrics();
-        let metrics = metrics.borrow_watched();
-        (metrics.state == ServerState::Leader).then(|| metrics.vote.leader_id.term)
-    }
-
-    /// Whether this node leads, and no quorum has answered it yet.
-    pub(crate) fn is_new_leader(&self) -> bool {
-        self.leads().is_some() && self.raft.metrics().borrow_watched().last_quorum_acked.is_none()
-    }
-
-    /// As the leader: who acknowledged anything to it. `None` where this node does not lead.
-    pub(crate) fn replicated(&self) -> Option<Vec<u64>> {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let progress = metrics.replication.as_ref().filter(|_| metrics.state == ServerState::Leader)?;
-        Some(progress.iter().filter(|(_, matched)| matched.is_some()).map(|(id, _)| *id).collect())
-    }
-
-    /// As the leader: whether every other member answered something that was sent within this time. Where there is none, nobody did.
-    pub(crate) fn is_heard_by_all(&self, within: Duration) -> bool {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let answered = metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != self.id);
-        let (mut others, mut heard) = (0, 0);
-        for (_, sent) in answered {
-            others += 1;
-            heard += usize::from(sent.is_some_and(|sent| sent.elapsed() < within));
-        }
-        others > 0 && heard == others
-    }
-
-    /// As the leader: returns whether a quorum has acknowledged a request that was sent within this time.
-    pub(crate) fn has_quorum_contact(&self, within: Duration) -> bool {
-        self.raft.metrics().borrow_watched().last_quorum_acked.is_some_and(|at| at.elapsed() < within)
-    }
-
-    /// Whether Raft has not ended.
-    pub(crate) fn runs(&self) -> bool {
-        self.raft.metrics().borrow_watched().running_state.is_ok()
-    }
-
-    /// Who leads, as far as this node knows.
-    pub(crate) fn leader(&self) -> Option<u64> {
-        self.raft.server_metrics().borrow_watched().current_leader
-    }
-
-    /// The same, as it is told to whoever asks: a leader that no quorum has answered for two election timeouts names nobody, and so does
-    /// whoever has not heard of its leader for so long.
-    pub(crate) fn served_leader(&self) -> Option<u64> {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let mut voters = metrics.membership_config.voter_ids();
-        let is_alone = voters.next() == Some(self.id) && voters.next().is_none();
-        let is_heard = || metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < 2 * self.leaderless);
-        let hears = || self.heard.within::<E>(2 * self.leaderless);
-        metrics.current_leader.filter(|id| if *id == self.id { is_alone || is_heard() } else { hears() })
-    }
-
     /// To another member.
     pub(crate) fn channel(&self, addr: SocketAddr) -> Channel<E> {
         let mut channels = self.channels.lock().expect("no panic under this lock");
-        let options = || member::channel_options(self.cluster_id, self.patience);
+        let options = || member::channel_options(self.cluster_id, member::round_trip_timeout(self.leaderless), self.patience);
         let channel = channels.entry(addr).or_insert_with(|| Channel::new(self.net.clone(), addr, options())).clone();
         member::of_group(channel, self.group)
     }

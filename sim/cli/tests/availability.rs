@@ -42,10 +42,11 @@ fn full_a_connected_quorum_serves_writes() {
 #[test]
 fn the_first_write_after_an_idle_period_succeeds_on_slow_links() {
     let server_defaults = "election_timeout: 1s..2s, prompt_elections: true,";
-    for (latency, cluster) in [("45ms", ""), ("150ms", server_defaults), ("60ms", "shards: 2,")] {
+    let slow = "heartbeat: 1s, election_timeout: 4s..6s, prompt_elections: true,";
+    for (latency, cluster) in [("45ms", ""), ("150ms", server_defaults), ("60ms", "shards: 2,"), ("600ms", slow)] {
         let source = format!(
-            "format: 1\nname: x\ncluster: {{ nodes: 3, {cluster} network: {{ latency: {latency} }} }}\nclients: {{ timeout: 3s }}\n\
-             workloads: [ script: {{ clients: 1, ops: [ {{ client: 1, at: 8s, put: {{ key: k, value: v }} }} ] }} ]\nduration: 9s\n"
+            "format: 1\nname: x\ncluster: {{ nodes: 3, {cluster} network: {{ latency: {latency} }} }}\nclients: {{ timeout: 10s }}\nliveness: {{ within: 60s }}\n\
+             workloads: [ script: {{ clients: 1, ops: [ {{ client: 1, at: 20s, put: {{ key: k, value: v }} }} ] }} ]\nduration: 21s\n"
         );
         let plan = plan(&parse("x", &source).unwrap_or_else(|e| panic!("{e}")), 0);
         let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;

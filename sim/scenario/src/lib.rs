@@ -24,6 +24,7 @@ mod target;
 #[doc(hidden)]
 pub mod testing;
 pub mod values;
+mod vary;
 mod vocabulary;
 pub mod workloads;
 pub mod yaml;
