@@ -86,6 +86,10 @@ impl Net for ServerNet {
     type Stream = ServerStream;
     type Listener = ServerListener;
 
+    fn set_user_timeout(stream: &ServerStream, timeout: Option<std::time::Duration>) -> io::Result<()> {
+        stream.socket().map_or(Ok(()), |socket| RealNet::set_user_timeout(socket, timeout))
+    }
+
     async fn listen(&self, addr: SocketAddr) -> io::Result<ServerListener> {
         let plain = RealNet.listen(addr).await?;
         let front = self.front.as_ref().filter(|(at, _)| *at == addr).and_then(|(_, front)| front.lock().ok()?.take());

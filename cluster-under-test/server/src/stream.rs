@@ -27,6 +27,19 @@ pub enum ServerStream {
     Client(Box<FromClient>),
 }
 
+impl ServerStream {
+    /// Returns the kernel socket, unless the connection is within this process.
+    pub(crate) fn socket(&self) -> Option<&TcpStream> {
+        match self {
+            ServerStream::Plain(socket) => Some(socket),
+            ServerStream::Greeting(accept) => accept.get_ref(),
+            ServerStream::Tls(stream) => Some(stream.get_ref().0),
+            ServerStream::Inside(_) => None,
+            ServerStream::Client(client) => client.stream.socket(),
+        }
+    }
+}
+
 /// A stream on which a client's headers are mended, while that may be necessary.
 pub struct FromClient {
     stream: ServerStream,
