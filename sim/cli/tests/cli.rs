@@ -56,11 +56,11 @@ fn mistakes_get_an_answer_and_their_exit_code() {
     let cases: [(&[&str], i32, &str); 12] = [
         (&["run", "asks.yaml"], 65, "a workload needs one of the keys `tickets`, `script`"),
         (&["run", "plan.yaml", "--seeds", "0..9"], 2, "is a plan: nothing in it is left to a seed"),
-        (&["run", "evil.yaml"], 65, "`/etc` is not a name of letters, digits and dashes"),
+        (&["run", "evil.yaml"], 65, "`seed` must be a name of letters, digits and dashes, found `/etc`"),
         (&["run", "nowhere.yaml"], 2, "nowhere.yaml: No such file"),
-        (&["run", "bad.yaml"], 65, "without a workload there is nothing to check"),
-        (&["run", "stranger.yaml"], 65, "`oracle` is not a system under test"),
-        (&["run", &first, "--bug", "no-such"], 65, "there is no planted bug `no-such`: it is one of `forget-vote`"),
+        (&["run", "bad.yaml"], 65, "`workloads` must have at least one workload"),
+        (&["run", "stranger.yaml"], 65, "`system` must be a system under test, found `oracle`"),
+        (&["run", &first, "--bug", "no-such"], 65, "there is no planted bug `no-such`: use one of `forget-vote`"),
         (&["run", &first, "--bug", "stale-raed"], 65, "there is no planted bug `stale-raed`: did you mean `stale-read`?"),
         (&["replay", &first], 2, "is a scenario, not a plan"),
         (&["run", &first, "--seeds", "5..5"], 2, "5..5 has no seed in it: the last one is left out"),
@@ -185,7 +185,7 @@ fn a_report_directory_tells_the_whole_story() {
 fn a_scenario_is_begun_linted_and_completed_in_an_editor() {
     let dir = tempfile::tempdir().unwrap();
     ends(&squall(dir.path(), &["new", "my-first.yaml"]), 0);
-    assert!(ends(&squall(dir.path(), &["lint", "my-first.yaml"]), 0).contains("1 file, 0 mistakes"));
+    assert!(ends(&squall(dir.path(), &["lint", "my-first.yaml"]), 0).contains("1 file, 0 errors"));
     ends(&squall(dir.path(), &["run", "my-first.yaml"]), 0);
     ends(&squall(dir.path(), &["new", "my-first.yaml"]), 2);
     ends(&squall(dir.path(), &["new", "my first.yaml"]), 2);
@@ -198,7 +198,7 @@ fn a_scenario_is_begun_linted_and_completed_in_an_editor() {
         (&8.into(), &22.into(), &"did you mean `liveness`?".into())
     );
     assert!(ends(&squall(dir.path(), &["completions", "bash"]), 0).contains("squall"));
-    assert!(ends(&squall(dir.path(), &["lint", &scenarios().display().to_string()]), 0).contains("0 mistakes"));
+    assert!(ends(&squall(dir.path(), &["lint", &scenarios().display().to_string()]), 0).contains(" 0 errors"));
 }
 
 #[test]

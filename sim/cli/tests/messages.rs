@@ -33,9 +33,12 @@ fn authors_are_told_what_to_write_and_where() {
     let dir = tempfile::tempdir().unwrap();
     let cases: [(&str, &[&str]); 8] = [
         // Durations as people write them.
-        ("faults:\n  - { at: 1m30s, kill: { target: leedr } }\n", &["error: `leedr` is not a target", "did you mean `leader`?"]),
-        ("faults:\n  - { at: 5s..2s, kill: { target: one } }\n", &["a random moment is `between: 5s..2s`"]),
-        ("faults:\n  - { every: 5s..2s, kill: { target: one } }\n", &["`5s..2s` goes back", "write `2s..5s`"]),
+        (
+            "faults:\n  - { at: 1m30s, kill: { target: leedr } }\n",
+            &["error: `target` must be a target, found `leedr`", "did you mean `leader`?"],
+        ),
+        ("faults:\n  - { at: 5s..2s, kill: { target: one } }\n", &["for a random time, write `between: 5s..2s`"]),
+        ("faults:\n  - { every: 5s..2s, kill: { target: one } }\n", &["found `5s..2s`", "put the shorter duration first: `2s..5s`"]),
         // The mark is below the word that is wrong.
         ("faults:\n  - at: 1s\n    every: 2s\n    kill: { target: one }\n", &["9 |     every: 2s\n   |     ^^^^^"]),
         // A mistake does not hide another one.
@@ -48,9 +51,9 @@ fn authors_are_told_what_to_write_and_where() {
             "faults:\n  - at: 1s\n    isolate: leader\n",
             &["write `partition: { isolate: ... }`", "9 |     isolate: leader\n   |     ^^^^^^^"],
         ),
-        ("faults:\n  - at: 1s\n    crash: { target: one }\n", &["here that is `kill`"]),
+        ("faults:\n  - at: 1s\n    crash: { target: one }\n", &["did you mean `kill`?"]),
         // What only plans have is not offered.
-        ("nemesis: []\n", &["here that is `faults`"]),
+        ("nemesis: []\n", &["did you mean `faults`?"]),
     ];
     for (tail, expect) in cases {
         let shown = lint(dir.path(), &format!("{HEAD}{tail}"));
@@ -60,9 +63,9 @@ fn authors_are_told_what_to_write_and_where() {
         assert_eq!(not_for_people(&shown), None, "{shown}");
     }
     let shown = lint(dir.path(), &format!("{HEAD}zebra: 1\n"));
-    assert!(shown.contains("it is one of `format`") && !shown.contains("world_seed") && !shown.contains("dropped"), "{shown}");
+    assert!(shown.contains("use one of `format`") && !shown.contains("world_seed") && !shown.contains("dropped"), "{shown}");
     let shown = lint(dir.path(), &format!("{HEAD}faults:\n  - at: 1m30s\n    kill: {{ target: zebra }}\n"));
-    assert!(!shown.contains("1m30s` is not"), "{shown}");
+    assert!(!shown.contains("found `1m30s`"), "{shown}");
 }
 
 #[test]

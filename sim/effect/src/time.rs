@@ -3,47 +3,9 @@
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// Reads `250ms`, `5s`, `2m`, `1.5s`, `20us`, `100ns`, `1h`, and several behind each other, the largest unit first: `1m30s`. Exact to
-/// the nanosecond; no floats.
+/// Parses a duration such as `250ms`, `1.5 s` or `1m30s`, exactly. [`squall_input::units::duration`] does the same, and explains errors.
 pub fn parse_duration(text: &str) -> Option<Duration> {
-    let (mut rest, mut sum, mut last) = (text, Duration::ZERO, u64::MAX);
-    loop {
-        let unit = rest.find(|c: char| !c.is_ascii_digit() && c != '.')?;
-        let next = rest[unit..].find(|c: char| c.is_ascii_digit()).map_or(rest.len(), |digit| unit + digit);
-        let (scale, nanos) = part(&rest[..unit], &rest[unit..next])?;
-        // Only the last one has decimals.
-        if scale >= last || (next < rest.len() && rest[..unit].contains('.')) {
-            return None;
-        }
-        sum = Duration::from_nanos(u64::try_from(sum.as_nanos()).ok()?.checked_add(nanos)?);
-        if next == rest.len() {
-            return Some(sum);
-        }
-        (rest, last) = (&rest[next..], scale);
-    }
-}
-
-/// A number of one unit: the nanoseconds of the unit, and of all of it.
-fn part(number: &str, unit: &str) -> Option<(u64, u64)> {
-    let scale: u64 = match unit {
-        "ns" => 1,
-        "us" => 1_000,
-        "ms" => 1_000_000,
-        "s" => 1_000_000_000,
-        "m" => 60_000_000_000,
-        "h" => 3_600_000_000_000,
-        _ => return None,
-    };
-    let (whole, part) = number.split_once('.').unwrap_or((number, ""));
-    if whole.is_empty() || part.contains('.') || part.len() > 9 || (number.contains('.') && part.is_empty()) {
-        return None;
-    }
-    let mut nanos = whole.parse::<u64>().ok()?.checked_mul(scale)?;
-    if !part.is_empty() {
-        let fraction = u128::from(part.parse::<u64>().ok()?) * u128::from(scale) / 10u128.pow(part.len() as u32);
-        nanos = nanos.checked_add(u64::try_from(fraction).ok()?)?;
-    }
-    Some((scale, nanos))
+    squall_input::units::duration(text).ok()
 }
 
 /// Writes a duration in the largest unit that leaves it exact, with up to three decimals.
@@ -126,24 +88,7 @@ mod tests {
         ] {
             assert_eq!(parse_duration(text), Some(Duration::from_nanos(nanos)), "{text}");
         }
-        for text in [
-            "5",
-            "s",
-            "",
-            "-5s",
-            "5 s",
-            "1.s",
-            ".5s",
-            "1.2.3s",
-            "5S",
-            "99999999999999999999s",
-            "1e3s",
-            "30s1m",
-            "1s1s",
-            "1.5m3s",
-            "1m30",
-            "1m 30s",
-        ] {
+        for text in ["5", "s", "", "-5s", "1.2.3s", "99999999999999999999s", "30s1m", "1s1s", "1.5m3s", "1m30"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }

@@ -53,6 +53,19 @@ pub fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result<Scenar
     model::parse(name, source, vocabulary)
 }
 
+/// Decodes the contents of a scenario or plan file to text for [`parse`]: UTF-8, UTF-16 or UTF-32, with any line ends, plain or gzipped.
+///
+/// # Errors
+/// If the bytes are not text, or the gzip data expands to more than a scenario may hold.
+pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
+    squall_input::decode(bytes.clone(), yaml::SOURCE_MAX as u64).map_err(|error| {
+        let (line, column) = error.position().unwrap_or((1, 1));
+        let shown = error.position().and_then(|_| squall_input::decode_lossy(bytes, yaml::SOURCE_MAX as u64).ok());
+        let error = Diagnostic::new(yaml::Place { line, column, length: 1 }, error.to_string());
+        Diagnostics::new(name, shown.as_ref().map_or("", |lossy| &lossy.text), vec![error])
+    })
+}
+
 /// The JSON Schema (draft-07) of the language, for completion in editors. Names of systems, bugs and checkers are those of the
 /// vocabulary. It knows the keys and the words; what depends on other values (a node that the cluster has not) only [`parse`] knows.
 pub fn schema(vocabulary: &Vocabulary) -> serde_json::Value {

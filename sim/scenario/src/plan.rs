@@ -8,7 +8,7 @@ use crate::{
     effect::Size,
     faults::{FaultKind, PlannedAction},
     language::{Draws, canonical},
-    model::{FAULTS_MAX, Nodes, PlannedFault, Scenario, ScheduledFault, Start, Swarm, Wait, When},
+    model::{FAULTS_MAX, Growth, Nodes, PlannedFault, Scenario, ScheduledFault, Start, Swarm, Wait, When, prune_zones},
     possible::{idle, is_sharded},
     values::Span,
     workloads::PlannedLoad,
@@ -158,6 +158,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     plan.workloads = workloads.iter().map(|load| load.written()).collect();
     let mut seen: BTreeMap<String, u32> = BTreeMap::new();
     let mut drawn = Vec::new();
+    let growth = Growth::of(scenario);
     for fault in &scenario.faults {
         let text = fault
             .id
@@ -166,6 +167,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         let twin = seen.entry(text.clone()).or_default();
         *twin += 1;
         let label = if *twin == 1 { text } else { format!("{text} twin {twin}") };
+        // Random targets are drawn from the initial nodes, unless the fault needs more than there may be.
+        let needs_more = fault.fault.least_nodes() > scenario.cluster.smallest();
+        let size = Size { nodes: nodes + if needs_more { growth.added(fault.when.latest()) } else { 0 }, ..size };
         schedule(&mut drawn, fault, &label, seed, size, scenario.duration);
     }
     if let Some(swarm) = plan.swarm.take() {
@@ -178,6 +182,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let mut faults = named(drawn);
     spare_a_quorum(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
+    prune_zones(&mut plan);
     Plan { written: plan, nodes, world_seed, workloads, faults }
 }
 
@@ -483,7 +488,7 @@ faults:
         assert!(read(&text).is_ok());
         let too_many = SCENARIO.replace("every: 2s..4s", "every: 1ms");
         let refused = parse("x", &too_many).unwrap_err().to_string();
-        assert!(refused.contains("up to 20000 of this fault; a plan has at most 10000"), "{refused}");
+        assert!(refused.contains("can fire 20000 times, but a plan can have at most 10000"), "{refused}");
     }
 
     #[test]

@@ -50,10 +50,10 @@ impl Possible {
     fn never(&self, event: Event) -> Option<&'static str> {
         use Family::{Admin, Disk, Failpoint, Membership, Network, Shards};
         let (holds, why) = match event {
-            Event::LeaderChanged | Event::ElectionStarted => (self.service.gives.leaders, "this system tells of no leaders"),
+            Event::LeaderChanged | Event::ElectionStarted => (self.service.gives.leaders, "this system does not report leaders"),
             Event::NodeRestarted => (self.bugs || self.ends_a_process(), "no fault ends a process"),
             Event::SnapshotBuilt | Event::LogPurged | Event::SnapshotInstalled | Event::LogTruncated => {
-                (self.service.gives.log, "this system tells of no log and no snapshots")
+                (self.service.gives.log, "this system reports no log and no snapshots")
             }
             Event::MemberAdded | Event::MemberRemoved | Event::MembershipProposed | Event::MembershipTruncated => {
                 let changes = self.fault_of(&[Membership, Admin], &[]) || self.asks.iter().any(Op::may_change_members);
@@ -69,7 +69,7 @@ impl Possible {
             Event::SpaceExceeded => (self.service.gives.durable && self.fault_of(&[Disk, Failpoint], &[]), "no fault fills a disk"),
             Event::FailpointHit => (!self.service.failpoints.is_empty() && self.fault_of(&[Failpoint], &[]), "no fault arms a failpoint"),
             Event::DiskDamaged => (self.service.gives.durable && self.fault_of(&[Disk, Membership], &["wipe"]), "no fault damages a disk"),
-            Event::NodeRefused => (self.bugs || self.ends_a_process(), "no fault makes a node refuse to go on"),
+            Event::NodeRefused => (self.bugs || self.ends_a_process(), "no fault can cause a fatal error"),
             Event::Own(_) => {
                 let own = self.service.events.iter().find(|own| own.event == event);
                 return own.map_or(Some("this system has no such event"), |own| (own.never)(&self.asks));
@@ -88,7 +88,7 @@ impl Possible {
             Target::OneFollower | Target::Chosen(Chosen::Leader | Chosen::Followers | Chosen::Follower(_))
                 if !self.service.gives.leaders =>
             {
-                Some("this system tells of no leaders")
+                Some("this system does not report leaders")
             }
             Target::Chosen(Chosen::Holder(_)) => match self.service.holder {
                 Some(holder) => self.never(holder.comes),
@@ -104,11 +104,19 @@ pub(crate) fn is_sharded(scenario: &Scenario) -> bool {
     scenario.cluster.shards.0 > 1
 }
 
+impl Scenario {
+    /// Returns the fault kinds that the swarm picks from, without those that cannot affect this system or cluster.
+    pub fn applicable_swarm_kinds(&self) -> Vec<&'static str> {
+        let candidates = self.swarm.iter().flat_map(|swarm| swarm.candidates());
+        candidates.filter(|kind| idle(kind.family, &self.service, is_sharded(self)).is_none()).map(|kind| kind.name).collect()
+    }
+}
+
 /// Why faults of this family can do nothing to a system.
 pub(crate) fn idle(family: Family, service: &Service, sharded: bool) -> Option<&'static str> {
     match family {
         Family::Shards if !service.gives.shards => Some("this system has no shards"),
-        Family::Shards if !sharded => Some("the data is in one group: say `cluster: { shards: 2 }`, or more"),
+        Family::Shards if !sharded => Some("the data is in one group: set `cluster: { shards: 2 }`, or more"),
         Family::Admin | Family::Membership if !service.gives.admin => Some("this system has no administration"),
         Family::Failpoint if service.failpoints.is_empty() => Some("this system has no failpoints"),
         Family::Http2 if !service.gives.http2 => Some("this system does not speak HTTP/2 by `squall-rpc`"),
@@ -121,7 +129,7 @@ pub(crate) fn idle(family: Family, service: &Service, sharded: bool) -> Option<&
 pub(crate) fn in_vain(d: &mut Decoder, scenario: &Scenario, swarm: Option<Place>, sometimes: &[Place], places: &[Place]) {
     let possible = Possible::of(scenario);
     let mut wrong = |place: &Place, what: String, why: &str| {
-        d.mistakes.push(Diagnostic::new(*place, format!("{what}: {why}")).help("leave it out, or add what it needs"));
+        d.mistakes.push(Diagnostic::new(*place, format!("{what}: {why}")).help("remove it, or add what it needs"));
     };
     // Of a plan these are what is asked of all seeds of the scenario that it is one of.
     let is_plan = scenario.world_seed.is_some();
@@ -151,7 +159,7 @@ pub(crate) fn in_vain(d: &mut Decoder, scenario: &Scenario, swarm: Option<Place>
         }
         let gives = scenario.service.gives;
         if swarm.vary.0.contains(&Vary::Timeouts) && !gives.tuning && !gives.durable {
-            wrong(&place, "`vary: [timeouts]` varies nothing here".to_string(), "this system heeds none of them");
+            wrong(&place, "`vary: [timeouts]` varies nothing here".to_string(), "this system supports none of those settings");
         }
     }
 }
@@ -244,7 +252,7 @@ mod tests {
             ("disk: { sync: 9ms }", "disk"),
         ] {
             let said = refused(cluster, "", Gives::NOTHING).unwrap_or_else(|| panic!("{cluster} is taken"));
-            assert!(said.contains(&format!("this system does not heed `{key}`")), "{said}");
+            assert!(said.contains(&format!("this system does not support `{key}`")), "{said}");
             assert_eq!(refused(cluster, "", Gives::EVERYTHING), None);
         }
         // What is the default asks for nothing.

@@ -58,7 +58,7 @@ arguments! {
     }
     check |it, check| {
         if it.period < Duration::from_millis(1) {
-            check.wrong("period", "a strobe of less than a millisecond");
+            check.wrong("period", "`period` must be at least 1ms");
         }
     }
 }
@@ -75,7 +75,7 @@ arguments! {
     }
     check |it, check| {
         if it.rate.0.min < -DRIFT_MAX_PPM || it.rate.0.max > DRIFT_MAX_PPM {
-            check.wrong("rate", "no clock is off by more than 10%");
+            check.wrong("rate", "`rate` must be between -10% and 10%");
         }
     }
 }

@@ -27,7 +27,7 @@ arguments! {
     }
     check |it, check| {
         if it.up.min.is_zero() {
-            check.wrong("up", "`up` needs a time above zero");
+            check.wrong("up", "`up` must be greater than 0");
         }
     }
 }

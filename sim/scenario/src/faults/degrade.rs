@@ -47,7 +47,7 @@ arguments! {
     check |it, check| {
         reach::check(&it.target, check);
         if it.rate.is_nearly_always() {
-            check.wrong("rate", "a loss above 90% is no link").help = Some("cut it with a partition".to_string());
+            check.wrong("rate", "`rate` must be at most 90%").help = Some("to cut a link completely, use `partition`".to_string());
         }
     }
 }
@@ -114,7 +114,7 @@ arguments! {
 
 fn only_peers(it: &Duplicate, check: &mut Check<'_>) {
     if it.target.is_only_clients() {
-        check.wrong("target", "only peers send requests twice: what a client asks twice may happen twice");
+        check.wrong("target", "`duplicate` applies only to links between nodes: a duplicated client request could take effect twice");
     }
 }
 

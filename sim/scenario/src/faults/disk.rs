@@ -11,8 +11,8 @@ use crate::{
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
-word_value!(DiskAccess, "what is asked of a disk", DiskAccess::WORDS);
-word_value!(Errno, "an error of a disk", Errno::WORDS);
+word_value!(DiskAccess, "a disk operation", DiskAccess::WORDS);
+word_value!(Errno, "a disk error", Errno::WORDS);
 
 arguments! {
     /// Every sync takes longer, by `latency`: a disk that is worn, or shared with somebody loud.
@@ -56,7 +56,7 @@ arguments! {
     }
     check |it, check| {
         if it.fails.0.is_empty() {
-            check.wrong("fails", "nothing that fails").help = Some("for example `fails: [sync]`".to_string());
+            check.wrong("fails", "`fails` must list at least one operation").help = Some("for example `fails: [sync]`".to_string());
         }
     }
 }

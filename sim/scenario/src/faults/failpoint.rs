@@ -44,7 +44,7 @@ impl Value for Point {
 
 words! {
     /// What happens at a failpoint.
-    pub(crate) enum Action, "what happens at a failpoint" {
+    pub(crate) enum Action, "a failpoint action" {
         /// The process dies there.
         Kill = "kill",
         /// Its host loses power.
@@ -91,19 +91,19 @@ arguments! {
 
 fn check(it: &Seam, check: &mut Check<'_>) {
     match it.by {
-        None if it.action.is_slow() => _ = check.wrong("action", "how long? a pause or a delay needs `by`"),
-        Some(_) if !it.action.is_slow() => _ = check.wrong("by", "`by` is how long a pause or a delay is"),
+        None if it.action.is_slow() => _ = check.wrong("action", "the actions `pause` and `delay` need a duration in `by`"),
+        Some(_) if !it.action.is_slow() => _ = check.wrong("by", "`by` applies only to the actions `pause` and `delay`"),
         _ => {}
     }
     if it.errno.is_some() && it.action != Action::Error {
         check.wrong("errno", "`errno` needs `action: error`");
     }
     if it.action == Action::Error && !it.point.0.can_fail {
-        check.wrong("action", format!("what comes after `{}` cannot fail", it.point.0.name));
+        check.wrong("action", format!("`action: error` does not apply to `{}`: the step after it cannot fail", it.point.0.name));
     }
     // An error ends the node too.
     if it.restart_after.is_some() && it.action.is_slow() {
-        check.wrong("restart_after", "`restart_after` is for who died there");
+        check.wrong("restart_after", "`restart_after` applies only to actions that end the process");
     }
 }
 

@@ -38,7 +38,7 @@ fn check(it: &Flap, check: &mut Check<'_>) {
     reach::check(&it.target, check);
     for (key, time) in [("down", it.down), ("up", it.up)] {
         if time < SHORTEST {
-            check.wrong(key, "a link that goes and comes within a millisecond");
+            check.wrong(key, format!("`{key}` must be at least 1ms"));
         }
     }
 }

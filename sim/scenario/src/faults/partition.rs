@@ -41,11 +41,11 @@ fn check(it: &Partition, check: &mut Check<'_>) {
         Shape::Isolate(_) | Shape::Word(_) | Shape::Cut(_) => true,
     };
     if !two_sides && it.direction != Direction::Both {
-        check.wrong("direction", "a direction needs two sides; this shape has more, or none");
+        check.wrong("direction", "`direction` applies only to a partition with two sides");
     }
     let names_links = matches!(it.shape, Shape::Cut(_) | Shape::Word(Word::MajoritiesRing));
     if names_links && (check.is_given("links") || it.links != Links::Peers) {
-        check.wrong("links", "`links` says nothing here: this shape names its links itself");
+        check.wrong("links", "`links` has no effect: this shape determines its own links");
     }
 }
 
@@ -102,13 +102,12 @@ impl Cutting {
         let groups: Vec<BTreeSet<NodeId>> = match &self.shape {
             PlannedShape::Isolate(target) => vec![target.nodes(view).into_iter().collect()],
             PlannedShape::Halves => vec![view.nodes.iter().copied().take(view.nodes.len() / 2).collect()],
-            PlannedShape::Groups(groups) => groups.iter().map(|g| g.iter().copied().collect()).collect(),
+            PlannedShape::Groups(groups) => {
+                groups.iter().map(|g| g.iter().copied().filter(|id| view.nodes.contains(id)).collect()).collect()
+            }
             PlannedShape::Cut(_) => vec![],
         };
-        match groups.first() {
-            Some(first) if !first.is_empty() => groups,
-            _ => vec![],
-        }
+        if groups.iter().all(BTreeSet::is_empty) { vec![] } else { groups }
     }
 
     fn cuts(&self, view: &ClusterView) -> Vec<Link> {

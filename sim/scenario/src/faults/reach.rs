@@ -57,7 +57,7 @@ arguments! {
 /// The links of those whom a target means.
 pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
-        check.wrong("links", "`links` says nothing here: clients have links to nodes only");
+        check.wrong("links", "`links` has no effect: clients have links only to nodes");
     }
 }
 

@@ -132,7 +132,7 @@ impl Acts for RollingOn {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let mut ids = view.nodes.clone();
         match &self.order {
-            Ordered::These(these) => ids.clone_from(these),
+            Ordered::These(these) => ids = these.iter().copied().filter(|id| view.nodes.contains(id)).collect(),
             Ordered::LeaderLast(_) => ids.sort_by_key(|id| Some(*id) == view.leader),
             Ordered::Ascending(_) => {}
         }

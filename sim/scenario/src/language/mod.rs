@@ -121,7 +121,11 @@ impl<A: Arguments> Value for A {
     type Planned = A::Planned;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let mut fields = decoder.fields(node, A::WHAT)?;
+        let Some(mut fields) = decoder.fields(node, A::WHAT) else {
+            let error = decoder.mistakes.last_mut()?;
+            error.help.get_or_insert_with(|| mapping_hint(&arguments_of::<A>(), node));
+            return None;
+        };
         let value = A::take(decoder, &mut fields);
         fields.done(decoder);
         value
@@ -155,6 +159,18 @@ impl<A: Arguments> Value for A {
 
     fn parts(&mut self, _key: &'static str, visit: &mut Visit<'_>) {
         self.each(visit);
+    }
+}
+
+/// How to write a mapping of these arguments in place of a single value, as in `kill: leader`.
+fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
+    let mut needed = arguments.iter().filter(|argument| argument.needed || arguments.len() == 1);
+    match (needed.next(), needed.next(), found.as_text()) {
+        (Some(only), None, Some(text)) => format!("write `{{ {}: {} }}`", only.name, squall_input::excerpt(text)),
+        _ => {
+            let keys: Vec<&str> = arguments.iter().filter(|argument| argument.offered).map(|argument| argument.name).collect();
+            format!("its keys are {}", keys.join(", "))
+        }
     }
 }
 
@@ -229,7 +245,7 @@ pub fn take<T: Value>(d: &mut Decoder, fields: &mut Fields<'_>, key: &'static st
             T::read(d, node)
         }
         Some(default) => {
-            let node = if T::OFFERED { fields.take(key) } else { fields.take_of_plans(key) };
+            let node = if T::OFFERED { fields.optional(key) } else { fields.take_of_plans(key) };
             d.key = key;
             node.map_or(Some(default), |node| T::read(d, node))
         }

@@ -34,13 +34,13 @@ arguments! {
     }
     check |it, check| {
         if it.timeout.is_zero() {
-            check.wrong("timeout", "nothing is answered in no time").help = Some("for example 1s".to_string());
+            check.wrong("timeout", "`timeout` must be greater than 0").help = Some("for example 1s".to_string());
         }
         if it.timeout > TIMEOUT_MAX {
-            check.wrong("timeout", "an operation that may take longer than 30s");
+            check.wrong("timeout", "`timeout` must be at most 30s");
         }
         if it.retries.is_some() && check.gives().is_some_and(|gives| !gives.retries) {
-            check.wrong("retries", "this system does not heed `retries`").help = Some("leave it out".to_string());
+            check.wrong("retries", "this system does not support `retries`").help = Some("remove it".to_string());
         }
     }
 }
@@ -73,11 +73,11 @@ impl ClientOptions {
         if let Some(Sticky::To(node)) = self.sticky
             && node.0 > nodes
         {
-            return Some(format!("clients ask only {node}, but the cluster may have only {nodes}"));
+            return Some(format!("`sticky` names {node}, but the last initial node may be n{nodes}"));
         }
         (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within).then(|| {
             let (timeout, within) = (format_duration(self.timeout), format_duration(liveness.within));
-            format!("an operation may take {timeout}: that is more than half of the {within} in which every client must be served again")
+            format!("`clients.timeout` must be at most half of `liveness.within` ({within}), found {timeout}")
         })
     }
 }
@@ -97,9 +97,9 @@ impl Value for Sticky {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, FORM, |text| match text {
+        decoder.scalar(node, FORM, |text| match text.to_ascii_lowercase().as_str() {
             "each" => Some(Sticky::Each),
-            _ => text
+            text => text
                 .strip_prefix('n')
                 .and_then(|id| id.parse().ok())
                 .map(NodeId)
@@ -120,6 +120,6 @@ impl Value for Sticky {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^(n[1-9]|each)$")
+        schema::pattern("^([nN][1-9]|[eE][aA][cC][hH])$")
     }
 }

@@ -4,7 +4,7 @@ use crate::{
     Decoder, Gives, Vocabulary,
     effect::Party,
     language::{Check, Value, arguments, as_written, nothing_given, schema},
-    values::{Each, Number, Probability, Span, format_duration},
+    values::{Each, Number, Probability, Span, format_duration, whole_range, whole_range_schema},
     yaml::{Kind, Node},
 };
 use serde_json::{Value as Json, json};
@@ -48,7 +48,7 @@ arguments! {
     }
     check |it, check| {
         if it.loss.is_nearly_always() {
-            check.wrong("loss", "a loss above 90% is no link").help = Some("cut it with a partition".to_string());
+            check.wrong("loss", "`loss` must be at most 90%").help = Some("to cut a link completely, use `partition`".to_string());
         }
     }
 }
@@ -93,7 +93,7 @@ fn check(it: &Cluster, check: &mut Check<'_>) {
     }
     if let Some(gives) = check.gives() {
         for key in it.unheeded(gives) {
-            check.wrong(key, format!("this system does not heed `{key}`")).help = Some("leave it out".to_string());
+            check.wrong(key, format!("this system does not support `{key}`")).help = Some("remove it".to_string());
         }
     }
 }
@@ -156,9 +156,8 @@ impl Value for Nodes {
             return items.iter().map(|item| Count::read(decoder, item).map(Number::small)).collect::<Option<Vec<_>>>().map(Nodes);
         }
         decoder.scalar(node, "a number of nodes from 1 to 9, a range such as 3..7, or a list", |text| {
-            let (low, high) = text.split_once("..").unwrap_or((text, text));
-            let (low, high): (u32, u32) = (low.parse().ok()?, high.parse().ok()?);
-            (low >= 1 && low <= high && high <= 9).then(|| Nodes((low..=high).collect()))
+            let (low, high) = whole_range(text)?;
+            (low >= 1 && high <= 9).then(|| Nodes((low..=high).collect()))
         })
     }
 
@@ -175,7 +174,7 @@ impl Value for Nodes {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         let count = Count::schema(vocabulary);
-        json!({ "anyOf": [count, schema::pattern(r"^[1-9]\.\.[1-9]$"), { "type": "array", "minItems": 1, "items": count }] })
+        json!({ "anyOf": [count, whole_range_schema(), { "type": "array", "minItems": 1, "items": count }] })
     }
 }
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 words! {
     /// What is mended at the end of the faults.
-    pub enum Heal, "what is healed" {
+    pub enum Heal, "a heal mode" {
         /// Everything.
         All = "all",
         /// The network, and enough nodes for a quorum; a minority stays dead.
@@ -78,13 +78,13 @@ arguments! {
     }
     check |it, check| {
         if it.within.is_zero() {
-            check.wrong("within", "nothing is answered in no time").help = Some("for example 2s".to_string());
+            check.wrong("within", "`within` must be greater than 0").help = Some("for example 2s".to_string());
         }
         if it.lasts < it.within {
-            check.wrong("lasts", "the load ends before any operation can be late").help = Some("let it last longer than `within`".to_string());
+            check.wrong("lasts", "the load ends before any operation can be late").help = Some("make `lasts` longer than `within`".to_string());
         }
         if it.lasts > LASTS_MAX {
-            check.wrong("lasts", "load of more than a minute after the faults").help = Some("run more seeds instead".to_string());
+            check.wrong("lasts", "`lasts` must be at most 1m").help = Some("run more seeds instead".to_string());
         }
     }
 }
@@ -102,7 +102,7 @@ impl Prompt {
     pub(crate) fn misfit(&self, liveness: &Liveness) -> Option<String> {
         (self.patience() * 2 > liveness.within).then(|| {
             let (patience, within) = (format_duration(self.patience()), format_duration(liveness.within));
-            format!("clients wait {patience} for an answer then: that is more than half of the {within} in which every client must be served again")
+            format!("`prompt` makes clients wait {patience} for a response, which is more than half of `liveness.within` ({within})")
         })
     }
 }
@@ -150,7 +150,7 @@ impl Value for Expect {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let Kind::Scalar(_) = node.kind {
-            decoder.word(node, "what is expected (`valid`, or a mapping with `violation`)", &[("valid", ())])?;
+            decoder.word(node, "`valid` or a mapping with `violation`", &[("valid", ())])?;
             return Some(Expect::Valid);
         }
         let Violation { violation, within_seeds } = Value::read(decoder, node)?;
@@ -216,8 +216,9 @@ impl Value for Part {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match node.kind {
             Kind::Map(_) => Some(Part(node.clone())),
-            _ => decoder
-                .wrong(Diagnostic::new(node.place, "`with` is a part of a scenario").help("for example `with: { bugs: [stale-read] }`")),
+            _ => decoder.wrong(
+                Diagnostic::new(node.place, "`with` must be a mapping of scenario keys").help("for example `with: { bugs: [stale-read] }`"),
+            ),
         }
     }
 
@@ -237,6 +238,7 @@ impl Value for Part {
 /// A tree that was read, to be written again.
 fn as_yaml(node: &Node) -> Yaml {
     match &node.kind {
+        _ if node.is_null() => Yaml::Null,
         Kind::Scalar(text) => match (text.as_str(), text.parse::<u64>()) {
             (_, Ok(number)) if number.to_string() == *text => number.into(),
             ("true", _) => true.into(),

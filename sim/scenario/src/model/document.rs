@@ -10,6 +10,7 @@ use super::{
     phases::Phase,
     scenario::Scenario,
     schedule::ScheduledFault,
+    spellings::widen,
     swarm::SwarmSection,
 };
 use crate::{
@@ -112,25 +113,25 @@ arguments! {
         }
         let clients: u32 = it.workloads.0.iter().map(|workload| workload.clients()).sum();
         if clients > CLIENTS_MAX {
-            check.wrong("", format!("{clients} clients in all workloads; there may be {CLIENTS_MAX}"));
+            check.wrong("", format!("the workloads can have at most {CLIENTS_MAX} clients in total, found {clients}"));
         }
         if let Some(text) = it.clients.misfit(it.cluster.smallest(), &it.liveness) {
             check.wrong("clients", text);
         }
         if it.available.is_some() && it.clients.sticky.is_some() {
-            let text = "clients that keep to a node do not find out whether another one serves";
-            check.wrong("available", text).help = Some("leave out `available`, or `sticky`".to_string());
+            let text = "`available` cannot be measured with `sticky` clients, which never try another node";
+            check.wrong("available", text).help = Some("remove `available` or `sticky`".to_string());
         }
         if let Some(text) = it.prompt.as_ref().and_then(|prompt| prompt.misfit(&it.liveness)) {
             check.wrong("prompt", text);
         }
         match (&it.phases, it.duration) {
             (Some(_), Some(_)) => {
-                check.wrong("duration", "with `phases`, each has its own `duration`, and the run takes all of them");
+                check.wrong("duration", "a scenario cannot have both `duration` and `phases`; each phase has its own duration");
             }
             // A key that nobody knows may have been meant for it.
             (None, None) if !check.has_strangers() => _ = check.wrong("", "a scenario needs the key `duration`"),
-            (Some(phases), None) if phases.0.is_empty() => _ = check.wrong("phases", "a run without a phase"),
+            (Some(phases), None) if phases.0.is_empty() => _ = check.wrong("phases", "`phases` must have at least one phase"),
             _ => {}
         }
         let (key, whole) = match &it.phases {
@@ -139,19 +140,19 @@ arguments! {
         };
         let told = it.phases.iter().flat_map(|phases| &phases.0).any(|phase| phase.it.duration > DURATION_MAX);
         if whole > DURATION_MAX && !told {
-            check.wrong(key, "a run of more than an hour").help = Some("run more seeds instead".to_string());
+            check.wrong(key, format!("a run can last at most 1h, found {}", format_duration(whole))).help = Some("run more seeds instead".to_string());
         }
         if let Some(last) = it.workloads.0.iter().filter_map(|w| w.last_at()).max().filter(|last| *last >= whole)
             && (it.duration.is_some() || it.phases.is_some())
         {
             let (last, end) = (format_duration(last), format_duration(whole));
-            check.wrong("workloads", format!("a script asks at {last}, but faults and load end at {end}"));
+            check.wrong("workloads", format!("a script has an operation at {last}, but faults and load end at {end}"));
         }
         if it.swarm.is_some() && it.cluster.nodes.0.contains(&1) {
             check.wrong("swarm", "a swarm needs at least two nodes");
         }
         if it.checkers.as_ref().is_some_and(|checkers| checkers.0.is_empty()) {
-            check.wrong("checkers", "without a checker nothing is judged").help = Some("leave `checkers` out for all of them".to_string());
+            check.wrong("checkers", "`checkers` must name at least one checker").help = Some("remove `checkers` to run all of them".to_string());
         }
         if let (Expect::Violation { checker, .. }, Some(list)) = (&it.expect, &it.checkers)
             && !list.0.is_empty()
@@ -171,7 +172,7 @@ impl Value for Lines {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let items = decoder.list(node, "`dropped`")?;
-        let all: Vec<Option<String>> = items.iter().map(|item| decoder.text(item, "what was left out").map(str::to_string)).collect();
+        let all: Vec<Option<String>> = items.iter().map(|item| decoder.text(item, "a line of text").map(str::to_string)).collect();
         all.into_iter().collect::<Option<Vec<_>>>().map(Lines)
     }
 
@@ -236,7 +237,10 @@ impl Scenario {
 /// The schema of a scenario.
 pub(crate) fn scenario_schema(vocabulary: &Vocabulary) -> Json {
     let mut schema = Written::schema(vocabulary);
-    schema["oneOf"] = json!([{ "required": ["duration"] }, { "required": ["phases"] }]);
+    widen(&mut schema);
+    let given = |key: &str| json!({ "required": [key], "properties": { key: { "not": { "type": "null" } } } });
+    schema["oneOf"] = json!([given("duration"), given("phases")]);
+    schema["patternProperties"] = json!({ "^x-": { "description": "ignored: a place for anchors" } });
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
     schema["title"] = "a squall scenario".into();
     schema

@@ -69,7 +69,7 @@ impl Value for Workloads {
         let items = decoder.list(node, "`workloads`")?;
         let all: Vec<Option<Box<dyn Workload>>> = items.iter().map(|item| Value::read(decoder, item)).collect();
         if items.is_empty() {
-            return decoder.wrong(Diagnostic::new(node.place, "without a workload there is nothing to check"));
+            return decoder.wrong(Diagnostic::new(node.place, "`workloads` must have at least one workload"));
         }
         all.into_iter().collect::<Option<Vec<_>>>().map(Workloads)
     }

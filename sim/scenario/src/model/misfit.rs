@@ -1,6 +1,7 @@
 //! Whether faults fit into a run: its size, its end, and the names that they give each other.
 
 use super::{
+    growth::Growth,
     limits::FAULTS_MAX,
     names::Placed,
     schedule::ScheduledFault,
@@ -20,8 +21,6 @@ use std::time::Duration;
 /// What a fault is held against.
 #[derive(Clone, Copy)]
 pub(crate) struct Bounds {
-    /// How few nodes there may be; `None` where that is not known.
-    pub(crate) nodes: Option<u32>,
     /// How many clients there are.
     pub(crate) clients: Option<u32>,
     /// When faults end.
@@ -31,49 +30,35 @@ pub(crate) struct Bounds {
 impl ScheduledFault {
     /// Why it cannot be in such a run.
     pub(crate) fn misfit(&self, bounds: Bounds) -> Option<String> {
-        self.bad_time(bounds.end).or_else(|| self.bad_size(bounds)).or_else(|| self.bad_subject())
+        self.bad_time(bounds.end).or_else(|| self.bad_clients(bounds.clients?)).or_else(|| self.bad_subject())
     }
 
     fn bad_time(&self, end: Option<Duration>) -> Option<String> {
         let (end, text) = (end?, format_duration);
         let earliest = self.when.earliest();
         if earliest >= end {
-            return Some(format!("this never happens: it is due at {} at the earliest, and faults end at {}", text(earliest), text(end)));
+            return Some(format!("this fault never fires: it starts at {} or later, but faults end at {}", text(earliest), text(end)));
         }
         match self.when {
             When::Between(span) | When::On(Trigger { after: span, .. }) if span.max > end => {
-                Some(format!("this may never happen: it is due at {} at the latest, and faults end at {}", text(span.max), text(end)))
+                Some(format!("this fault may never fire: it starts as late as {}, but faults end at {}", text(span.max), text(end)))
             }
             When::Every { gap, repeat, .. } => {
                 let most = (end.as_nanos() / gap.min.as_nanos().max(1)).min(u128::from(repeat.unwrap_or(u32::MAX)));
-                (most > FAULTS_MAX as u128).then(|| format!("up to {most} of this fault; a plan has at most {FAULTS_MAX}"))
+                (most > FAULTS_MAX as u128)
+                    .then(|| format!("this fault can fire {most} times, but a plan can have at most {FAULTS_MAX} faults"))
             }
             _ => None,
         }
     }
 
-    fn bad_size(&self, Bounds { nodes, clients, .. }: Bounds) -> Option<String> {
-        let fault = &*self.fault;
-        for target in faults::targets(fault) {
-            if let (Target::SomeClients(n), Some(clients)) = (target, clients)
-                && n > clients
-            {
-                return Some(format!("this fault needs {n} clients, but the workloads have only {clients}"));
-            }
-        }
-        let smallest = nodes.unwrap_or(u32::MAX);
-        for party in faults::named(fault) {
-            let (there, of) = match party {
-                Party::Node(id) => (id.0 <= smallest, smallest),
-                Party::Client(id) => (clients.is_none_or(|n| id.0 <= n), clients.unwrap_or(0)),
-            };
-            if !there {
-                let what = if matches!(party, Party::Node(_)) { "the cluster may have only" } else { "the workloads have only" };
-                return Some(format!("this fault names {party}, but {what} {of}"));
-            }
-        }
-        let least = fault.least_nodes();
-        (least > smallest).then(|| format!("this fault needs {least} nodes, but the cluster may have only {smallest}"))
+    fn bad_clients(&self, clients: u32) -> Option<String> {
+        let too_many = faults::targets(&*self.fault).into_iter().find_map(|target| match target {
+            Target::SomeClients(n) if n > clients => Some(format!("this fault needs {n} clients, but the workloads have only {clients}")),
+            _ => None,
+        });
+        let unknown = faults::named(&*self.fault).into_iter().find(|party| matches!(party, Party::Client(id) if id.0 > clients));
+        too_many.or(unknown.map(|party| format!("this fault names {party}, but the last client is c{clients}")))
     }
 
     fn bad_subject(&self) -> Option<String> {
@@ -81,12 +66,12 @@ impl ScheduledFault {
             return None;
         }
         let When::On(Trigger { event, .. }) = self.when else {
-            return Some("`subject` is whom an event is about: it needs `when`".to_string());
+            return Some("the target `subject` needs a `when` trigger".to_string());
         };
         match (event.subject(), self.fault.takes_clients()) {
             (Some(Subject::Node), _) | (Some(Subject::Client), true) => None,
-            (Some(Subject::Client), false) => Some(format!("`{}` is about a client, and this is done to nodes", event.name())),
-            (None, _) => Some(format!("`{}` is about no node and no client, so it has no `subject`", event.name())),
+            (Some(Subject::Client), false) => Some(format!("`{}` concerns a client, but this fault applies only to nodes", event.name())),
+            (None, _) => Some(format!("`{}` concerns no node or client, so it has no `subject`", event.name())),
         }
     }
 
@@ -101,11 +86,21 @@ impl ScheduledFault {
 pub(crate) fn check(d: &mut Decoder, faults: &[Placed<ScheduledFault>], bounds: Bounds) {
     for Placed { place, it } in faults {
         if it.bad_within(bounds.end) {
-            let mistake = Diagnostic::new(*place, "`within` is a range such as 5s..10s, before the end of the faults");
-            d.mistakes.push(mistake.help("both ends are told from the start"));
+            let mistake = Diagnostic::new(*place, "`within` must be a range such as 5s..10s that ends by the end of the run or phase");
+            d.mistakes.push(mistake.help("both ends count from the start of the run or phase"));
         }
         if let Some(text) = it.misfit(bounds) {
             d.mistakes.push(Diagnostic::new(*place, text));
+        }
+    }
+}
+
+/// Reports each fault that needs nodes which the run lacks. The times of `all` count from the start of the run.
+pub(crate) fn check_nodes(d: &mut Decoder, all: &[(Place, ScheduledFault)], initial: u32, end: Duration, is_plan: bool) {
+    let growth = Growth::new(initial, all.iter().map(|(_, fault)| fault), end);
+    for (place, fault) in all {
+        if let Some((text, help)) = growth.missing(fault, is_plan) {
+            d.mistakes.push(Diagnostic::new(*place, text).help(help));
         }
     }
 }
@@ -128,7 +123,7 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
             let who = all.iter().filter(|(_, other)| other.bind.as_deref() == Some(name.as_str()));
             let Some(first) = who.map(|(_, other)| other.when.earliest()).min() else {
                 let mistake = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
-                d.mistakes.push(mistake.help("put it beside `id` and `at` of the other fault"));
+                d.mistakes.push(mistake.help("add it to the earlier fault, at the same level as its `at`"));
                 continue;
             };
             if let Some(last) = fault.when.latest()
@@ -136,9 +131,8 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
                 && !is_plan
             {
                 let (last, first) = (format_duration(last), format_duration(first));
-                let text =
-                    format!("nobody is `{name}` yet: this is due at {last} at the latest, and `as: {name}` at {first} at the earliest");
-                d.mistakes.push(Diagnostic::new(*place, text).help("let the fault with `as` come first"));
+                let text = format!("this fault starts by {last}, but the fault with `as: {name}` does not start before {first}");
+                d.mistakes.push(Diagnostic::new(*place, text).help("start the fault that has `as` first"));
             }
         }
     }

@@ -18,7 +18,8 @@ impl Value for Name {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a name of letters, digits and dashes", |text| is_plain(text).then(|| Name(text.to_string())))
+        let hint = || "use up to 80 of `A-Z`, `a-z`, `0-9`, `-` and `_`; free text belongs in `about`".to_string();
+        decoder.parsed(node, "a name of letters, digits and dashes", |text| is_plain(text).then(|| Name(text.to_string())).ok_or_else(hint))
     }
 
     fn write(&self) -> Yaml {
@@ -42,7 +43,7 @@ impl Value for Prose {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.text(node, "a sentence").map(|text| Prose(text.to_string()))
+        decoder.text(node, "plain text").map(|text| Prose(text.to_string()))
     }
 
     fn write(&self) -> Yaml {
@@ -239,7 +240,7 @@ impl<V: Value<Planned = V>> Value for Names<V> {
             let name = V::read(decoder, item)?;
             if all.contains(&name) {
                 let text = crate::yaml::flow(&name.write());
-                return decoder.wrong(Diagnostic::new(item.place, format!("`{text}` is named twice")));
+                return decoder.wrong(Diagnostic::new(item.place, format!("`{text}` is listed twice")));
             }
             all.push(name);
         }

@@ -31,7 +31,7 @@ arguments! {
     }
     check |it, check| {
         if it.duration.is_zero() || it.duration > DURATION_MAX {
-            check.wrong("duration", "a phase takes some time, and an hour at the most");
+            check.wrong("duration", "a phase's `duration` must be greater than 0 and at most 1h");
         }
     }
 }
@@ -60,7 +60,7 @@ impl Value for Load {
             return Rush::read(decoder, node).map(|rush| Load::Times(rush.times.small()));
         }
         let words = [("idle", Load::Idle), ("normal", Load::Normal)];
-        decoder.word(node, "the load of a phase (`idle`, `normal`, or a mapping with `times`)", &words)
+        decoder.word(node, "`idle`, `normal` or a mapping with `times`", &words)
     }
 
     fn write(&self) -> Yaml {

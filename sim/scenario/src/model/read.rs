@@ -3,6 +3,7 @@
 use super::{
     cluster::Cluster,
     document::Written,
+    growth::last_possible_node,
     limits::DURATION_MAX,
     loads::Workloads,
     misfit::{self, Bounds},
@@ -14,10 +15,11 @@ use super::{
 };
 use crate::{
     Decoder, Service, Vocabulary,
+    effect::Party,
     language::Value,
     possible::in_vain,
     vocabulary::Scope,
-    yaml::{Diagnostic, Diagnostics, Kind, Node, Place, merged, parse_tree},
+    yaml::{Diagnostic, Diagnostics, Kind, Node, Place, is_same_word, merged, name_keys, parse_tree},
 };
 use std::{sync::Arc, time::Duration};
 
@@ -27,22 +29,25 @@ pub(crate) fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result
         let mut decoder = Decoder { scope: Scope { vocabulary: vocabulary.clone(), service: None }, ..Decoder::default() };
         read(&mut decoder, tree).filter(|_| decoder.mistakes.is_empty()).ok_or(decoder.mistakes)
     };
-    let tree = parse_tree(source).map_err(|mistake| Diagnostics::new(name, source, vec![mistake]))?;
+    let source = &*squall_input::normalize(source);
+    let mut tree = parse_tree(source).map_err(|error| Diagnostics::new(name, source, vec![error]))?;
+    // These keys exist to hold anchors, which are expanded by now.
+    if let Kind::Map(entries) = &mut tree.kind {
+        entries.retain(|(key, _)| !key.as_text().is_some_and(|key| key.starts_with("x-")));
+    }
     // A document that is invalid for the system it names may predate that system. If it is invalid either way, the errors refer to the
     // system that has the name today.
-    decode(&tree).or_else(|mistakes| {
-        with_current_system(&tree).and_then(|tree| decode(&tree).ok()).ok_or_else(|| Diagnostics::new(name, source, mistakes))
+    decode(&tree).or_else(|mut errors| {
+        name_keys(&mut errors, &tree);
+        with_current_system(&tree).and_then(|tree| decode(&tree).ok()).ok_or_else(|| Diagnostics::new(name, source, errors))
     })
 }
 
-/// The system that this document names, or the one of who names none; `None` where there is no such system.
+/// The system that the document names, or else the first one. `None` if the name is unknown.
 fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
-    let entries = if let Kind::Map(entries) = &tree.kind { &entries[..] } else { &[] };
-    let named = entries.iter().find(|(key, _)| key.kind == Kind::Scalar("system".to_string()));
-    match named {
-        Some((_, name)) => vocabulary.services.iter().find(|service| name.kind == Kind::Scalar(service.name.to_string())).cloned(),
-        None => vocabulary.services.first().cloned(),
-    }
+    let Some(name) = tree.get("system").filter(|name| !name.is_explicit_null()) else { return vocabulary.services.first().cloned() };
+    let (name, all) = (name.as_text()?, &vocabulary.services);
+    all.iter().find(|service| service.name == name).or_else(|| all.iter().find(|service| is_same_word(service.name, name))).cloned()
 }
 
 fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
@@ -52,20 +57,21 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
         return None;
     };
     let bites = written.bites.clone();
-    let mut scenario = assembled(d, written);
+    let mut scenario = assembled(d, written, tree);
     // With its change it is a scenario, too. What is wrong with that is told once the scenario itself is right.
     if let Some(bites) = bites.filter(|_| d.mistakes.is_empty()) {
-        let changed = Written::read(d, &merged(&without(tree, &["bites", "sometimes", "expect"]), bites.with.tree()));
-        if let Some(changed) = changed {
+        let tree = merged(&without(tree, &["bites", "sometimes", "expect"]), bites.with.tree());
+        if let Some(changed) = Written::read(d, &tree) {
             let checkers = changed.checkers.clone().unwrap_or(Names(vec![]));
             if !checkers.0.is_empty() && !checkers.0.contains(&bites.violation) {
                 let text = format!("`{}` is expected to fail, but `checkers` leaves it out", bites.violation.0);
                 d.mistakes.push(Diagnostic::new(bites.with.tree().place, text));
             }
-            scenario.bitten = Some(Box::new(assembled(d, Written { expect: bites.expect(), ..changed })));
+            scenario.bitten = Some(Box::new(assembled(d, Written { expect: bites.expect(), ..changed }, &tree)));
         }
+        name_keys(&mut d.mistakes, &tree);
         for mistake in &mut d.mistakes {
-            mistake.message = format!("with what it bites with: {}", mistake.message);
+            mistake.message = format!("with `bites.with` applied: {}", mistake.message);
         }
     }
     Some(scenario)
@@ -73,8 +79,7 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
 
 /// Where something else is wrong, faults are held against what can be read of the rest: mistakes are told at once.
 fn check_faults(d: &mut Decoder, tree: &Node) {
-    let Kind::Map(entries) = &tree.kind else { return };
-    let get = |key: &str| entries.iter().find(|(name, _)| name.kind == Kind::Scalar(key.to_string())).map(|(_, node)| node);
+    let get = |key: &str| tree.get(key).filter(|node| !node.is_explicit_null());
     let mut aside = Decoder { scope: d.scope.clone(), ..Decoder::default() };
     let cluster = get("cluster").map_or(Some(Cluster::default()), |node| Cluster::read(&mut aside, node));
     let workloads = get("workloads").and_then(|node| Workloads::read(&mut aside, node));
@@ -83,11 +88,14 @@ fn check_faults(d: &mut Decoder, tree: &Node) {
     let Some(Kind::List(items)) = get("faults").map(|node| &node.kind) else { return };
     let mut read = |item: &Node| Some(Placed { place: item.place, it: ScheduledFault::read(&mut aside, item)? });
     let faults: Vec<Placed<ScheduledFault>> = items.iter().filter_map(&mut read).collect();
-    misfit::check(d, &faults, Bounds { nodes: cluster.map(|cluster| cluster.smallest()), clients, end });
-    // One that cannot be read may be the one that has the name.
+    misfit::check(d, &faults, Bounds { clients, end });
+    // One that cannot be read may be the one that has the name, or that adds the node.
     if faults.len() == items.len() && get("phases").is_none() {
         let faults: Vec<(Place, ScheduledFault)> = faults.into_iter().map(|placed| (placed.place, placed.it)).collect();
         misfit::check_names(d, &faults, get("world_seed").is_some());
+        if let Some(cluster) = cluster {
+            misfit::check_nodes(d, &faults, cluster.smallest(), end.unwrap_or(DURATION_MAX), get("world_seed").is_some());
+        }
     }
 }
 
@@ -101,11 +109,11 @@ fn without(tree: &Node, keys: &[&str]) -> Node {
 }
 
 /// The scenario that is written so; what does not go together is noted.
-fn assembled(d: &mut Decoder, written: Written) -> Scenario {
+fn assembled(d: &mut Decoder, written: Written, tree: &Node) -> Scenario {
     let service = d.scope.service.clone().unwrap_or_else(|| Arc::new(Service::unknown()));
     let workloads = written.workloads.0;
     let clients = workloads.iter().map(|workload| workload.clients()).sum();
-    let bounds = Bounds { nodes: Some(written.cluster.smallest()), clients: Some(clients), end: None };
+    let bounds = Bounds { clients: Some(clients), end: None };
     let (of_phases, mut placed) = match &written.phases {
         Some(phases) => phases::laid_out(d, &phases.0, bounds),
         None => (Duration::ZERO, vec![]),
@@ -117,6 +125,7 @@ fn assembled(d: &mut Decoder, written: Written) -> Scenario {
     let own = written.faults.0.into_iter().map(|Placed { place, it }| (place, it));
     placed = own.chain(placed).collect();
     misfit::check_names(d, &placed, written.world_seed.0.is_some());
+    misfit::check_nodes(d, &placed, written.cluster.smallest(), end.unwrap_or(DURATION_MAX), written.world_seed.0.is_some());
     let (fault_places, faults): (Vec<Place>, Vec<ScheduledFault>) = placed.into_iter().unzip();
     let sometimes_places: Vec<Place> = written.sometimes.0.iter().map(|event| event.place).collect();
     let swarm_place = written.swarm.as_ref().map(|swarm| swarm.place);
@@ -148,9 +157,27 @@ fn assembled(d: &mut Decoder, written: Written) -> Scenario {
         seed: written.seed.0.map(|seed| seed.0),
         world_seed: written.world_seed.0.map(|seed| seed.0),
     };
+    check_zones(d, &scenario, tree);
     // Of a system that nobody knows it is not known what can happen.
     if d.scope.service.is_some() {
         in_vain(d, &scenario, swarm_place, &sometimes_places, &fault_places);
     }
     scenario
+}
+
+/// Reports each node in a zone that no run of the scenario has.
+fn check_zones(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+    fn item(list: &Node, index: usize) -> Option<&Node> {
+        if let Kind::List(items) = &list.kind { items.get(index) } else { None }
+    }
+    let Some(zones) = &scenario.cluster.network.zones else { return };
+    let last = last_possible_node(scenario);
+    let groups = ["cluster", "network", "zones", "groups"].into_iter().try_fold(tree, |node, key| node.get(key));
+    for (i, group) in zones.groups.iter().enumerate() {
+        for (j, party) in group.iter().enumerate().filter(|(_, party)| matches!(party, Party::Node(id) if id.0 > last)) {
+            let place = groups.and_then(|groups| item(item(groups, i)?, j)).unwrap_or(tree).place;
+            let error = Diagnostic::new(place, format!("{party} is in a zone, but the last node is n{last}"));
+            d.mistakes.push(error.help("raise `cluster.nodes`, or add the node with a `grow` fault"));
+        }
+    }
 }

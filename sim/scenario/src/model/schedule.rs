@@ -159,17 +159,17 @@ impl Value for ScheduledFault {
 
     fn read(d: &mut Decoder, node: &Node) -> Option<Self> {
         let mut fields = d.fields(node, "a fault")?;
-        let id = match fields.take("id") {
+        let id = match fields.optional("id") {
             None => Some(None),
             Some(node) => Name::read(d, node).and_then(|Name(id)| match id.len() > ID_MAX && fields.peek("every").is_some() {
                 true => {
-                    let text = format!("an id of more than {ID_MAX} characters, for what happens again and again");
+                    let text = format!("the `id` of a repeating fault can have at most {ID_MAX} characters");
                     d.wrong(Diagnostic::new(node.place, text))
                 }
                 false => Some(Some(id)),
             }),
         };
-        let bind = fields.take("as").map_or(Some(None), |node| Name::read(d, node).map(|name| Some(name.0)));
+        let bind = fields.optional("as").map_or(Some(None), |node| Name::read(d, node).map(|name| Some(name.0)));
         let when = read_when(d, &mut fields);
         let fault = read_kind(d, &mut fields);
         fields.done(d);

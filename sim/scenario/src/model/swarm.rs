@@ -3,8 +3,9 @@
 use crate::{
     Decoder, Vocabulary,
     faults::{self, Family},
-    language::{Value, arguments, as_written, schema, word_value, words},
+    language::{Value, arguments, as_written, word_value, words},
     model::names::Names,
+    values::{whole_range, whole_range_schema},
     yaml::Node,
 };
 use serde_json::{Value as Json, json};
@@ -26,7 +27,7 @@ arguments! {
     }
     check |it, check| {
         if it.candidates().is_empty() {
-            check.wrong("", "no kind of fault is of these families and of these kinds");
+            check.wrong("", "no fault kind matches both `families` and `kinds`");
         }
     }
 }
@@ -83,10 +84,8 @@ impl Value for Pick {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "how many kinds of faults: a number, or a range such as 1..4", |text| {
-            let (low, high) = text.split_once("..").unwrap_or((text, text));
-            let (low, high): (u32, u32) = (low.parse().ok()?, high.parse().ok()?);
-            (low >= 1 && low <= high).then_some(Pick(low, high))
+        decoder.scalar(node, "a number from 1, or a range such as 1..4", |text| {
+            whole_range(text).filter(|(low, _)| *low >= 1).map(|(low, high)| Pick(low, high))
         })
     }
 
@@ -100,7 +99,7 @@ impl Value for Pick {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "anyOf": [{ "type": "integer", "minimum": 1 }, schema::pattern(r"^[0-9]+\.\.[0-9]+$")] })
+        json!({ "anyOf": [{ "type": "integer", "minimum": 1 }, whole_range_schema()] })
     }
 }
 
@@ -108,12 +107,12 @@ impl Value for Pick {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KindName(pub &'static str);
 
-word_value!(KindName, "a kind of fault", faults::REGISTRY.iter().map(|kind| (kind.name, KindName(kind.name))).collect::<Vec<_>>());
-word_value!(Family, "a family of faults", Family::ALL.iter().map(|family| (family.name(), *family)).collect::<Vec<_>>());
+word_value!(KindName, "a fault kind", faults::REGISTRY.iter().map(|kind| (kind.name, KindName(kind.name))).collect::<Vec<_>>());
+word_value!(Family, "a fault family", Family::ALL.iter().map(|family| (family.name(), *family)).collect::<Vec<_>>());
 
 words! {
     /// What a swarm may draw beside faults.
-    pub enum Vary, "what a swarm may vary" {
+    pub enum Vary, "a setting that a swarm can vary" {
         /// How many nodes there are: from the smallest number that the scenario has up to 7.
         Size = "size",
         /// Election timeouts and heartbeats, how often there are snapshots, how long syncs take.

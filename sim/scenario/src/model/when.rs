@@ -5,11 +5,15 @@ use crate::{
     language::{Value, arguments, as_written, schema},
     values::{Number, Span},
     vocabulary::every,
-    yaml::{Diagnostic, Fields, Kind, Node},
+    yaml::{Diagnostic, Fields, Node, invalid},
 };
 use serde_json::Value as Json;
 use serde_yaml::Value as Yaml;
 use squall_history::Event;
+use squall_input::{
+    excerpt,
+    units::{duration, time_range},
+};
 use std::time::Duration;
 
 /// When a fault starts.
@@ -44,7 +48,7 @@ impl When {
     }
 
     /// After this moment it does not start; `None`: that is told by the run's end alone.
-    pub(super) fn latest(self) -> Option<Duration> {
+    pub(crate) fn latest(self) -> Option<Duration> {
         match self {
             When::At(at) => Some(at),
             When::Between(span) => Some(span.max),
@@ -144,21 +148,20 @@ pub(super) type Repeat = Number<1, 10_000>;
 
 /// Takes what says when out of a fault.
 pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When> {
-    let repeat_node = fields.take("repeat");
+    let repeat_node = fields.optional("repeat");
     let repeat = repeat_node.map_or(Some(None), |node| Repeat::read(d, node).map(|n| Some(n.small())));
-    let within_node = fields.take("within");
+    let within_node = fields.optional("within");
     let within = within_node.map_or(Some(None), |node| Span::read(d, node).map(Some));
     let when = fields.one_of(d, &TIMES).and_then(|(key, node)| match key {
         "at" => {
-            let text = if let Kind::Scalar(text) = &node.kind { text.as_str() } else { "" };
-            if text.contains("..") {
-                return d.wrong(Diagnostic::new(node.place, "`at` is one moment").help(format!("a random moment is `between: {text}`")));
+            if let Some(text) = node.as_text().filter(|text| duration(text).is_err() && time_range(text).is_ok()) {
+                return d.wrong(invalid(node, "a single time").help(format!("for a random time, write `between: {}`", excerpt(text))));
             }
             Duration::read(d, node).map(When::At)
         }
         "between" => Span::read(d, node).map(When::Between),
         "every" => match Span::read(d, node)? {
-            span if span.min.is_zero() => d.wrong(Diagnostic::new(node.place, "`every` needs a time above zero")),
+            span if span.min.is_zero() => d.wrong(Diagnostic::new(node.place, "`every` must be greater than 0")),
             gap => Some(When::Every { gap, repeat: repeat?, within: within? }),
         },
         _ => {
@@ -172,7 +175,7 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
             d.mistakes.push(Diagnostic::new(node.place, "`within` needs `every` or `when`"));
         }
         if let Some(node) = repeat_node {
-            d.mistakes.push(Diagnostic::new(node.place, "`repeat` needs `every` or `when`: this happens once"));
+            d.mistakes.push(Diagnostic::new(node.place, "`repeat` needs `every` or `when`; `at` and `between` fire once"));
         }
     }
     when

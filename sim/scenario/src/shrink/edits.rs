@@ -5,7 +5,7 @@ use crate::{
     effect::Party,
     faults,
     language::{Part, is_sound},
-    model::{Bounds, ClientOptions, Cluster, Network, Nodes, Scenario, Sticky},
+    model::{Bounds, ClientOptions, Cluster, Growth, Network, Nodes, Scenario, Sticky, prune_zones},
     plan::Plan,
     target::{Chosen, Target},
     workloads::{Line, Script, Workload, with_number},
@@ -37,13 +37,16 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<Line>) -> Scen
 }
 
 /// The scenario, if everything in it goes together.
-pub(super) fn sound(candidate: Scenario) -> Option<Scenario> {
-    let bounds = Bounds { nodes: Some(candidate.cluster.smallest()), clients: Some(candidate.clients()), end: Some(candidate.duration) };
+pub(super) fn sound(mut candidate: Scenario) -> Option<Scenario> {
+    prune_zones(&mut candidate);
+    let growth = Growth::of(&candidate);
+    let bounds = Bounds { clients: Some(candidate.clients()), end: Some(candidate.duration) };
     let bound: Vec<&str> = candidate.faults.iter().filter_map(|fault| fault.bind.as_deref()).collect();
     let is_bound = |target: &Target| if let Target::Chosen(Chosen::Bound(name)) = target { bound.contains(&name.as_str()) } else { true };
     let fits = candidate.faults.iter().all(|scheduled| {
         let fault = &*scheduled.fault;
-        fault.is_sound() && scheduled.misfit(bounds).is_none() && faults::targets(fault).iter().all(is_bound)
+        let is_possible = scheduled.misfit(bounds).is_none() && growth.missing(scheduled, true).is_none();
+        fault.is_sound() && is_possible && faults::targets(fault).iter().all(is_bound)
     });
     let heeded = candidate.cluster.unheeded(candidate.service.gives).next().is_none();
     (fits && heeded && is_sound(&candidate.cluster)).then_some(candidate)
@@ -57,42 +60,54 @@ pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
     Plan::try_from(sound(scenario)?).ok()
 }
 
-/// The plan in a cluster of this many nodes: faults forget the nodes that are gone, and a fault of those alone goes.
+/// The plan with only the first `few` of its initial nodes. Nodes that join later are renumbered to follow them.
+///
+/// A fault on a single removed node moves to the last remaining one. Other faults lose the removed nodes, and are dropped if none is left.
 pub(super) fn with_nodes(plan: &Scenario, few: u32) -> Scenario {
+    let initial = plan.cluster.smallest().max(few);
+    let keep = |id: &mut NodeId| {
+        let is_kept = id.0 <= few || id.0 > initial;
+        if id.0 > initial {
+            id.0 -= initial - few;
+        }
+        is_kept
+    };
+    let keep_party = |party: &mut Party| if let Party::Node(id) = party { keep(id) } else { true };
     let mut candidate = plan.clone();
     candidate.cluster.nodes = Nodes(vec![few]);
     if let Some(Sticky::To(node)) = &mut candidate.client_options.sticky {
         node.0 = node.0.min(few);
     }
     if let Some(zones) = &mut candidate.cluster.network.zones {
-        zones.groups.iter_mut().for_each(|group| group.retain(|party| if let Party::Node(id) = party { id.0 <= few } else { true }));
+        zones.groups.iter_mut().for_each(|group| group.retain_mut(keep_party));
         zones.groups.retain(|group| !group.is_empty());
     }
     candidate.faults.retain_mut(|scheduled| {
-        let mut is_about_somebody = true;
-        scheduled.fault.parts(&mut |_, part| {
-            let is_there = |id: &NodeId| id.0 <= few;
-            match part {
-                Part::Target(Target::Chosen(Chosen::Named(parties))) => match &mut parties[..] {
-                    [Party::Node(one)] if !is_there(one) => *one = NodeId(few),
-                    _ => {
-                        parties.retain(|party| if let Party::Node(id) = party { is_there(id) } else { true });
-                        is_about_somebody &= !parties.is_empty();
+        let mut has_target = true;
+        scheduled.fault.parts(&mut |_, part| match part {
+            Part::Target(Target::Chosen(Chosen::Named(parties))) => match &mut parties[..] {
+                [Party::Node(one)] => {
+                    if !keep(one) {
+                        *one = NodeId(few);
                     }
-                },
-                Part::Nodes(nodes) => {
-                    nodes.retain(is_there);
-                    is_about_somebody &= !nodes.is_empty();
                 }
-                Part::Groups(groups) => {
-                    groups.iter_mut().for_each(|group| group.retain(is_there));
-                    groups.retain(|group| !group.is_empty());
-                    is_about_somebody &= !groups.is_empty();
+                _ => {
+                    parties.retain_mut(keep_party);
+                    has_target &= !parties.is_empty();
                 }
-                Part::Target(_) | Part::Time(_) | Part::Span(_) | Part::Number(..) | Part::Flag(_) => {}
+            },
+            Part::Nodes(nodes) => {
+                nodes.retain_mut(keep);
+                has_target &= !nodes.is_empty();
             }
+            Part::Groups(groups) => {
+                groups.iter_mut().for_each(|group| group.retain_mut(keep));
+                groups.retain(|group| !group.is_empty());
+                has_target &= !groups.is_empty();
+            }
+            Part::Target(_) | Part::Time(_) | Part::Span(_) | Part::Number(..) | Part::Flag(_) => {}
         });
-        is_about_somebody
+        has_target
     });
     candidate
 }
@@ -132,4 +147,21 @@ pub(super) fn shorter_values(plan: &Scenario) -> Option<Scenario> {
     }
     let clients = script.count();
     Some(with_script(plan, clients, script.ops.all))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{plan::plan, testing::parse};
+
+    #[test]
+    fn joining_nodes_are_renumbered_when_initial_nodes_are_removed() {
+        let source = "format: 1\nname: x\ncluster: { nodes: 5, network: { zones: { groups: [[n4, n7]], between: 9ms } } }\n\
+                      workloads: [notes: {}]\nduration: 9s\nfaults:\n- { at: 1s, grow: { nodes: 2 } }\n\
+                      - { at: 3s, kill: { target: n7 } }\n- { at: 4s, restart: { target: [n1, n5, n6] } }\n";
+        let smaller = sound(with_nodes(&plan(&parse("x", source).unwrap(), 0), 3)).unwrap().to_yaml_text();
+        for part in ["groups: [[n5]]", "kill: { target: n5 }", "restart: { target: [n1, n4] }"] {
+            assert!(smaller.contains(part), "{part} is missing in:\n{smaller}");
+        }
+    }
 }

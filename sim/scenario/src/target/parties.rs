@@ -11,10 +11,10 @@ use serde_yaml::Value as Yaml;
 use squall_history::{ClientId, NodeId};
 
 /// The name of a node or a client, as a regular expression.
-pub(super) const HOST: &str = "^[nc][1-9][0-9]*$";
+pub(super) const HOST: &str = "^[ncNC][1-9][0-9]*$";
 
 fn numbered(text: &str, letter: char) -> Option<u32> {
-    let digits = text.strip_prefix(letter)?;
+    let digits = text.strip_prefix([letter, letter.to_ascii_uppercase()])?;
     let plain = !digits.is_empty() && !digits.starts_with('0') && digits.bytes().all(|b| b.is_ascii_digit());
     plain.then(|| digits.parse().ok())?
 }
@@ -45,7 +45,7 @@ impl Value for Vec<NodeId> {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": schema::pattern("^n[1-9][0-9]*$") })
+        json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": schema::pattern("^[nN][1-9][0-9]*$") })
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
@@ -59,7 +59,7 @@ impl Value for Vec<Vec<NodeId>> {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match decoder.list(node, "`groups`")? {
-            [] => decoder.wrong(Diagnostic::new(node.place, "an empty set of nodes")),
+            [] => decoder.wrong(Diagnostic::new(node.place, "a set of nodes must not be empty")),
             items => items.iter().map(|item| Value::read(decoder, item)).collect(),
         }
     }
@@ -113,12 +113,12 @@ fn list<T: PartialEq + std::fmt::Display>(
     for item in items {
         let id = decoder.scalar(item, what, &read)?;
         if ids.contains(&id) {
-            return decoder.wrong(Diagnostic::new(item.place, format!("{id} is named twice")));
+            return decoder.wrong(Diagnostic::new(item.place, format!("{id} is listed twice")));
         }
         ids.push(id);
     }
     if ids.is_empty() {
-        return decoder.wrong(Diagnostic::new(node.place, "an empty set of nodes"));
+        return decoder.wrong(Diagnostic::new(node.place, "a set of nodes must not be empty"));
     }
     Some(ids)
 }

@@ -141,7 +141,10 @@ impl Chosen {
             view.leader.into_iter().flat_map(others).collect()
         };
         match self {
-            Chosen::Named(parties) => parties.clone(),
+            // A node that has not joined yet is not a target.
+            Chosen::Named(parties) => {
+                parties.iter().copied().filter(|party| !matches!(party, Party::Node(id) if !view.nodes.contains(id))).collect()
+            }
             Chosen::Leader => view.leader.map(Party::Node).into_iter().collect(),
             Chosen::Subject => view.subject.into_iter().collect(),
             Chosen::Holder(_) => view.holder.map(Party::Client).into_iter().collect(),

@@ -54,6 +54,26 @@ fn holder(service: &Service) -> Vec<Holder> {
     service.holder.copied().into_iter().collect()
 }
 
+/// The hint for an unknown word that means one node or client. The most similar valid word would be the plural, which means all of them.
+fn singular_hint(text: &str) -> Option<String> {
+    let lower = text.to_lowercase();
+    let words: Vec<&str> = lower.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).collect();
+    let has =
+        |noun: &str| words.iter().any(|word| !word.ends_with('s') && word.len() < 20 && strsim::osa_distance(word, noun) <= noun.len() / 4);
+    let number = lower.trim_start_matches(|c: char| !c.is_ascii_digit()).parse::<u32>().ok();
+    if text.contains(',') {
+        Some(format!("write a list in brackets: `[{}]`", squall_input::excerpt(text)))
+    } else if ["follower", "replica", "secondary", "backup", "standby"].into_iter().any(has) {
+        Some("did you mean `one-follower`? `followers` means every node but the leader".to_string())
+    } else if has("client") {
+        Some(format!("did you mean `c{}`, or `{{ clients: 1 }}` for a random one? `clients` means every client", number.unwrap_or(1)))
+    } else if let Some(number) = number.filter(|_| words.is_empty()) {
+        Some(format!("write `n{number}` for that node, or `{{ fixed: {number} }}` for that many random nodes"))
+    } else {
+        number.filter(|_| matches!(words[..], ["node" | "n"])).map(|number| format!("did you mean `n{}`?", number.max(1)))
+    }
+}
+
 impl Value for Target {
     type Planned = Chosen;
 
@@ -67,7 +87,11 @@ impl Value for Target {
                     let all: Vec<(&str, Target)> = WORDS.iter().cloned().chain(holders).collect();
                     let words: Vec<(&str, usize)> = all.iter().enumerate().map(|(i, (word, _))| (*word, i)).collect();
                     let names = |service: &Service| service.holder.iter().map(|holder| holder.name).collect();
-                    Some(all[decoder.word_of_service(node, "a target", &words, names)?].1.clone())
+                    let Some(found) = decoder.word_of_service(node, "a target", &words, names) else {
+                        let error = decoder.mistakes.pop()?;
+                        return decoder.wrong(error.maybe_help(singular_hint(text)));
+                    };
+                    Some(all[found].1.clone())
                 }
             },
             Kind::List(_) => Some(Target::named_ones(parties(decoder, node)?)),
@@ -155,7 +179,7 @@ impl Value for OfNodes {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<OfNodes> {
         let target = Target::read(decoder, node)?;
         if target.is_about_clients() {
-            return decoder.wrong(Diagnostic::new(node.place, "this is done to nodes, not to clients"));
+            return decoder.wrong(Diagnostic::new(node.place, "this fault applies only to nodes, but its target includes clients"));
         }
         Some(OfNodes(target))
     }

@@ -1,18 +1,14 @@
 //! Numbers of bytes.
 
+use super::patterns::NUMBER;
 use crate::{
     Decoder, Vocabulary,
     language::{Value, as_written, schema},
     yaml::Node,
 };
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-
-/// `512B`, `64KiB`, `1MiB`.
-fn parse(text: &str) -> Option<u64> {
-    let scaled = |unit: &str, scale: u64| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(scale);
-    scaled("KiB", 1 << 10).or_else(|| scaled("MiB", 1 << 20)).or_else(|| scaled("B", 1))
-}
+use squall_input::units;
 
 /// The largest unit that leaves them whole.
 fn format(bytes: u64) -> String {
@@ -31,7 +27,10 @@ impl Value for Bytes {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a number of bytes such as 64KiB", parse).map(Bytes)
+        decoder.parsed(node, "a size such as 64KiB", |text| match units::bytes(text)? {
+            u64::MAX => Err("the size is too large".to_string()),
+            bytes => Ok(Bytes(bytes)),
+        })
     }
 
     fn write(&self) -> Yaml {
@@ -43,7 +42,7 @@ impl Value for Bytes {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^[0-9]+(B|KiB|MiB)$")
+        json!({ "anyOf": [schema::pattern(&format!(r"^\s*{NUMBER}\s*([BKMGTbkmgt][A-Za-z]*)?\s*$")), { "type": "integer", "minimum": 0 }] })
     }
 }
 
@@ -55,9 +54,9 @@ impl Value for ByteRate {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a number of bytes a second such as 64KiB/s", |text| {
-            let bytes = parse(text.strip_suffix("/s")?)?;
-            (bytes > 0).then_some(ByteRate(bytes))
+        decoder.parsed(node, "a rate such as 64KiB/s", |text| match units::byte_rate(text)? {
+            0 => Err("the rate must be at least 1B/s; `partition` cuts a link".to_string()),
+            bytes => Ok(ByteRate(bytes)),
         })
     }
 
@@ -70,6 +69,6 @@ impl Value for ByteRate {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^[1-9][0-9]*(B|KiB|MiB)/s$")
+        schema::pattern(&format!(r"^\s*{NUMBER}\s*[BKMGTbkmgt][A-Za-z]*\s*(/\s*[Ss][A-Za-z]*\s*)?$"))
     }
 }

@@ -1,14 +1,18 @@
 //! How far a clock goes, and how much too fast.
 
-use super::{Span, format_duration, parse_duration, time::TIME};
+use super::{
+    Span, format_duration,
+    patterns::{self, NUMBER},
+};
 use crate::{
     Decoder, Vocabulary,
-    language::{Draws, Value, schema},
+    language::{Draws, Value},
     yaml::Node,
 };
 use serde_json::Value as Json;
 use serde_yaml::Value as Yaml;
 use squall_history::SeededStream;
+use squall_input::units::{self, Decimal};
 use std::time::Duration;
 
 /// A closed range of numbers that a plan draws one from.
@@ -40,13 +44,27 @@ impl Range {
         if self.min == self.max { text(self.min) } else { format!("{}..{}", text(self.min), text(self.max)) }
     }
 
-    fn read(decoder: &mut Decoder, node: &Node, what: &str, read: impl Fn(&str) -> Option<i64>) -> Option<Range> {
-        decoder.scalar(node, what, |text| {
-            let (min, max) = text.split_once("..").unwrap_or((text, text));
-            let (min, max) = (read(min)?, read(max)?);
-            (min <= max).then_some(Range { min, max })
+    /// Reads a signed value or a range of them. `magnitude` parses a value without its sign.
+    fn read(decoder: &mut Decoder, node: &Node, what: &str, magnitude: impl Fn(&str) -> Result<u128, String>) -> Option<Range> {
+        let signed = |text: &str| -> Result<i64, String> {
+            let (sign, text) = text.trim().strip_prefix(['-', '\u{2212}']).map_or((1, text), |text| (-1, text));
+            Ok(sign * i64::try_from(magnitude(text)?).map_err(|_| "the value is too large".to_string())?)
+        };
+        decoder.parsed(node, what, |text| {
+            if text.contains("...") {
+                return Err("write a range with two dots".to_string());
+            }
+            let (min, max) = text.split_once("..").or_else(|| text.split_once(" to ")).unwrap_or((text, text));
+            let (min, max) = (signed(min)?, signed(max)?);
+            if min <= max { Ok(Range { min, max }) } else { Err("put the smaller value first".to_string()) }
         })
     }
+}
+
+/// The schema of what [`Range::read`] accepts, given the pattern of a magnitude.
+fn signed_range_schema(magnitude: &str) -> Json {
+    let end = format!(r"\s*([-−]\s*)?{magnitude}");
+    patterns::or_zero(&format!(r"^{end}((\.\.|to){end})?$"))
 }
 
 /// Nanoseconds, ahead or back: `-6s..6s`.
@@ -57,11 +75,8 @@ impl Value for Shift {
     type Planned = i64;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let read = |text: &str| {
-            let (sign, text) = text.strip_prefix('-').map_or((1, text), |text| (-1, text));
-            i64::try_from(parse_duration(text)?.as_nanos()).ok().map(|nanos| sign * nanos)
-        };
-        Range::read(decoder, node, "how far a clock goes, such as -6s, or a range such as -6s..6s", read).map(Shift)
+        let read = |text: &str| Ok(units::duration(text)?.as_nanos());
+        Range::read(decoder, node, "a clock offset such as -6s, or a range such as -6s..6s", read).map(Shift)
     }
 
     fn write(&self) -> Yaml {
@@ -74,7 +89,7 @@ impl Value for Shift {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern(&format!(r"^-?{TIME}(\.\.-?{TIME})?$"))
+        signed_range_schema(&patterns::time())
     }
 
     /// To the microsecond.
@@ -100,11 +115,18 @@ impl Value for RateError {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let read = |text: &str| {
-            let percent = text.strip_suffix('%').and_then(|n| n.parse::<i64>().ok()?.checked_mul(10_000));
-            percent.or_else(|| text.strip_suffix("ppm")?.parse().ok())
+            let (number, unit) = Decimal::split(text)?;
+            let scale = match unit.to_lowercase().as_str() {
+                "%" => 10_000,
+                "ppm" => 1,
+                "" if number.is_zero() => 1,
+                _ => return Err("use the unit `%` or `ppm`".to_string()),
+            };
+            let (numerator, denominator) = number.fraction();
+            let ppm = Some(numerator * scale).filter(|scaled| scaled.is_multiple_of(denominator)).map(|scaled| scaled / denominator);
+            ppm.ok_or_else(|| "the finest step is 1ppm, which is 0.0001%".to_string())
         };
-        Range::read(decoder, node, "how much too fast a clock runs, such as 10% or -200ppm, or a range such as -5%..5%", read)
-            .map(RateError)
+        Range::read(decoder, node, "a clock rate error such as 10% or -200ppm, or a range such as -5%..5%", read).map(RateError)
     }
 
     fn write(&self) -> Yaml {
@@ -116,8 +138,7 @@ impl Value for RateError {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        const RATE: &str = r"-?[0-9]+(%|ppm)";
-        schema::pattern(&format!(r"^{RATE}(\.\.{RATE})?$"))
+        signed_range_schema(&format!(r"({NUMBER}\s*(%|[Pp][Pp][Mm])|\+?[0.]+)\s*"))
     }
 
     fn plan(&self, draws: &Draws) -> i64 {

@@ -1,5 +1,6 @@
 //! Whole numbers, flags, and values that may be left out.
 
+use super::patterns::NUMBER;
 use crate::{
     Decoder, Vocabulary,
     language::{Draws, Part, Value, Visit, as_written, schema},
@@ -7,6 +8,35 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_input::units::Decimal;
+
+/// Parses a whole number: `1000`, `1_000`, `1e3` or `1000.0`. The error is a hint, which may be empty.
+pub(super) fn whole(text: &str) -> Result<u64, String> {
+    if !text.contains(|c: char| c.is_ascii_digit()) {
+        return Err(String::new());
+    }
+    let (number, rest) = Decimal::split(text)?;
+    if text.trim().ends_with(".000") {
+        return Err("the point could separate thousands or decimals: write `1000`, `1_000` or `1`".to_string());
+    }
+    if !rest.is_empty() {
+        return Err("write one decimal number, without a unit".to_string());
+    }
+    number.whole().and_then(|whole| u64::try_from(whole).ok()).ok_or_else(String::new)
+}
+
+/// Parses a whole number, or an ascending range of them: `3..7`, `3 .. 7`, `3-7` or `3 to 7`.
+pub(crate) fn whole_range(text: &str) -> Option<(u32, u32)> {
+    let ends = ["..", "-", "\u{2013}", " to "].iter().find_map(|separator| text.split_once(separator));
+    let (low, high) = ends.filter(|_| !text.contains("...")).unwrap_or((text, text));
+    let end = |text: &str| u32::try_from(whole(text).ok()?).ok();
+    Some((end(low)?, end(high)?)).filter(|(low, high)| low <= high)
+}
+
+/// The schema of the text that [`whole_range`] accepts as a range.
+pub(crate) fn whole_range_schema() -> Json {
+    schema::pattern(&format!(r"^\s*{NUMBER}\s*(\.\.|-|–|to)\s*{NUMBER}\s*$"))
+}
 
 /// A whole number from `MIN` to `MAX`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,8 +56,8 @@ impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let read = |text: &str| text.parse().ok().filter(|n| (MIN..=MAX).contains(n)).map(Number);
-        decoder.scalar(node, &format!("a whole number from {MIN} to {MAX}"), read)
+        let read = |text: &str| Some(whole(text)?).filter(|n| (MIN..=MAX).contains(n)).map(Number).ok_or_else(String::new);
+        decoder.parsed(node, &format!("a whole number from {MIN} to {MAX}"), read)
     }
 
     fn write(&self) -> Yaml {

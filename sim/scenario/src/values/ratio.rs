@@ -1,28 +1,74 @@
 //! How often something happens.
 
+use super::{number::whole, patterns::NUMBER};
 use crate::{
     Decoder, Vocabulary,
     language::{Value, as_written, schema},
     yaml::Node,
 };
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_effect::Probability;
+use squall_input::units::{self, Decimal};
+
+/// Parses `3%`, `0.03` or `3/100`. A fraction is kept as written. Any other spelling becomes whole percent if possible, and else a
+/// fraction in lowest terms, so that equal values give equal plans.
+fn probability(text: &str) -> Result<Probability, String> {
+    let too_fine = || "the denominator must fit into 32 bits: use fewer digits".to_string();
+    let too_large = || "a probability can be at most 100%".to_string();
+    if let Some((above, below)) = text.split_once('/') {
+        let (numerator, denominator) = (whole(above)?, u32::try_from(whole(below)?).map_err(|_| too_fine())?);
+        let numerator = u32::try_from(numerator).ok().filter(|n| *n <= denominator && denominator > 0).ok_or_else(too_large)?;
+        return Ok(Probability { numerator, denominator });
+    }
+    let (number, unit) = Decimal::split(text)?;
+    let (numerator, denominator) = match (number.fraction(), unit) {
+        ((numerator, denominator), "%") => (numerator, denominator * 100),
+        ((numerator, denominator), "") if numerator > denominator && numerator <= denominator * 100 => {
+            return Err(format!("a bare number must be from 0 to 1: for percent, write `{}%`", text.trim()));
+        }
+        (fraction, "") => fraction,
+        _ => return Err(String::new()),
+    };
+    if numerator > denominator {
+        return Err(too_large());
+    }
+    // Scripts print floats with 17 digits. Nine decimals are the most that fit into 32 bits.
+    const FINEST: u128 = 1_000_000_000;
+    let step = (denominator / FINEST).max(1);
+    let (numerator, denominator) = ((numerator + step / 2) / step, denominator / step);
+    if numerator == 0 && !number.is_zero() {
+        return Err("the smallest probability above 0 is 1e-9".to_string());
+    }
+    if (numerator * 100).is_multiple_of(denominator) {
+        return Ok(Probability::percent((numerator * 100 / denominator) as u32));
+    }
+    let (mut divisor, mut rest) = (denominator, numerator);
+    while rest > 0 {
+        (divisor, rest) = (rest, divisor % rest);
+    }
+    Ok(Probability { numerator: (numerator / divisor) as u32, denominator: (denominator / divisor) as u32 })
+}
+
+/// Parses `200/s`, `200 ops/sec` or `600/min`.
+fn per_second(text: &str) -> Result<PerSecond, String> {
+    let Some((count, unit)) = text.split_once('/') else {
+        return Err(whole(text).map_or(String::new(), |count| format!("add the unit: `{count}/s`")));
+    };
+    let count = count.trim_end();
+    let count = whole(count.strip_suffix("ops").unwrap_or(count))?;
+    let period =
+        Some(unit.trim()).filter(|unit| unit.chars().all(char::is_alphabetic)).and_then(|unit| units::duration(&format!("1{unit}")).ok());
+    let (scaled, period) = (u128::from(count) * 1_000_000_000, period.ok_or_else(String::new)?.as_nanos());
+    let rate = u32::try_from(scaled / period).ok().filter(|rate| *rate > 0 && scaled.is_multiple_of(period));
+    rate.map(PerSecond).ok_or_else(|| "the rate must be a whole number per second, at least 1; use `think` for slower clients".to_string())
+}
 
 impl Value for Probability {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a probability such as 3% or 3/100", |text| {
-            let (numerator, denominator) = match text.strip_suffix('%') {
-                Some(percent) => (percent.parse().ok()?, 100),
-                None => {
-                    let (n, d) = text.split_once('/')?;
-                    (n.parse().ok()?, d.parse().ok()?)
-                }
-            };
-            (denominator > 0 && numerator <= denominator).then_some(Probability { numerator, denominator })
-        })
+        decoder.parsed(node, "a probability such as 3%, 0.03 or 3/100", probability)
     }
 
     fn write(&self) -> Yaml {
@@ -34,7 +80,7 @@ impl Value for Probability {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^[0-9]+(%|/[0-9]+)$")
+        json!({ "type": ["string", "number"], "pattern": format!(r"^\s*{NUMBER}\s*(%|/\s*{NUMBER})?\s*$"), "minimum": 0, "maximum": 1 })
     }
 }
 
@@ -46,7 +92,7 @@ impl Value for PerSecond {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a rate such as 200/s", |text| text.strip_suffix("/s")?.parse().ok().filter(|n| *n > 0).map(PerSecond))
+        decoder.parsed(node, "a rate such as 200/s", per_second)
     }
 
     fn write(&self) -> Yaml {
@@ -58,6 +104,6 @@ impl Value for PerSecond {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^[1-9][0-9]*/s$")
+        schema::pattern(&format!(r"^\s*{NUMBER}\s*(ops\s*)?/\s*[A-Za-zµμ]+\s*$"))
     }
 }

@@ -72,7 +72,7 @@ impl Value for PathPrefix {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let plain = |text: &str| text.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_./".contains(&b)).then(|| text.to_string());
-        decoder.scalar(node, "the beginning of a path such as wal", plain).map(PathPrefix)
+        decoder.scalar(node, "a path prefix such as wal", plain).map(PathPrefix)
     }
 
     fn write(&self) -> Yaml {
@@ -101,7 +101,7 @@ impl<W: Value<Planned = W>> Value for Set<W> {
             let word = W::read(decoder, item)?;
             if all.contains(&word) {
                 let word = crate::yaml::flow(&word.write());
-                return decoder.wrong(Diagnostic::new(item.place, format!("`{word}` is named twice")));
+                return decoder.wrong(Diagnostic::new(item.place, format!("`{word}` is listed twice")));
             }
             all.push(word);
         }

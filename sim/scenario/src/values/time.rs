@@ -1,20 +1,22 @@
 //! Durations, and ranges of them, as values of the language.
 
+use super::patterns::{self, NUMBER};
 use crate::{
     Decoder, Vocabulary,
-    language::{Draws, Part, Value, Visit, as_written, schema},
-    yaml::{Diagnostic, Kind, Node},
+    language::{Draws, Part, Value, Visit, as_written},
+    yaml::{Kind, Node, invalid},
 };
 use serde_json::Value as Json;
 use serde_yaml::Value as Yaml;
-use squall_effect::{Span, format_duration, parse_duration};
+use squall_effect::{Span, format_duration};
+use squall_input::units;
 use std::time::Duration;
 
 impl Value for Duration {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a duration such as 250ms or 5s", parse_duration)
+        decoder.parsed(node, "a duration such as 250ms or 5s", |text| Ok(units::duration(text)?))
     }
 
     fn write(&self) -> Yaml {
@@ -26,7 +28,7 @@ impl Value for Duration {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern(&format!("^{TIME}$"))
+        patterns::or_zero(&format!(r"^\s*{}$", patterns::time()))
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
@@ -34,26 +36,17 @@ impl Value for Duration {
     }
 }
 
-/// A duration, as a regular expression.
-pub(super) const TIME: &str = r"([0-9]+(us|ms|s|m|h))*[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h)";
-
 impl Value for Span {
     type Planned = Duration;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        if let Kind::Scalar(text) = &node.kind
-            && let Some((min, max)) = text.split_once("..")
-            && let (Some(first), Some(last)) = (parse_duration(min), parse_duration(max))
-            && first > last
-        {
-            return decoder.wrong(Diagnostic::new(node.place, format!("`{text}` goes back")).help(format!("write `{max}..{min}`")));
+        const WHAT: &str = "a duration such as 250ms, or a range such as 2s..6s";
+        if !matches!(node.kind, Kind::Scalar(_)) {
+            return decoder.wrong(invalid(node, WHAT).help("write a range as `MIN..MAX`"));
         }
-        decoder.scalar(node, "a duration such as 250ms, or a range such as 2s..6s", |text| match text.split_once("..") {
-            None => parse_duration(text).map(Span::fixed),
-            Some((min, max)) => {
-                let (min, max) = (parse_duration(min)?, parse_duration(max)?);
-                (min <= max).then_some(Span { min, max })
-            }
+        decoder.parsed(node, WHAT, |text| match units::time_range(text)? {
+            (min, max) if min <= max => Ok(Span { min, max }),
+            (max, min) => Err(format!("put the shorter duration first: `{}`", Span { min, max }.to_text())),
         })
     }
 
@@ -66,7 +59,8 @@ impl Value for Span {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern(&format!(r"^{TIME}(\.\.{TIME})?$"))
+        let time = patterns::time();
+        patterns::or_zero(&format!(r"^\s*(({time}|{NUMBER}\s*)(\.\.|-|–|to)\s*)?{time}$"))
     }
 
     fn plan(&self, draws: &Draws) -> Duration {
@@ -111,5 +105,36 @@ impl Value for Each {
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
         visit(key, Part::Span(&mut self.0));
+    }
+}
+
+/// A whole number of seconds from `MIN` to `MAX`, written as a bare number or as a duration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Seconds<const MIN: u64, const MAX: u64>(pub u64);
+
+impl<const MIN: u64, const MAX: u64> Value for Seconds<MIN, MAX> {
+    as_written!();
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        decoder.parsed(node, &format!("a whole number of seconds from {MIN} to {MAX}"), |text| {
+            let time = units::seconds(text)?;
+            (time.subsec_nanos() == 0 && (MIN..=MAX).contains(&time.as_secs())).then_some(Seconds(time.as_secs())).ok_or_else(String::new)
+        })
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.into()
+    }
+
+    fn form() -> String {
+        format!("{MIN} to {MAX}")
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        serde_json::json!({ "anyOf": [crate::language::schema::integer(MIN, MAX), Duration::schema(vocabulary)] })
+    }
+
+    fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
+        visit(key, Part::Number(&mut self.0, MIN, MAX));
     }
 }

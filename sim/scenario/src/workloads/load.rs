@@ -36,10 +36,10 @@ impl Arguments for Loop {
     const ABOUT: &'static [&'static str] = &[];
 
     fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Loop> {
-        match (fields.take("think"), fields.take("rate")) {
+        match (fields.optional("think"), fields.optional("rate")) {
             (Some(_), Some(rate)) => decoder.wrong(
-                Diagnostic::new(rate.place, "`rate` cannot stand beside `think`")
-                    .help("`think` is a closed loop, `rate` an open one: give one of them"),
+                Diagnostic::new(rate.place, "a workload cannot have both `think` and `rate`")
+                    .help("use `think` for a closed loop, or `rate` for an open loop"),
             ),
             (Some(node), None) => Each::read(decoder, node).map(Loop::Think),
             (None, Some(node)) => PerSecond::read(decoder, node).map(Loop::Rate),
@@ -160,13 +160,13 @@ impl<O: Mixed> Value for Mix<O> {
         let place = fields.place;
         let mut mix = vec![0; O::OPS.len()];
         for (weight, op) in mix.iter_mut().zip(O::OPS) {
-            if let Some(node) = fields.take(op) {
+            if let Some(node) = fields.optional(op) {
                 *weight = Weight::read(decoder, node)?.0;
             }
         }
         fields.done(decoder);
         match mix.iter().sum::<u64>() {
-            0 => decoder.wrong(Diagnostic::new(place, "a mix of nothing: give at least one operation a weight")),
+            0 => decoder.wrong(Diagnostic::new(place, "`mix` must give at least one operation a weight above 0")),
             _ => Some(Mix::of(&mix)),
         }
     }

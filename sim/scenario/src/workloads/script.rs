@@ -29,7 +29,7 @@ arguments! {
     check |it, check| {
         let highest = it.ops.all.iter().map(|line| line.client).max().unwrap_or(1);
         if let Some(clients) = it.clients.map(Number::small).filter(|clients| highest > *clients) {
-            check.wrong("", format!("an operation is of client {highest}, and there are {clients}"));
+            check.wrong("", format!("an operation names client {highest}, but `clients` is {clients}"));
         }
     }
 }
@@ -75,7 +75,7 @@ impl Script {
 
 fn read_line(decoder: &mut Decoder, lines: &'static Lines, node: &Node) -> Option<Line> {
     let mut fields = decoder.fields(node, "an operation")?;
-    let client = fields.take("client").map_or(Some(Number(1)), |node| Clients::read(decoder, node));
+    let client = fields.optional("client").map_or(Some(Number(1)), |node| Clients::read(decoder, node));
     let at = fields.need(decoder, "at").and_then(|node| Duration::read(decoder, node));
     let op = fields.one_of(decoder, lines.keys).and_then(|(key, node)| (lines.read)(decoder, key, node));
     fields.done(decoder);
@@ -87,7 +87,7 @@ impl Value for Ops {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let Some(lines) = decoder.services().iter().find_map(|service| service.lines()) else {
-            return decoder.wrong(Diagnostic::new(node.place, "operations of this system cannot be written down"));
+            return decoder.wrong(Diagnostic::new(node.place, "this system does not support scripts"));
         };
         let all: Vec<Option<Line>> = decoder.list(node, "`ops`")?.iter().map(|item| read_line(decoder, lines, item)).collect();
         Some(Ops { lines, all: all.into_iter().collect::<Option<Vec<_>>>()? })

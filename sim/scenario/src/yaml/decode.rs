@@ -1,6 +1,56 @@
-//! Decoding by hand, so that every mistake is found and each one is shown at its place.
+//! Decodes the tree by hand, so that every error is found and reported with its position.
 
-use super::{Diagnostic, Kind, Node, Place};
+use super::{
+    Diagnostic, Kind, Node, Place,
+    hints::{closest, is_same_word, lookalike, meant, quoted, suggest},
+};
+use squall_input::excerpt;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How the messages of [`invalid`] begin, until [`name_keys`] puts the key in its place.
+const UNNAMED: &str = "the value";
+
+/// The error for a value that is not what is expected. `what` is a phrase such as "a duration such as 250ms".
+pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
+    let found = match &node.kind {
+        _ if node.is_empty() => "no value".to_string(),
+        Kind::Scalar(text) if text.is_empty() => "empty text".to_string(),
+        Kind::Scalar(text) => format!("`{}`", excerpt(text)),
+        Kind::List(_) => "a list".to_string(),
+        Kind::Map(_) => "a mapping".to_string(),
+    };
+    Diagnostic::new(node.place, format!("{UNNAMED} must be {what}, found {found}")).maybe_help(node.as_text().and_then(lookalike))
+}
+
+/// Names the key in each error that [`invalid`] made. Readers see only their value, so the key is looked up by position.
+pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
+    fn collect<'n>(node: &'n Node, name: Option<(&'n str, bool)>, names: &mut BTreeMap<(usize, usize), (&'n str, bool)>) {
+        if let Some(name) = name {
+            names.entry((node.place.line, node.place.column)).or_insert(name);
+        }
+        match &node.kind {
+            Kind::Scalar(_) => {}
+            Kind::List(items) => items.iter().for_each(|item| collect(item, name.map(|(key, _)| (key, true)), names)),
+            Kind::Map(entries) => {
+                for (key, value) in entries {
+                    let key = key.as_text().map(|key| (key, false));
+                    // An empty value is positioned at its key, as is the mapping that starts with that key.
+                    if let Some(key) = key.filter(|_| value.is_empty()) {
+                        names.insert((value.place.line, value.place.column), key);
+                    }
+                    collect(value, key, names);
+                }
+            }
+        }
+    }
+    let mut names = BTreeMap::new();
+    collect(tree, None, &mut names);
+    for error in errors {
+        if let (Some(rest), Some((key, is_item))) = (error.message.strip_prefix(UNNAMED), names.get(&error.position())) {
+            error.message = format!("{}`{}`{rest}", if *is_item { "each item of " } else { "" }, excerpt(key));
+        }
+    }
+}
 
 /// Collects mistakes while values are taken out of the tree. What names mean is the business of its scope.
 #[derive(Default)]
@@ -14,7 +64,7 @@ pub struct Decoder<S> {
 }
 
 impl<S> Decoder<S> {
-    /// Notes a mistake; `None`, so that it can end a decoding function.
+    /// Records an error. Returns `None`, so that a decoding function can return the result.
     pub fn wrong<T>(&mut self, mistake: Diagnostic) -> Option<T> {
         self.mistakes.push(mistake);
         None
@@ -22,43 +72,53 @@ impl<S> Decoder<S> {
 
     /// The text of a scalar. `what` says what is expected: "a duration such as 250ms".
     pub fn text<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n str> {
-        match &node.kind {
-            Kind::Scalar(text) => Some(text),
-            Kind::List(_) => self.wrong(Diagnostic::new(node.place, format!("a list, where {what} is expected"))),
-            Kind::Map(_) => self.wrong(Diagnostic::new(node.place, format!("a mapping, where {what} is expected"))),
-        }
+        node.as_text().or_else(|| self.wrong(invalid(node, what)))
     }
 
-    /// A scalar of some form; `read` answers what it means.
+    /// A scalar, converted by `read`.
     pub fn scalar<T>(&mut self, node: &Node, what: &str, read: impl FnOnce(&str) -> Option<T>) -> Option<T> {
-        let text = self.text(node, what)?;
-        match read(text) {
-            Some(value) => Some(value),
-            None => self.wrong(Diagnostic::new(node.place, format!("`{text}` is not {what}"))),
+        read(self.text(node, what)?).or_else(|| self.wrong(invalid(node, what)))
+    }
+
+    /// Like [`Decoder::scalar`], but `read` returns how to fix the text. An empty hint is left out.
+    pub(crate) fn parsed<T>(&mut self, node: &Node, what: &str, read: impl FnOnce(&str) -> Result<T, String>) -> Option<T> {
+        match read(self.text(node, what)?) {
+            Ok(value) => Some(value),
+            Err(hint) => {
+                let error = invalid(node, what);
+                let has_hint = error.help.is_none() && !hint.is_empty() && !node.is_empty();
+                self.wrong(error.maybe_help(has_hint.then(|| excerpt_of_hint(&hint))))
+            }
         }
     }
 
-    /// One of a few words.
+    /// One of a few words. Letter case is ignored, and `_` may stand for `-`.
     pub fn word<T: Copy>(&mut self, node: &Node, what: &str, words: &[(&str, T)]) -> Option<T> {
         let text = self.text(node, what)?;
-        if let Some((_, value)) = words.iter().find(|(word, _)| *word == text) {
+        let exact = words.iter().find(|(word, _)| *word == text);
+        if let Some((_, value)) = exact.or_else(|| words.iter().find(|(word, _)| is_same_word(word, text))) {
             return Some(*value);
         }
         let names: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        self.wrong(Diagnostic::new(node.place, format!("`{text}` is not {what}")).help(suggest(text, &names)))
+        self.wrong(invalid(node, what).help(suggest(text, &names)))
     }
 
-    /// `true` or `false`.
+    /// `true`, `yes` or `on`, or `false`, `no` or `off`, in any letter case.
     pub fn flag(&mut self, node: &Node) -> Option<bool> {
-        self.word(node, "true or false", &[("true", true), ("false", false)])
+        self.scalar(node, "true or false", boolean)
     }
 
-    /// A list's items.
+    /// A list's items. Null is an empty list.
     pub fn list<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n [Node]> {
-        match &node.kind {
-            Kind::List(items) => Some(items),
-            Kind::Scalar(_) | Kind::Map(_) => self.wrong(Diagnostic::new(node.place, format!("{what} must be a list"))),
-        }
+        let help = match &node.kind {
+            Kind::List(items) => return Some(items),
+            _ if node.is_null() => return Some(&[]),
+            Kind::Map(entries) if entries.is_empty() => "write `[]` for an empty list".to_string(),
+            Kind::Scalar(text) if text.eq_ignore_ascii_case("none") => "write `[]` for an empty list".to_string(),
+            Kind::Scalar(text) => lookalike(text).unwrap_or_else(|| format!("write `[{}]`", excerpt(text))),
+            Kind::Map(_) => "start each item with `- `, or put the items in `[ ]`".to_string(),
+        };
+        self.wrong(Diagnostic::new(node.place, format!("{what} must be a list")).help(help))
     }
 
     /// The items of the list that stands under the key whose value is read.
@@ -67,22 +127,46 @@ impl<S> Decoder<S> {
         self.list(node, &what)
     }
 
-    /// A mapping's fields. Duplicate keys are mistakes.
+    /// A mapping's fields. Null is an empty mapping, and a duplicate key is an error.
     pub fn fields<'n>(&mut self, node: &'n Node, what: &'static str) -> Option<Fields<'n>> {
-        let Kind::Map(entries) = &node.kind else {
-            return self.wrong(Diagnostic::new(node.place, format!("{what} must be a mapping of keys to values")));
+        let entries = match &node.kind {
+            Kind::Map(entries) => &entries[..],
+            _ if node.is_null() => &[],
+            Kind::Scalar(_) | Kind::List(_) => {
+                let is_word = |text: &str| text.len() < 40 && text.bytes().all(|b| b.is_ascii_lowercase() || b == b'-');
+                let help = node.as_text().and_then(|text| match what {
+                    "a workload" if is_word(text) => Some(format!("write `{text}: {{}}`")),
+                    _ if text.contains(':') => Some("put a space after the colon".to_string()),
+                    _ => lookalike(text),
+                });
+                return self.wrong(Diagnostic::new(node.place, format!("{what} must be a mapping of keys to values")).maybe_help(help));
+            }
         };
         let mut fields = Fields { what, place: node.place, left: Vec::new(), known: Vec::new(), taken: Vec::new() };
+        let mut seen = BTreeSet::new();
         for (key, value) in entries {
-            let Some(name) = self.text(key, "a key") else { continue };
-            if fields.left.iter().any(|(seen, ..)| *seen == name) {
-                self.mistakes.push(Diagnostic::new(key.place, format!("the key `{name}` is given twice")));
-                continue;
+            match key.as_text() {
+                Some(name) if seen.insert(name) => fields.left.push((name, key.place, value)),
+                Some(name) => {
+                    let error = Diagnostic::new(key.place, format!("duplicate key `{}`", excerpt(name)));
+                    self.mistakes.push(error.help("remove one of them; if this starts a new list item, put `- ` before it"));
+                }
+                None => self.mistakes.push(Diagnostic::new(key.place, "a key must be text, not a list or a mapping")),
             }
-            fields.left.push((name, key.place, value));
         }
         Some(fields)
     }
+}
+
+/// The boolean that a word stands for.
+pub(super) fn boolean(text: &str) -> Option<bool> {
+    let is_one_of = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+    is_one_of(["true", "yes", "on"]).then_some(true).or(is_one_of(["false", "no", "off"]).then_some(false))
+}
+
+/// A hint may quote the value, which can be of any length.
+fn excerpt_of_hint(hint: &str) -> String {
+    if hint.len() > 300 { excerpt(hint) } else { hint.to_string() }
 }
 
 /// A mapping whose keys are taken one by one; what is left at the end is a mistake.
@@ -104,6 +188,16 @@ impl<'n> Fields<'n> {
         Some(node)
     }
 
+    /// Like [`Fields::take`], but `~` and `null` count as absent.
+    pub(crate) fn optional(&mut self, key: &'static str) -> Option<&'n Node> {
+        let node = self.take(key)?;
+        if node.is_explicit_null() {
+            self.taken.pop();
+            return None;
+        }
+        Some(node)
+    }
+
     /// The keys that were taken, and where their values stand.
     pub fn taken(&self) -> &[(&'static str, Place)] {
         &self.taken
@@ -111,7 +205,7 @@ impl<'n> Fields<'n> {
 
     /// The same of a key that plans have and nobody writes: it is not offered.
     pub fn take_of_plans(&mut self, key: &'static str) -> Option<&'n Node> {
-        let found = self.take(key);
+        let found = self.optional(key);
         self.known.pop();
         found
     }
@@ -129,8 +223,7 @@ impl<'n> Fields<'n> {
             None => match self.left.iter().position(|(name, ..)| closest(name, &[key]).is_some()) {
                 Some(at) => {
                     let (name, place, _) = self.left.remove(at);
-                    decoder
-                        .wrong(Diagnostic::new(place, format!("{} has no key `{name}`", self.what)).help(format!("did you mean `{key}`?")))
+                    decoder.wrong(self.unknown(name, place).maybe_help(meant(name, &[key])))
                 }
                 None => decoder.wrong(Diagnostic::new(self.place, format!("{} needs the key `{key}`", self.what))),
             },
@@ -152,10 +245,9 @@ impl<'n> Fields<'n> {
         match found[..] {
             [(key, node, _)] => Some((key, node)),
             [] => decoder.wrong(self.missing(keys)),
-            [_, (second, _, place), ..] => decoder.wrong(Diagnostic::new(
-                place,
-                format!("`{second}` cannot stand beside `{}` in {}: give one of them", found[0].0, self.what),
-            )),
+            [_, (second, _, place), ..] => {
+                decoder.wrong(Diagnostic::new(place, format!("{} cannot have both `{}` and `{second}`", self.what, found[0].0)))
+            }
         }
     }
 
@@ -192,67 +284,24 @@ impl<'n> Fields<'n> {
     /// Every key that nobody took is a mistake.
     pub fn done<S>(self, decoder: &mut Decoder<S>) {
         for (name, place, _) in &self.left {
-            let help = suggest(name, &self.known);
-            decoder.mistakes.push(Diagnostic::new(*place, format!("{} has no key `{name}`", self.what)).help(help));
+            let help = match *name {
+                "anchors" | "defaults" | "definitions" | "templates" | "common" | "vars" if self.what == "a scenario" => {
+                    format!("to hold anchors, name it `x-{name}`: top-level keys that start with `x-` are ignored")
+                }
+                _ if name.starts_with(|c: char| c.is_ascii_digit()) => {
+                    "inside `{ }` a comma ends the value: write numbers as in `1.5` or `1_500`".to_string()
+                }
+                _ => match self.taken.iter().find(|(_, value)| value.column == place.column && value.line + 1 == place.line) {
+                    // An empty value is positioned at its key, so this is an empty key with the same indentation on the line above.
+                    Some((above, _)) if meant(name, &self.known).is_none() => format!("if it belongs to `{above}`, indent it further"),
+                    _ => suggest(name, &self.known),
+                },
+            };
+            decoder.mistakes.push(self.unknown(name, *place).help(help));
         }
     }
-}
 
-fn quoted(words: &[&str]) -> String {
-    words.iter().map(|w| format!("`{w}`")).collect::<Vec<_>>().join(", ")
-}
-
-/// "did you mean", or the list of what there is.
-pub fn suggest(text: &str, words: &[&str]) -> String {
-    meant(text, words).unwrap_or_else(|| format!("it is one of {}", quoted(words)))
-}
-
-/// What somebody meant: a word that is nearly the same, or that says the same.
-fn meant(text: &str, words: &[&str]) -> Option<String> {
-    let same = |(theirs, ours): &&(&str, &str)| *theirs == text && ours.split(':').next().is_some_and(|key| words.contains(&key));
-    let other = || OTHER_WORDS.iter().find(same).map(|(_, ours)| format!("here that is `{ours}`"));
-    closest(text, words).map(|word| format!("did you mean `{word}`?")).or_else(other)
-}
-
-/// What other tools call it, and we.
-const OTHER_WORDS: &[(&str, &str)] = &[
-    ("crash", "kill"),
-    ("stop", "kill"),
-    ("freeze", "pause"),
-    ("hang", "pause"),
-    ("suspend", "pause"),
-    ("reboot", "restart"),
-    ("latency", "delay"),
-    ("drop", "loss"),
-    ("split", "partition"),
-    ("skew", "clock"),
-    ("time", "clock"),
-    ("nodes", "cluster: { nodes: ... }"),
-    ("nemesis", "faults"),
-    ("load", "workloads"),
-    ("workload", "workloads"),
-    ("fault", "faults"),
-    ("time", "duration"),
-    ("primary", "leader"),
-    ("any", "one"),
-    ("random", "one"),
-];
-
-fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
-    let best = words.iter().map(|word| (strsim::levenshtein(text, word), *word)).min()?;
-    (best.0 <= 1 + text.chars().count() / 4).then_some(best.1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::suggest;
-
-    #[test]
-    fn near_misses_are_named_and_others_get_the_list() {
-        let words = ["partition", "pause", "kill"];
-        assert_eq!(suggest("partiton", &words), "did you mean `partition`?");
-        assert_eq!(suggest("kil", &words), "did you mean `kill`?");
-        assert_eq!(suggest("crash", &words), "here that is `kill`");
-        assert_eq!(suggest("reboot", &words), "it is one of `partition`, `pause`, `kill`");
+    fn unknown(&self, name: &str, place: Place) -> Diagnostic {
+        Diagnostic::new(place, format!("{} has no key `{}`", self.what, excerpt(name)))
     }
 }

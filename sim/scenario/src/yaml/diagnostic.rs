@@ -1,6 +1,7 @@
-//! Mistakes, shown where they are.
+//! Errors in a file, shown with their source lines.
 
-use std::fmt;
+use squall_input::{escape, needs_escape};
+use std::{collections::BTreeSet, fmt};
 
 /// Where a value stands: line and column count from 1; length in characters, on that line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,7 +14,12 @@ pub struct Place {
     pub length: usize,
 }
 
-/// One mistake.
+impl Place {
+    /// The start of a file.
+    pub(crate) const START: Place = Place { line: 1, column: 1, length: 1 };
+}
+
+/// One error.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnostic {
     pub(crate) place: Place,
@@ -24,16 +30,21 @@ pub struct Diagnostic {
 }
 
 impl Diagnostic {
-    /// This is wrong there.
+    /// An error at this position.
     pub fn new(place: Place, message: impl Into<String>) -> Diagnostic {
         Diagnostic { place, message: message.into(), help: None }
     }
 
-    /// With what would be accepted.
+    /// Sets the help text, which says how to fix the error.
     #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> Diagnostic {
         self.help = Some(help.into());
         self
+    }
+
+    /// Sets the help text, if there is one.
+    pub(crate) fn maybe_help(self, help: Option<String>) -> Diagnostic {
+        Diagnostic { help: help.or(self.help), ..self }
     }
 
     /// How many characters are underlined.
@@ -47,56 +58,64 @@ impl Diagnostic {
     }
 }
 
-/// Every mistake of one file, in order.
+/// All errors of one file, in order of position.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnostics {
     name: String,
     source: String,
-    /// The mistakes.
+    /// The errors.
     pub all: Vec<Diagnostic>,
 }
 
 impl Diagnostics {
     pub(crate) fn new(name: &str, source: &str, mut all: Vec<Diagnostic>) -> Diagnostics {
         all.sort_by_key(Diagnostic::position);
+        // An error inside an anchored value is found once for each alias.
+        let mut seen = BTreeSet::new();
+        all.retain(|error| seen.insert((error.position(), error.message.clone())));
         Diagnostics { name: name.to_string(), source: source.to_string(), all }
     }
 }
 
-/// Control characters would let a file write on the reader's terminal.
-fn printable(text: &str) -> String {
-    text.chars()
-        .map(|c| {
-            if c == '\t' {
-                ' '
-            } else if c.is_control() {
-                '\u{fffd}'
-            } else {
-                c
-            }
-        })
-        .collect()
+/// The most characters of a source line that are shown.
+const LINE_MAX: usize = 240;
+
+/// The part of a line around a column, and the column within that part. Each character stays one character, so that the marker lines up.
+fn window(line: &str, column: usize) -> (String, usize) {
+    let skipped = if column > LINE_MAX * 3 / 4 { column - LINE_MAX / 2 } else { 0 };
+    let mut rest = line.chars().skip(skipped);
+    // Control characters would let a file write on the reader's terminal.
+    let printable = |c: char| match c {
+        '\t' => ' ',
+        c if needs_escape(c) => '\u{fffd}',
+        c => c,
+    };
+    let shown: String = rest.by_ref().take(LINE_MAX).map(printable).collect();
+    let (before, after) = (if skipped > 0 { "…" } else { "" }, if rest.next().is_some() { "…" } else { "" });
+    (format!("{before}{shown}{after}"), column - skipped + usize::from(skipped > 0))
 }
 
 impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines: Vec<&str> = self.source.lines().collect();
         for (i, d) in self.all.iter().enumerate() {
             if i > 0 {
                 writeln!(f)?;
             }
             let Place { line, column, length } = d.place;
-            writeln!(f, "error: {}", printable(&d.message))?;
-            writeln!(f, "  --> {}:{line}:{column}", self.name)?;
-            if let Some(text) = self.source.lines().nth(line.saturating_sub(1)) {
+            writeln!(f, "error: {}", escape(&d.message))?;
+            writeln!(f, "  --> {}:{line}:{column}", escape(&self.name))?;
+            if let Some(text) = lines.get(line.saturating_sub(1)) {
+                let (text, column) = window(text, column);
                 let gutter = line.to_string();
                 let pad = " ".repeat(gutter.len());
                 writeln!(f, " {pad} |")?;
-                writeln!(f, " {gutter} | {}", printable(text))?;
-                let room = (text.chars().count() + 1).saturating_sub(column - 1).max(1);
-                writeln!(f, " {pad} | {}{}", " ".repeat(column - 1), "^".repeat(length.clamp(1, room)))?;
+                writeln!(f, " {gutter} | {text}")?;
+                let left = (text.chars().count() + 1).saturating_sub(column - 1).max(1);
+                writeln!(f, " {pad} | {}{}", " ".repeat(column - 1), "^".repeat(length.clamp(1, left)))?;
             }
             if let Some(help) = &d.help {
-                writeln!(f, "   help: {}", printable(help))?;
+                writeln!(f, "   help: {}", escape(help))?;
             }
         }
         Ok(())

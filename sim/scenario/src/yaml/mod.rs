@@ -1,19 +1,25 @@
-//! YAML as people write it: a tree in which every value knows where it stands, and a decoder that
-//! collects every mistake of a file at once.
+//! A YAML tree in which every value has its source position, and a decoder that collects all errors of a file.
 //!
-//! Plain scalars are text here; what they mean is decided by whoever expects something. So there are
-//! no YAML 1.1 traps: `no` is never a boolean by accident.
+//! Scalars stay text until the decoder expects a type, so `no` never becomes a boolean by accident.
 
 mod decode;
 mod diagnostic;
 mod emit;
+mod hints;
+mod node;
+mod spaces;
 mod tree;
 mod typed;
 
-pub use decode::{Decoder, Fields, suggest};
+pub use decode::{Decoder, Fields};
+pub(crate) use decode::{invalid, name_keys};
 pub use diagnostic::{Diagnostic, Diagnostics, Place};
 pub(crate) use emit::emit;
 pub use emit::flow;
-pub use tree::{Kind, Node};
-pub(crate) use tree::{merged, parse_tree};
+pub(crate) use hints::is_same_word;
+pub use hints::suggest;
+pub(crate) use node::merged;
+pub use node::{Kind, Node};
+pub use tree::SOURCE_MAX;
+pub(crate) use tree::parse_tree;
 pub use typed::as_written;

@@ -1,206 +1,322 @@
-//! The spanned tree. Depth and size are bounded; aliases, anchors and tags are refused.
+//! Parses YAML into a tree. Aliases and merge keys are expanded here, and depth and size are bounded.
 
-use super::{Diagnostic, Place};
-use saphyr_parser::{Event, Parser, Span as ParserSpan};
+use super::{
+    Diagnostic, Place, hints,
+    node::{Kind, NULLS, Node},
+    spaces::{Position, with_spaces},
+};
+use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
-/// No scenario nests deeper.
+/// The deepest nesting of lists and mappings.
 const DEPTH_MAX: usize = 32;
 
-/// No scenario has more values.
+/// The most bytes in a scenario.
+pub const SOURCE_MAX: usize = 16 << 20;
+
+/// The most values that all aliases of a file may expand to.
+const EXPANDED_NODES_MAX: usize = 100_000;
+
+/// The most bytes of text that all aliases of a file may expand to.
+const EXPANDED_BYTES_MAX: usize = 16 << 20;
+
+/// The most values in a scenario.
 const NODES_MAX: usize = 4_000_000;
 
-/// No scenario is longer, in bytes.
-const SOURCE_MAX: usize = 16 << 20;
+/// An event and its position.
+type Token = (Event<'static>, Span);
 
-/// What a value is.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Kind {
-    /// Text, whatever it looks like.
-    Scalar(String),
-    /// Values in order.
-    List(Vec<Node>),
-    /// Keys and their values, in order.
-    Map(Vec<(Node, Node)>),
-}
-
-/// A value, and where it stands.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Node {
-    /// Where.
-    pub place: Place,
-    /// What.
-    pub kind: Kind,
-}
-
-fn place(span: &ParserSpan) -> Place {
+fn place(span: &Span) -> Place {
     let length = if span.end.line() == span.start.line() { span.end.col().saturating_sub(span.start.col()) } else { 1 };
     Place { line: span.start.line(), column: span.start.col() + 1, length: length.max(1) }
 }
 
-/// The parser does not take a tab for the space behind a colon, which YAML does. So many are put right.
-const TABS_MAX: usize = 100;
-
-/// Reads exactly one document.
+/// Parses the one document of a file. Empty documents, such as the one that a trailing `---` starts, are ignored.
 pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
     if source.len() > SOURCE_MAX {
-        let why = format!("the file has {} bytes; a scenario has at most {SOURCE_MAX}", source.len());
-        return Err(Diagnostic::new(Place { line: 1, column: 1, length: 1 }, why));
+        let text = format!("a scenario can have at most {SOURCE_MAX} bytes, but this file has {}", source.len());
+        return Err(Diagnostic::new(Place::START, text));
     }
-    let mut read = parse_document(source);
-    let mut spaced = String::new();
-    for _ in 0..TABS_MAX {
-        let seen = if spaced.is_empty() { source } else { &spaced };
-        let Some(tab) = read.as_ref().err().and_then(|e| tab_before(seen, e.place)) else { return read };
-        spaced = format!("{} {}", &seen[..tab], &seen[tab + 1..]);
-        read = parse_document(&spaced);
-    }
-    read
-}
-
-/// Where in the source a tab stands, behind a colon and just before this place.
-fn tab_before(source: &str, place: Place) -> Option<usize> {
-    let line = source.split_inclusive('\n').nth(place.line - 1)?;
-    let at = line.char_indices().nth(place.column.checked_sub(2)?)?.0;
-    let begins = line.as_ptr() as usize - source.as_ptr() as usize;
-    line[..at + 1].ends_with(":\t").then_some(begins + at)
-}
-
-fn parse_document(source: &str) -> Result<Node, Diagnostic> {
-    let start = Place { line: 1, column: 1, length: 1 };
-    let mut builder = Builder { parser: Parser::new_from_str(source), nodes: 0 };
-    let mut document = None;
-    loop {
-        let (event, span) = builder.next()?;
-        match event {
-            Event::StreamStart | Event::DocumentEnd | Event::Nothing => {}
-            Event::DocumentStart(_) if document.is_some() => {
-                return Err(Diagnostic::new(place(&span), "a second document; a scenario is one file with one document"));
-            }
-            Event::DocumentStart(_) => {
-                let (event, span) = builder.next()?;
-                document = Some(builder.node(event, span, 0)?);
-            }
-            Event::StreamEnd => return document.ok_or_else(|| Diagnostic::new(start, "the file is empty")),
-            Event::Alias(_)
-            | Event::Scalar(..)
-            | Event::SequenceStart(..)
-            | Event::SequenceEnd
-            | Event::MappingStart(..)
-            | Event::MappingEnd => {
-                return Err(Diagnostic::new(place(&span), "unexpected YAML here"));
-            }
+    let tokens = events(source)?;
+    let mut builder = Builder { tokens: &tokens, anchors: BTreeMap::new(), alias: None, nodes: 0, expanded_nodes: 0, expanded_bytes: 0 };
+    let (mut at, mut document) = (0, None);
+    while let Some((event, span)) = tokens.get(at) {
+        at += 1;
+        if !matches!(event, Event::DocumentStart(_)) {
+            continue;
+        }
+        let node = builder.node(&mut at, 0)?;
+        if !node.is_empty() && document.replace(node).is_some() {
+            let error = Diagnostic::new(place(span), "a second YAML document starts here, but a file can hold only one scenario");
+            return Err(error.help("remove the `---`, or move the second document to a file of its own"));
         }
     }
+    document.ok_or_else(|| Diagnostic::new(Place::START, "the file is empty"))
 }
 
-struct Builder<'s> {
-    parser: Parser<'s, saphyr_parser::StrInput<'s>>,
-    nodes: usize,
-}
-
-impl<'s> Builder<'s> {
-    fn next(&mut self) -> Result<(Event<'s>, ParserSpan), Diagnostic> {
-        match self.parser.next_event() {
-            Some(Ok(event)) => Ok(event),
-            Some(Err(e)) => {
-                let at = e.marker();
-                Err(Diagnostic::new(Place { line: at.line(), column: at.col() + 1, length: 1 }, format!("this is not YAML: {}", e.info())))
-            }
-            None => Err(Diagnostic::new(Place { line: 1, column: 1, length: 1 }, "the file ends too early")),
-        }
+/// The events of a file.
+///
+/// A tab after a colon, a non-breaking space and similar characters count as spaces between tokens, and are kept inside scalars. To tell
+/// the two apart, the file is parsed with all of them replaced, and again with those inside scalars restored. Positions do not change.
+fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
+    let all_replaced = with_spaces(source, |_| true);
+    if all_replaced == source {
+        return scan(source).map_err(|error| explain(&error, source));
     }
+    let tokens = match scan(&all_replaced) {
+        Ok(tokens) => tokens,
+        // The replacement can itself be the cause, as in `about: Note:<no-break space>text`.
+        Err(error) => return scan(source).map_err(|_| explain(&error, source)),
+    };
+    let lines: Vec<&str> = all_replaced.split('\n').collect();
+    let scalars: Vec<(Position, Position)> = tokens.iter().filter_map(|token| extent(token, &lines)).collect();
+    let is_between_tokens = |at: Position| scalars.get(scalars.partition_point(|(_, end)| *end <= at)).is_none_or(|(start, _)| at < *start);
+    Ok(scan(&with_spaces(source, is_between_tokens)).unwrap_or(tokens))
+}
 
-    fn node(&mut self, event: Event<'s>, span: ParserSpan, depth: usize) -> Result<Node, Diagnostic> {
-        let mut here = place(&span);
-        self.nodes += 1;
-        if depth > DEPTH_MAX || self.nodes > NODES_MAX {
-            return Err(Diagnostic::new(here, format!("too deep or too large: at most {DEPTH_MAX} levels and {NODES_MAX} values")));
+/// The start and end of a scalar.
+fn extent((event, span): &Token, lines: &[&str]) -> Option<(Position, Position)> {
+    let Event::Scalar(text, style, ..) = event else { return None };
+    let position = |marker: Marker| (marker.line(), marker.col());
+    let (start, (line, mut column)) = (position(span.start), position(span.end));
+    if *style == ScalarStyle::Plain && text.is_empty() {
+        return None;
+    }
+    // The span of a quoted scalar may include the spaces after it.
+    if matches!(style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted) && lines.get(line - 1).is_some_and(|text| text.len() < 4096) {
+        column = lines[line - 1].chars().take(column).collect::<String>().trim_end().chars().count();
+    }
+    Some((start, (line, column)))
+}
+
+/// Parses the text. Stops early, without an error, when there are more values than the tree accepts.
+fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
+    let mut tokens = Vec::new();
+    let mut nodes = 0;
+    for token in Parser::new_from_str(source) {
+        if nodes > NODES_MAX {
+            break;
         }
-        let no_anchor = |anchor: usize, tag: bool| match (anchor, tag) {
-            (0, false) => Ok(()),
-            (_, true) => Err(Diagnostic::new(here, "YAML tags (`!...`) mean nothing here")),
-            (_, false) => Err(Diagnostic::new(here, "YAML anchors (`&name`) are not allowed: write the value out")),
+        let (event, span) = token?;
+        nodes += usize::from(matches!(event, Event::Scalar(..) | Event::SequenceStart(..) | Event::MappingStart(..) | Event::Alias(_)));
+        let tag = |tag: Option<Cow<'_, saphyr_parser::Tag>>| tag.map(|tag| Cow::Owned(tag.into_owned()));
+        let event = match event {
+            Event::Scalar(text, style, anchor, it) => Event::Scalar(Cow::Owned(text.into_owned()), style, anchor, tag(it)),
+            Event::SequenceStart(anchor, it) => Event::SequenceStart(anchor, tag(it)),
+            Event::MappingStart(anchor, it) => Event::MappingStart(anchor, tag(it)),
+            Event::SequenceEnd => Event::SequenceEnd,
+            Event::MappingEnd => Event::MappingEnd,
+            Event::Alias(anchor) => Event::Alias(anchor),
+            Event::DocumentStart(explicit) => Event::DocumentStart(explicit),
+            Event::Nothing | Event::StreamStart | Event::StreamEnd | Event::DocumentEnd => continue,
         };
-        let kind = match event {
-            Event::Scalar(text, _, anchor, tag) => {
-                no_anchor(anchor, tag.is_some())?;
-                Kind::Scalar(text.into_owned())
+        tokens.push((event, span));
+    }
+    Ok(tokens)
+}
+
+/// A syntax error, with its likely cause.
+fn explain(error: &ScanError, source: &str) -> Diagnostic {
+    let at = error.marker();
+    let place = Place { line: at.line(), column: at.col() + 1, length: 1 };
+    Diagnostic::new(place, format!("invalid YAML: {}", error.info())).help(hints::syntax(source, place))
+}
+
+/// Builds nodes from events. An alias is expanded by building its anchor's events again.
+struct Builder<'t> {
+    tokens: &'t [Token],
+    /// The index of the first event of each anchored value that is complete.
+    anchors: BTreeMap<usize, usize>,
+    /// The outermost alias that is being expanded.
+    alias: Option<Place>,
+    nodes: usize,
+    expanded_nodes: usize,
+    expanded_bytes: usize,
+}
+
+impl Builder<'_> {
+    /// Builds the value whose first event is at `at`, and moves `at` past its last event.
+    fn node(&mut self, at: &mut usize, depth: usize) -> Result<Node, Diagnostic> {
+        let (first, tokens) = (*at, self.tokens);
+        let (event, span) = &tokens[first];
+        let mut here = place(span);
+        *at += 1;
+        self.count(event, here, depth)?;
+        let (kind, anchor) = match event {
+            Event::Scalar(.., Some(_)) | Event::SequenceStart(_, Some(_)) | Event::MappingStart(_, Some(_)) => {
+                let error = Diagnostic::new(here, "YAML tags (`!...`) are not supported");
+                return Err(error.help("remove the tag, or quote text that starts with `!`"));
             }
-            Event::SequenceStart(anchor, tag) => {
-                no_anchor(anchor, tag.is_some())?;
+            Event::Scalar(text, style, anchor, None) => {
+                if NULLS.contains(&text.as_ref()) {
+                    // `Node::is_null` relies on these lengths.
+                    here.length = if *style == ScalarStyle::Plain { text.len().max(1) } else { text.len() + 2 };
+                }
+                (Kind::Scalar(text.to_string()), *anchor)
+            }
+            Event::SequenceStart(anchor, None) => {
                 let mut items = Vec::new();
-                loop {
-                    match self.next()? {
-                        (Event::SequenceEnd, _) => break Kind::List(items),
-                        (event, span) => items.push(self.node(event, span, depth + 1)?),
-                    }
+                while !matches!(tokens[*at].0, Event::SequenceEnd) {
+                    items.push(self.node(at, depth + 1)?);
                 }
+                *at += 1;
+                (Kind::List(items), *anchor)
             }
-            Event::MappingStart(anchor, tag) => {
-                no_anchor(anchor, tag.is_some())?;
-                let mut entries: Vec<(Node, Node)> = Vec::new();
-                loop {
-                    let key = match self.next()? {
-                        (Event::MappingEnd, _) => break,
-                        (event, span) => self.node(event, span, depth + 1)?,
-                    };
-                    let (event, span) = self.next()?;
-                    entries.push((key, self.node(event, span, depth + 1)?));
-                }
+            Event::MappingStart(anchor, None) => {
                 // A block mapping has no bracket to point at: point at its first key.
-                if let Some((first, _)) = entries.first() {
-                    here = Place { length: first.place.length, ..first.place };
+                if !matches!(tokens[*at].0, Event::MappingEnd) {
+                    here = place(&tokens[*at].1);
                 }
-                Kind::Map(entries)
+                (Kind::Map(self.entries(at, depth)?), *anchor)
             }
-            Event::Alias(_) => return Err(Diagnostic::new(here, "YAML aliases (`*name`) are not allowed: write the value out")),
+            Event::Alias(anchor) => return self.expand(*anchor, here, depth),
             Event::Nothing
             | Event::StreamStart
             | Event::StreamEnd
             | Event::DocumentStart(_)
             | Event::DocumentEnd
             | Event::SequenceEnd
-            | Event::MappingEnd => {
-                return Err(Diagnostic::new(here, "a value is missing here"));
-            }
+            | Event::MappingEnd => return Err(Diagnostic::new(here, "a value is missing here")),
         };
+        if anchor != 0 {
+            self.anchors.insert(anchor, first);
+        }
         Ok(Node { place: here, kind })
     }
-}
 
-/// The first with the second's values: mappings are merged, anything else takes the place of what is there.
-pub(crate) fn merged(into: &Node, from: &Node) -> Node {
-    let (Kind::Map(there), Kind::Map(new)) = (&into.kind, &from.kind) else { return from.clone() };
-    let mut entries = there.clone();
-    for (key, value) in new {
-        match entries.iter_mut().find(|(known, _)| known.kind == key.kind) {
-            Some((_, there)) => *there = merged(there, value),
-            None => entries.push((key.clone(), value.clone())),
+    /// Counts one value against the limits.
+    fn count(&mut self, event: &Event<'_>, here: Place, depth: usize) -> Result<(), Diagnostic> {
+        self.nodes += 1;
+        if depth > DEPTH_MAX || self.nodes > NODES_MAX {
+            let text = format!("a scenario can have at most {DEPTH_MAX} levels of nesting and {NODES_MAX} values");
+            return Err(Diagnostic::new(self.alias.unwrap_or(here), text));
         }
+        let Some(alias) = self.alias else { return Ok(()) };
+        self.expanded_nodes += 1;
+        self.expanded_bytes += if let Event::Scalar(text, ..) = event { text.len() } else { 0 };
+        if self.expanded_nodes > EXPANDED_NODES_MAX || self.expanded_bytes > EXPANDED_BYTES_MAX {
+            let mebibytes = EXPANDED_BYTES_MAX >> 20;
+            let text = format!("aliases can expand to at most {EXPANDED_NODES_MAX} values and {mebibytes} MiB of text in total");
+            return Err(Diagnostic::new(alias, text).help("use fewer aliases inside anchored values; `every` repeats a fault"));
+        }
+        Ok(())
     }
-    Node { place: into.place, kind: Kind::Map(entries) }
+
+    /// A copy of an anchored value. The copy is positioned at the alias, and its parts at the anchor, where they can be edited.
+    fn expand(&mut self, anchor: usize, here: Place, depth: usize) -> Result<Node, Diagnostic> {
+        let Some(mut first) = self.anchors.get(&anchor).copied() else {
+            return Err(Diagnostic::new(here, "this alias refers to a value that contains it"));
+        };
+        let outer = self.alias;
+        self.alias = outer.or(Some(here));
+        let node = self.node(&mut first, depth)?;
+        self.alias = outer;
+        let may_be_null = node.as_text().is_some_and(|text| NULLS.contains(&text));
+        Ok(Node { place: Place { length: if may_be_null { node.place.length } else { here.length }, ..here }, ..node })
+    }
+
+    /// The entries of a mapping. Its own keys override those that `<<` merges in, and an earlier merged mapping overrides a later one.
+    fn entries(&mut self, at: &mut usize, depth: usize) -> Result<Vec<(Node, Node)>, Diagnostic> {
+        let (mut entries, mut merges) = (Vec::new(), Vec::new());
+        while !matches!(self.tokens[*at].0, Event::MappingEnd) {
+            let is_merge = matches!(&self.tokens[*at].0, Event::Scalar(text, ScalarStyle::Plain, ..) if text == "<<");
+            let key = self.node(at, depth + 1)?;
+            let mut value = self.node(at, depth + 1)?;
+            if value.is_empty() {
+                // The parser positions an empty value at the next token, which may be on another line.
+                value.place = Place { length: 1, ..key.place };
+            }
+            match (is_merge, value.kind) {
+                (true, Kind::List(items)) => merges.extend(items),
+                (true, kind) => merges.push(Node { place: value.place, kind }),
+                (false, kind) => entries.push((key, Node { place: value.place, kind })),
+            }
+        }
+        *at += 1;
+        if merges.is_empty() {
+            return Ok(entries);
+        }
+        let names = |entries: &[(Node, Node)]| entries.iter().filter_map(|(key, _)| key.as_text().map(str::to_string)).collect::<Vec<_>>();
+        let mut taken: BTreeSet<String> = names(&entries).into_iter().collect();
+        for merge in merges {
+            let Kind::Map(mut more) = merge.kind else {
+                let error = Diagnostic::new(merge.place, "`<<` must be a mapping or a list of mappings");
+                return Err(error.help("write `<<: *name`, where `&name` marks a mapping"));
+            };
+            more.retain(|(key, _)| key.as_text().is_none_or(|name| !taken.contains(name)));
+            taken.extend(names(&more));
+            entries.extend(more);
+        }
+        Ok(entries)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_tab_behind_a_colon_is_a_space_and_one_within_a_text_stays() {
-        let spaced = "name: x\ncluster: { nodes: 3, network: { latency: 1ms } }\nabout: \"a:\tb\"\nfaults:\n  - at: 3s\n    kill: n1\n";
-        let tabbed =
-            "name:\tx\ncluster:\t{ nodes:\t3, network:\t\t{ latency: 1ms } }\nabout:\t\"a:\tb\"\nfaults:\n  - at:\t3s\n    kill:\tn1\n";
-        fn bare(node: &Node) -> String {
-            match &node.kind {
-                Kind::Scalar(text) => format!("{text:?}"),
-                Kind::List(all) => format!("[{}]", all.iter().map(bare).collect::<Vec<_>>().join(",")),
-                Kind::Map(all) => {
-                    format!("{{{}}}", all.iter().map(|(k, v)| format!("{}:{}", bare(k), bare(v))).collect::<Vec<_>>().join(","))
-                }
-            }
+    fn flow(node: &Node) -> String {
+        match &node.kind {
+            Kind::Scalar(_) if node.is_null() => "NULL".to_string(),
+            Kind::Scalar(text) => text.clone(),
+            Kind::List(all) => format!("[{}]", all.iter().map(flow).collect::<Vec<_>>().join(",")),
+            Kind::Map(all) => format!("{{{}}}", all.iter().map(|(k, v)| format!("{}={}", flow(k), flow(v))).collect::<Vec<_>>().join(",")),
         }
-        assert_eq!(parse_tree(tabbed).map(|node| bare(&node)), parse_tree(spaced).map(|node| bare(&node)));
-        assert!(parse_tree(spaced).is_ok());
-        assert!(parse_tree(&(0..=TABS_MAX).map(|i| format!("k{i}:\tv\n")).collect::<String>()).is_err());
+    }
+
+    fn read(source: &str) -> String {
+        flow(&parse_tree(source).unwrap_or_else(|error| panic!("{source:?}: {error:?}")))
+    }
+
+    #[test]
+    fn tabs_and_wide_spaces_separate_tokens_but_are_kept_in_text() {
+        for (source, expected) in [
+            ("a:\tx\nb:\t{ c:\t\t3 }\nd:\t\"e:\tf\"\n", "{a=x,b={c=3},d=e:\tf}"),
+            ("a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n", "{a=x,b=[{c=1,d=2}]}"),
+            ("a:\u{a0}x\u{a0}y\u{a0}# z\nb: '\u{a0}é\u{a0}'\u{a0}\n", "{a=x\u{a0}y,b=\u{a0}é\u{a0}}"),
+            ("a: Note:\u{a0}text\n", "{a=Note:\u{a0}text}"),
+            ("a: |-\n  x:\ty\u{a0}\n  z\n", "{a=x:\ty\u{a0}\nz}"),
+        ] {
+            assert_eq!(read(source), expected, "{source:?}");
+        }
+        let many = |space: &str| (0..300).map(|i| format!("k{i}:{space}v\n")).collect::<String>();
+        assert_eq!(parse_tree(&many("\t")), parse_tree(&many(" ")));
+    }
+
+    #[test]
+    fn only_unquoted_nulls_are_null() {
+        assert_eq!(
+            read("a:\nb: ~\nc: NULL\nd: ''\ne: &x 'null'\nf: *x\ng: &long-name\nh: *long-name"),
+            "{a=NULL,b=NULL,c=NULL,d=,e=null,f=null,g=NULL,h=NULL}"
+        );
+    }
+
+    #[test]
+    fn empty_documents_are_ignored() {
+        for source in ["a: 1\n---\n", "---\n# c\n---\na: 1\n...\n", "%YAML 1.2\n---\na: 1\n---\n# c\n---"] {
+            assert_eq!(read(source), "{a=1}", "{source:?}");
+        }
+        assert_eq!(parse_tree("a: 1\n---\n---\nb: 2\n").unwrap_err().position(), (3, 1));
+    }
+
+    #[test]
+    fn own_keys_override_merged_ones_and_earlier_merges_override_later_ones() {
+        let source = "- &a { x: 1, y: 1 }\n- &b { <<: *a, y: 2, z: 2 }\n- { x: 3, <<: [*b, *a], '<<': q }\n- &a 4\n- *a\n";
+        assert_eq!(read(source), "[{x=1,y=1},{y=2,z=2,x=1},{x=3,<<=q,y=2,z=2},4,4]");
+    }
+
+    #[test]
+    fn expansion_is_bounded_and_the_error_points_at_the_alias() {
+        let level = |i: usize| format!("a{i}: &a{i} [{}]\n", vec![format!("*a{}", i - 1); 10].join(", "));
+        let bomb = "a0: &a0 x\n".to_string() + &(1..30).map(level).collect::<String>();
+        let wide = format!("a: &a {}\nb: [{}]\n", "x".repeat(1 << 15), ["*a"; 600].join(", "));
+        for (source, line) in [(bomb, 6), (wide, 2)] {
+            let error = parse_tree(&source).unwrap_err();
+            assert!(error.message.contains("aliases can expand to at most") && error.position().0 == line, "{error:?}");
+        }
+        assert_eq!(parse_tree("a: &a [1, *a]").unwrap_err().position(), (1, 11));
     }
 }

@@ -1,10 +1,11 @@
 //! A value of the tree as a type of serde's. Scalars are text until somebody asks for a number; a mistake has its place.
 
 use super::{
-    decode::Decoder,
+    decode::{Decoder, boolean},
     diagnostic::{Diagnostic, Place},
     emit::emit,
-    tree::{Kind, Node, parse_tree},
+    node::{Kind, Node},
+    tree::parse_tree,
 };
 use serde::{
     Serialize,
@@ -15,6 +16,7 @@ use serde::{
     forward_to_deserialize_any,
 };
 use serde_yaml::Value as Yaml;
+use squall_input::{excerpt, units::Decimal};
 use std::fmt::{self, Display};
 
 impl<S> Decoder<S> {
@@ -80,14 +82,16 @@ impl<'n> Of<'n> {
 
     fn what(self) -> String {
         match &self.0.kind {
-            Kind::Scalar(text) => format!("`{text}`"),
+            Kind::Scalar(text) => format!("`{}`", excerpt(text)),
             Kind::List(_) => "a list".to_string(),
             Kind::Map(_) => "a mapping".to_string(),
         }
     }
 
     fn parsed<T: std::str::FromStr>(self, what: &str) -> Result<T, Wrong> {
-        let parsed = self.scalar().and_then(|text| text.parse().ok());
+        let grouped =
+            |text: &str| Some(Decimal::split(text).ok().filter(|(_, rest)| rest.is_empty() && text.contains('_'))?.0.whole()?.to_string());
+        let parsed = self.scalar().and_then(|text| text.parse().ok().or_else(|| grouped(text)?.parse().ok()));
         parsed.ok_or_else(|| self.wrong(format!("{} is not {what}", self.what())))
     }
 }
@@ -123,7 +127,6 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
     }
 
     numbers! {
-        deserialize_bool, visit_bool, "true or false";
         deserialize_i8, visit_i8, "a number from -128 to 127";
         deserialize_i16, visit_i16, "a number of 16 bits";
         deserialize_i32, visit_i32, "a number of 32 bits";
@@ -136,6 +139,11 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
         deserialize_f64, visit_f64, "a number";
         deserialize_char, visit_char, "one character";
         deserialize_string, visit_string, "text";
+    }
+
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        let value = self.scalar().and_then(boolean).ok_or_else(|| self.wrong(format!("{} is not true or false", self.what())))?;
+        visitor.visit_bool(value).map_err(Wrong::at(self.0.place))
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {

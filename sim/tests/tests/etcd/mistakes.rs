@@ -62,7 +62,33 @@ const CASES: &[(&str, &str)] = &[
     ("format: 1", "- 1\n- 2\n#"),
     ("format: 1", "format: [1"),
     ("format: 1", "format: 1\n---\nformat: 1"),
-    ("format: 1", "format: &a 1"),
+    ("format: 1", "format: &a [*a]"),
+    ("format: 1", "format: 1\n<<: 3"),
+    ("format: 1", "format: 1\ndefaults: &a {}"),
+    (
+        "format: 1",
+        "format: 1\nx-a: &a [0,0,0,0,0,0,0,0,0,0]\nx-b: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a,*a]\nx-c: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b,*b]\nx-d: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c,*c]\nx-e: [*d,*d,*d,*d,*d,*d,*d,*d,*d,*d]",
+    ),
+    // Spellings whose cause is named.
+    ("name: good", "name: \u{201c}good\u{201d}"),
+    ("name: good", "name: good\u{200b}"),
+    ("duration: 10s", "Duration: 10s"),
+    ("duration: 10s", "duration:10s"),
+    ("  - kv:", "\t- kv:"),
+    ("nodes: 3", "nodes:3"),
+    ("nodes: 3", "nodes: 3, snapshot_every: 1.000"),
+    ("nodes: 3", "nodes: 3, snapshot_every: 1,000"),
+    ("kv: { clients: 2, large: 1/8 }", "kv:\n    keys: 2"),
+    ("register: { clients: 2", "register: { rate: 5"),
+    ("target: one, power_loss: true", "target: follower"),
+    ("target: one, power_loss: true", "target: client"),
+    ("target: one, power_loss: true", "target: node2"),
+    ("target: one, power_loss: true", "target: 2"),
+    ("target: one, power_loss: true", "target: 'n1, n2'"),
+    // Nodes that join.
+    ("  - id: cut-off", "  - { at: 2s, grow: {} }\n  - { at: 1s, restart: { target: n4 } }\n  - id: cut-off"),
+    ("expect: valid", "quorum_writes: { within: 0s }"),
+    ("pick: 1..2", "conditions: [lan]"),
     ("format: 1", "format: !!int 1"),
     ("name: good", "name: *a"),
     ("name: good", "name: good\nname: again"),
@@ -153,13 +179,15 @@ const CASES: &[(&str, &str)] = &[
     ("nodes: 3", "nodes: 3, disk: { sink: 3ms }"),
     ("heartbeat: 100ms", "heartbeat: -1s"),
     ("300ms..600ms", "600ms..300ms"),
-    ("300ms..600ms", "300ms"),
+    ("300ms..600ms", "100ms"),
+    ("latency: 1ms", "latency: 200ms"),
+    ("latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2,", "latency: 0 } }\nworkloads:\n  - register: { think: 0,"),
     ("300ms..600ms", "50ms..600ms"),
     ("300ms..600ms", "300ms..300500us"),
     ("heartbeat: 100ms, election_timeout: 300ms..600ms", "heartbeat: 800ms"),
     ("heartbeat: 100ms", "heartbeat: 0s"),
     ("latency: 1ms", "latency: { min: 1ms }"),
-    ("loss: 1%", "loss: 0.01"),
+    ("loss: 1%", "loss: 5"),
     ("loss: 1%", "loss: 95%"),
     ("loss: 1%", "loss: 3/2"),
     ("network: {", "network: [] } #"),
@@ -268,7 +296,7 @@ const CASES: &[(&str, &str)] = &[
     ("target: one, power_loss: true", "target: { some: 2 }"),
     ("kill: { target: one, power_loss: true", "restart: { target: c1"),
     ("target: one, power_loss: true", "power_loss: true"),
-    ("target: one, power_loss: true", "target: one, power_loss: yes"),
+    ("target: one, power_loss: true", "target: one, power_loss: maybe"),
     ("target: one, power_loss: true", "target: one, restart_after: x"),
     ("target: subject, for: 1s", "target: c9, for: 1s"),
     ("target: subject, for: 1s", "target: subject"),
@@ -326,7 +354,7 @@ const CASES: &[(&str, &str)] = &[
     ("partition: { isolate: leader, for: 1s }", "crash-loop: { target: one, up: 0s, for: 1s }"),
     ("partition: { isolate: leader, for: 1s }", "disk: 3"),
     ("partition: { isolate: leader, for: 1s }", "disk: { slow: 3 }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { full: { target: n1, leaves: 3, for: 1s } }"),
+    ("partition: { isolate: leader, for: 1s }", "disk: { full: { target: n1, leaves: 3Mb, for: 1s } }"),
     ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: sync, for: 1s } }"),
     ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: [], for: 1s } }"),
     ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: [sink], for: 1s } }"),
@@ -336,7 +364,7 @@ const CASES: &[(&str, &str)] = &[
     ("partition: { isolate: leader, for: 1s }", "disk: { bitflip: 3 }"),
     ("partition: { isolate: leader, for: 1s }", "disk: { bitflip: { target: n1, bits: 0 } }"),
     ("partition: { isolate: leader, for: 1s }", "disk: { bitflip: { target: n1, files: 'a b' } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { truncate: { target: n1, bytes: 4k } }"),
+    ("partition: { isolate: leader, for: 1s }", "disk: { truncate: { target: n1, bytes: 4s } }"),
     ("partition: { isolate: leader, for: 1s }", "disk: { lose-unsynced: {} }"),
     ("partition: { isolate: leader, for: 1s }", "wipe: n1"),
     ("partition: { isolate: leader, for: 1s }", "corrupt: { target: all, for: 1s }"),
@@ -441,14 +469,15 @@ fn shown(source: &str) -> String {
 }
 
 fn corpus() -> String {
-    let mut text = String::new();
+    let (mut text, mut accepted) = (String::new(), Vec::new());
     for (from, to) in CASES {
         let source = GOOD.replacen(from, to, 1);
         assert_ne!(source, GOOD, "{from:?} is not there");
         let shown = shown(&source);
-        assert_ne!(shown, "(no mistake)\n", "{from:?} -> {to:?} was accepted");
+        accepted.extend((shown == "(no mistake)\n").then_some((from, to)));
         text.push_str(&format!("## {from:?} -> {to:?}\n{shown}\n"));
     }
+    assert!(accepted.is_empty(), "these edits were accepted: {accepted:#?}");
     let idle = GOOD.replacen("system: etcd\nbugs: [stale-read]", "system: primary-backup", 1).replacen(
         "families: [network], kinds: [delay]",
         "families: [disk]",
@@ -490,11 +519,11 @@ fn a_whole_file_of_mistakes_is_shown_at_once() {
         .replacen("stale-read", "stale-reed", 1);
     let shown = shown(&source);
     for (place, expect) in [
-        ("4:8", "`stale-reed` is not a planted bug"),
+        ("4:8", "each item of `bugs` must be a planted bug, found `stale-reed`"),
         ("5:22", "`cluster` has no key `pre_vot`"),
-        ("10:11", "`10` is not a duration"),
-        ("17:20", "`leader-change` is not an event"),
-        ("20:19", "`most` is not what is healed"),
+        ("10:11", "`duration` must be a duration such as 250ms or 5s, found `10`"),
+        ("17:20", "`event` must be an event, found `leader-change`"),
+        ("20:19", "`heal` must be a heal mode, found `most`"),
     ] {
         assert!(shown.contains(expect) && shown.contains(&format!("x.yaml:{place}\n")), "missing {place} {expect}:\n{shown}");
     }
@@ -578,7 +607,20 @@ fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
                 continue;
             }
             // These write; they do not read. The last one reads operations of services of one's own: its own tests show its messages.
-            if ["plan.rs", "testing.rs", "schema.rs", "emit.rs", "effect.rs", "typed.rs"].contains(&name.as_str()) {
+            if [
+                "plan.rs",
+                "conditions.rs",
+                "testing.rs",
+                "tests.rs",
+                "patterns.rs",
+                "spellings.rs",
+                "schema.rs",
+                "emit.rs",
+                "effect.rs",
+                "typed.rs",
+            ]
+            .contains(&name.as_str())
+            {
                 continue;
             }
             for literal in literals(&fs::read_to_string(&path).unwrap()) {
@@ -593,15 +635,12 @@ fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
             }
         }
     }
-    // The YAML reader below stands before these: it refuses an alias whose anchor was refused, and ends in
-    // an error of its own where a document is not whole.
     // What a value is, in the reference.
     missing.retain(|m| !m.ends_with("a list, each") && !m.ends_with("weights of"));
     // Of a system that heeds less than this one: tested in sim/scenario/src/possible.rs.
-    missing.retain(|m| !m.contains("this system does not heed"));
-    for behind in ["YAML aliases", "a value is missing here", "the file ends too early", "unexpected YAML here"] {
-        missing.retain(|m| !m.contains(behind));
-    }
+    missing.retain(|m| !m.contains("this system does not support `"));
+    // The YAML parser reports an incomplete document before the tree can.
+    missing.retain(|m| !m.contains("a value is missing here"));
     assert!(count > 90, "only {count} messages were found: the search is broken");
     assert!(missing.is_empty(), "no case of the corpus shows:\n{}", missing.into_iter().collect::<Vec<_>>().join("\n"));
 }

@@ -25,7 +25,7 @@ pub(crate) enum Shape {
 
 words! {
     /// Shapes that have a name.
-    pub(crate) enum Word, "a shape of partitions" {
+    pub(crate) enum Word, "a partition shape" {
         /// n1 to the middle against the rest.
         Halves = "halves",
         /// A random half against the rest.
@@ -53,7 +53,7 @@ pub(crate) enum PlannedShape {
 /// Whom to isolate: not everybody, and no client.
 fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
     match crate::target::OfNodes::read(decoder, node)?.0 {
-        Target::All => decoder.wrong(Diagnostic::new(node.place, "everybody on one side is no partition")),
+        Target::All => decoder.wrong(Diagnostic::new(node.place, "`isolate` cannot be `all`: no node would be on the other side")),
         target => Some(target),
     }
 }
@@ -62,8 +62,8 @@ fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
 fn no_links([a, b]: &[Target; 2]) -> Option<&'static str> {
     let is_one = matches!(a, Target::Chosen(Chosen::Named(parties)) if parties.len() == 1);
     match (a.is_only_clients() && b.is_only_clients(), is_one && a == b) {
-        (true, _) => Some("there are no links between clients to cut"),
-        (_, true) => Some("a node has no link to itself to cut"),
+        (true, _) => Some("a pair of `cut` needs a node: clients have no links to each other"),
+        (_, true) => Some("a pair of `cut` names the same node twice"),
         _ => None,
     }
 }
@@ -80,11 +80,11 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
                 }
                 pairs.push(pair);
             }
-            _ => return decoder.wrong(Diagnostic::new(item.place, "a pair of `cut` is two targets, such as [leader, n2]")),
+            _ => return decoder.wrong(Diagnostic::new(item.place, "a pair of `cut` must be two targets, such as [leader, n2]")),
         }
     }
     if pairs.is_empty() {
-        return decoder.wrong(Diagnostic::new(node.place, "a cut of nothing: give at least one pair"));
+        return decoder.wrong(Diagnostic::new(node.place, "`cut` must have at least one pair"));
     }
     Some(pairs)
 }
@@ -233,8 +233,8 @@ impl Arguments for Shape {
 
     fn check(&self, check: &mut Check<'_>) {
         match self {
-            Shape::Groups(groups) if groups.is_empty() => _ = check.wrong("groups", "an empty set of nodes"),
-            Shape::Cut(pairs) if pairs.is_empty() => _ = check.wrong("cut", "a cut of nothing: give at least one pair"),
+            Shape::Groups(groups) if groups.is_empty() => _ = check.wrong("groups", "a set of nodes must not be empty"),
+            Shape::Cut(pairs) if pairs.is_empty() => _ = check.wrong("cut", "`cut` must have at least one pair"),
             Shape::Cut(pairs) => pairs.iter().filter_map(no_links).for_each(|why| _ = check.wrong("cut", why)),
             _ => {}
         }

@@ -4,7 +4,7 @@
 use crate::ops::{Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Seed, Span},
+    values::{Each, Number, Seconds, Seed, Span},
     workloads::{Asks, Clients, Kind, OpSource, Pace, asks, source},
 };
 
@@ -16,7 +16,7 @@ arguments! {
         /// the pause between an answer and the next question
         think: Each = Each(Span::millis(20, 400)),
         /// the longest time to live, in seconds; each lease has 1 to that
-        ttl: Number<1, 60> = Number(3),
+        ttl: Seconds<1, 60> = Seconds(3),
         /// the seed of the operations; a plan has it
         seed: Seed,
     }

@@ -7,7 +7,7 @@ use serde_yaml::Value as Yaml;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Draws, Value, arguments},
-    values::{AnyKey, Each, Number, Seed, Span},
+    values::{AnyKey, Each, Number, Seconds, Seed, Span},
     workloads::{Asks, Clients, Kind, OpSource, Pace, asks, source},
     yaml::Node,
 };
@@ -22,7 +22,7 @@ arguments! {
         /// the pause between an answer and the next question
         think: Each = Each(Span::millis(10, 60)),
         /// the time to live of a client's lease, in seconds
-        ttl: Number<1, 60> = Number(2),
+        ttl: Seconds<1, 60> = Seconds(2),
         /// whether work is done only while the place is still held; unfenced work of a client that was paused is a violation
         fenced: bool = true,
         /// what every name begins with, in braces, so that a lock and the work under it are in one shard; where the data is in shards

@@ -10,7 +10,7 @@ use super::{
 use crate::ops::{Answer, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Prefix, Probability, Seed, Span},
+    values::{Each, Number, Prefix, Probability, Seconds, Seed, Span},
     workloads::{Asks, Clients, Keys, Kind, Loop, Mix, OpSource, Pace, asks, source},
 };
 
@@ -86,7 +86,7 @@ impl Asks for Sharding {
         };
         let askers = match role {
             3 => {
-                let workload = Leasing { clients: self.clients, think, ttl: Number(3), seed };
+                let workload = Leasing { clients: self.clients, think, ttl: Seconds(3), seed };
                 vec![Box::new(lease::Source::new(workload, (client, name), tagged("lease"))) as Asker]
             }
             _ => (1..).zip(tagged("kv")).map(one).collect(),

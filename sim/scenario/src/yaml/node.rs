@@ -1,0 +1,71 @@
+//! The tree of values with their source positions.
+
+use super::Place;
+
+/// How YAML spells null.
+pub(super) const NULLS: [&str; 5] = ["", "~", "null", "Null", "NULL"];
+
+/// What a value is.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Kind {
+    /// Text, whatever it looks like.
+    Scalar(String),
+    /// Values in order.
+    List(Vec<Node>),
+    /// Keys and their values, in order.
+    Map(Vec<(Node, Node)>),
+}
+
+/// A value and its position.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Node {
+    /// The position in the source.
+    pub place: Place,
+    /// The value.
+    pub kind: Kind,
+}
+
+impl Node {
+    /// The text of a scalar.
+    pub(crate) fn as_text(&self) -> Option<&str> {
+        if let Kind::Scalar(text) = &self.kind { Some(text) } else { None }
+    }
+
+    /// The value of a key, if this is a mapping that has the key.
+    pub(crate) fn get(&self, key: &str) -> Option<&Node> {
+        let Kind::Map(entries) = &self.kind else { return None };
+        entries.iter().find(|(name, _)| name.as_text() == Some(key)).map(|(_, value)| value)
+    }
+
+    /// Whether this is YAML's null: nothing at all, or an unquoted `~` or `null`. A quoted scalar is longer in the source than its text.
+    pub(crate) fn is_null(&self) -> bool {
+        self.as_text().is_some_and(|text| NULLS.contains(&text) && self.place.length <= text.len().max(1))
+    }
+
+    /// Whether nothing is written here, as after `faults:`.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.is_null() && self.as_text() == Some("")
+    }
+
+    /// Whether this is `~` or `null`, which asks for a key's default. An empty value does not: it may have been forgotten.
+    pub(crate) fn is_explicit_null(&self) -> bool {
+        self.is_null() && !self.is_empty()
+    }
+}
+
+/// Applies `from` to `into`: mappings are merged recursively, and any other value replaces the existing one.
+pub(crate) fn merged(into: &Node, from: &Node) -> Node {
+    let (there, new) = match (&into.kind, &from.kind) {
+        (Kind::Map(there), Kind::Map(new)) => (there, new),
+        (Kind::Map(_), _) if from.is_empty() => return into.clone(),
+        _ => return from.clone(),
+    };
+    let mut entries = there.clone();
+    for (key, value) in new {
+        match entries.iter_mut().find(|(known, _)| known.kind == key.kind) {
+            Some((_, there)) => *there = merged(there, value),
+            None => entries.push((key.clone(), value.clone())),
+        }
+    }
+    Node { place: into.place, kind: Kind::Map(entries) }
+}
