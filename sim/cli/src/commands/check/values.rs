@@ -1,18 +1,11 @@
 //! The values of the options of `squall check`.
 
+use squall_input::units::{self, UnitError};
 use squall_linear::{Effort, Initial, Isolation, formats};
 use std::time::Duration;
 
-pub(super) fn duration(text: &str) -> Result<Duration, String> {
-    let bad = || format!("`{text}` is no time: expected `10s` or `500ms`");
-    let (number, unit) = text.split_at(text.find(|c: char| c.is_alphabetic()).ok_or_else(bad)?);
-    let number: u64 = number.parse().map_err(|_| bad())?;
-    match unit {
-        "ms" => Ok(Duration::from_millis(number)),
-        "s" => Ok(Duration::from_secs(number)),
-        "m" | "min" => Ok(Duration::from_secs(number.saturating_mul(60))),
-        _ => Err(bad()),
-    }
+pub(super) fn duration(text: &str) -> Result<Duration, UnitError> {
+    units::time_limit(text)
 }
 
 /// How long may be explained.
@@ -38,11 +31,13 @@ pub(super) fn explained_by(asked: Option<Explain>, since: Duration) -> Duration 
 }
 
 pub(super) fn explaining(text: &str) -> Result<Explain, String> {
-    match text {
-        "0" => Ok(Explain { effort: Effort::Nothing, time: Duration::ZERO }),
-        "2s" => Ok(EXPLAIN),
-        "full" => Ok(Explain { effort: Effort::Full, time: Duration::MAX }),
-        text => Ok(Explain { effort: Effort::Full, time: duration(text).map_err(|e| format!("{e}, `0`, or `full`"))? }),
+    if text.eq_ignore_ascii_case("full") {
+        return Ok(Explain { effort: Effort::Full, time: Duration::MAX });
+    }
+    match duration(text).map_err(|e| format!("{e}, or use `full` for no limit"))? {
+        Duration::ZERO => Ok(Explain { effort: Effort::Nothing, time: Duration::ZERO }),
+        time if time == EXPLAIN.time => Ok(EXPLAIN),
+        time => Ok(Explain { effort: Effort::Full, time }),
     }
 }
 
@@ -55,16 +50,8 @@ pub(super) fn isolation(text: &str) -> Result<Isolation, String> {
     Isolation::from_name(text).ok_or_else(|| format!("there is no isolation `{text}`; there are {}", names.join(", ")))
 }
 
-pub(super) fn size(text: &str) -> Result<u64, String> {
-    let bad = || format!("`{text}` is no size: expected `256MB` or `2GB`");
-    let (number, unit) = text.split_at(text.find(|c: char| c.is_alphabetic()).ok_or_else(bad)?);
-    let number: u64 = number.parse().map_err(|_| bad())?;
-    match unit {
-        "KB" => Ok(number.saturating_mul(1 << 10)),
-        "MB" => Ok(number.saturating_mul(1 << 20)),
-        "GB" => Ok(number.saturating_mul(1 << 30)),
-        _ => Err(bad()),
-    }
+pub(super) fn size(text: &str) -> Result<u64, UnitError> {
+    units::size(text)
 }
 
 #[cfg(test)]
