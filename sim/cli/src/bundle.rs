@@ -3,7 +3,7 @@
 use crate::{artifacts::code, failure::Failure};
 use std::{
     fs,
-    io::{self, Cursor, Read as _, Write as _},
+    io::{self, Cursor, Write as _},
     path::{Path, PathBuf},
 };
 use tempfile::TempDir;
@@ -18,17 +18,14 @@ pub(crate) struct Given {
 }
 
 impl Given {
-    /// Unpacks a `.zip`, and what comes from standard input (`-`): a `.zip` or a plan.
+    /// Unpacks a `.zip`, and what comes from standard input (`-`) or a pipe: a `.zip` or a plan.
     pub(crate) fn open(path: &Path) -> Result<Given, Failure> {
-        let from_input = path == Path::new("-");
+        let from_input = crate::input::is_stream(path);
         let is_zip = path.is_file() && path.extension().is_some_and(|e| e.eq_ignore_ascii_case("zip"));
         if !(from_input || is_zip) {
             return Ok(Given { path: path.to_path_buf(), unpacked: None });
         }
-        let mut bytes = vec![];
-        let read =
-            if from_input { io::stdin().read_to_end(&mut bytes) } else { fs::File::open(path).and_then(|mut f| f.read_to_end(&mut bytes)) };
-        read.map_err(Failure::io(path))?;
+        let bytes = squall_input::read_bytes(path).map_err(Failure::io(path))?;
         let dir = tempfile::tempdir().map_err(Failure::io(path))?;
         if from_input && !bytes.starts_with(b"PK") {
             let plan = dir.path().join("plan.yaml");

@@ -7,6 +7,7 @@ mod exit_code;
 mod failure;
 mod fork_server;
 mod format;
+mod input;
 mod interrupt;
 mod project;
 mod reference;

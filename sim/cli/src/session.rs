@@ -74,7 +74,7 @@ pub(crate) struct Loaded {
 
 /// Reads a scenario or a plan, and switches these bugs on in it.
 pub(crate) fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<Loaded, Failure> {
-    let source = fs::read_to_string(path).map_err(Failure::io(path))?;
+    let source = crate::input::read(path)?;
     let parsed = squall_scenario::parse(&path.display().to_string(), &source, &systems.vocabulary());
     let mut scenario = parsed.map_err(|d| Failure::Scenario(Box::new(d)))?;
     for bug in bugs {

@@ -1,1 +1,90 @@
-//! The encodings and spellings of scenarios, durations and sizes.
+//! Every command reads scenarios and plans in the same encodings, and every flag has the same grammar for durations and sizes.
+
+use crate::support::{binary, ends, quick, squall, text};
+use std::{
+    fs,
+    io::Write,
+    path::Path,
+    process::{Command, Output, Stdio},
+};
+
+fn utf16(text: &str) -> Vec<u8> {
+    format!("\u{feff}{}", text.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+fn piped(mut command: Command, input: &[u8]) -> Output {
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(input).unwrap();
+    child.wait_with_output().unwrap()
+}
+
+fn squall_piped(dir: &Path, args: &[&str], input: &[u8]) -> Output {
+    let mut command = Command::new(binary());
+    command.args(args).current_dir(dir).env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
+    piped(command, input)
+}
+
+fn digest(output: &Output) -> String {
+    let record: serde_json::Value = serde_json::from_str(&ends(output, 0)).unwrap();
+    record["digest"].as_str().unwrap().to_string()
+}
+
+#[test]
+fn encodings_and_pipes_give_the_same_plan() {
+    let (dir, source) = (tempfile::tempdir().unwrap(), quick("encoded", "about: \"Café\"\n"));
+    let plan = |bytes: &[u8]| {
+        fs::write(dir.path().join("s.yaml"), bytes).unwrap();
+        ends(&squall(dir.path(), &["plan", "s.yaml"]), 0)
+    };
+    let expected = plan(source.as_bytes());
+    let gzipped = piped(Command::new("gzip"), &utf16(&source)).stdout;
+    for bytes in [utf16(&source), format!("\u{feff}{source}").into_bytes(), source.replace('\n', "\r").into_bytes(), gzipped] {
+        assert_eq!(plan(&bytes), expected);
+        assert_eq!(ends(&squall_piped(dir.path(), &["plan", "-"], &bytes), 0), expected);
+        assert_eq!(ends(&squall_piped(dir.path(), &["lint", "s.yaml", "/dev/stdin"], &bytes), 0), "2 files, 0 errors\n");
+    }
+}
+
+#[test]
+fn run_and_replay_give_the_same_digest_for_a_piped_utf16_file() {
+    let (dir, source) = (tempfile::tempdir().unwrap(), quick("piped", ""));
+    fs::write(dir.path().join("s.yaml"), &source).unwrap();
+    let expected = digest(&squall(dir.path(), &["run", "s.yaml", "--json"]));
+    let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0);
+    assert_eq!(digest(&squall_piped(dir.path(), &["run", "-", "--json"], &utf16(&source))), expected);
+    assert_eq!(digest(&squall_piped(dir.path(), &["replay", "/dev/stdin", "--json"], &utf16(&plan))), expected);
+}
+
+#[test]
+fn every_command_reports_invalid_utf8_at_its_position() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("plan.yaml"), b"format: 1\nabout: caf\xe9\n").unwrap();
+    for command in ["lint", "plan", "run", "sweep", "replay", "shrink", "explain", "keep"] {
+        let output = squall(dir.path(), &[command, "plan.yaml"]);
+        ends(&output, 65);
+        let shown = text(&output.stderr);
+        assert!(shown.contains("save it as UTF-8") && shown.contains("plan.yaml:2:11"), "{command}: {shown}");
+    }
+}
+
+/// A run in which n1 founds the cluster alone, and faults and a zone name the nodes that join it.
+#[test]
+fn faults_reach_nodes_that_joined_and_skip_those_that_have_not() {
+    let dir = tempfile::tempdir().unwrap();
+    let source = "format: 1\nname: joined\ncluster: { nodes: 1, network: { zones: { groups: [[n3]], between: 5ms } } }\n\
+                  workloads: [ register: { clients: 1, think: 200ms } ]\nduration: 4s\nfaults:\n\
+                  - { at: 500ms, grow: { nodes: 2 } }\n\
+                  - { id: early, every: 100ms, repeat: 1, within: 0s..4s, pause: { target: n1, for: 1ms } }\n\
+                  - { id: late, at: 2s, pause: { target: n3, for: 10ms } }\n\
+                  - { id: leave, at: 2500ms, shrink: { target: n1 } }\n";
+    fs::write(dir.path().join("s.yaml"), source).unwrap();
+    // Only a plan can have a fault before its node joins.
+    let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0).replace("pause: { target: n1, for: 1ms }", "restart: { target: n2 }");
+    fs::write(dir.path().join("plan.yaml"), plan).unwrap();
+    ends(&squall(dir.path(), &["replay", "plan.yaml", "--history", "h.jsonl"]), 0);
+    let history = fs::read_to_string(dir.path().join("h.jsonl")).unwrap();
+    let effects = |id: &str| history.lines().filter(|line| line.contains(&format!("\"{id}\""))).collect::<Vec<_>>().join("\n");
+    assert!(effects("early-1").contains("no-target") && !effects("early-1").contains("boot"), "{}", effects("early-1"));
+    assert!(effects("late").contains("{\"node\":3}") && effects("late").contains("started"), "{}", effects("late"));
+    assert!(effects("leave").contains("applied"), "{}", effects("leave"));
+}

@@ -56,7 +56,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 fn bench_world(args: &World, systems: &Systems) -> Result<Exit, Failure> {
     let (name, text) = match &args.scenarios[..] {
         [_, _, ..] => return Err(Failure::Usage("several scenarios go with --instructions".to_string())),
-        [path] => (path.display().to_string(), std::fs::read_to_string(path).map_err(Failure::io(path))?),
+        [path] => (path.display().to_string(), crate::input::read(path)?),
         [] => ("bench_world.yaml".to_string(), WORLD.to_string()),
     };
     let scenario = squall_scenario::parse(&name, &text, &systems.vocabulary()).map_err(|d| Failure::Scenario(Box::new(d)))?;

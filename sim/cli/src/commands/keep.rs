@@ -40,7 +40,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         true => Expect::Valid,
         false => Expect::Violation { checker: wanted.checker.to_string(), within_seeds: 1 },
     };
-    let source = fs::read_to_string(&path).map_err(Failure::io(&path))?;
+    let source = crate::input::read(&path)?;
     let comments: String = source.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();
     let text = format!("{comments}# Kept from `{old}`, seed {seed}, found at commit {}.\n{}", code().commit, plan.to_yaml_text());
     fs::create_dir_all(&args.into).map_err(Failure::io(&args.into))?;

@@ -1,16 +1,16 @@
-//! `squall lint`: every mistake of every file, without running anything.
+//! `squall lint`: reports every error in scenarios and plans, without running them.
 
-use crate::{Exit, Systems, commands::sweep::files, failure::Failure};
+use crate::{Exit, Systems, commands::sweep::files, failure::Failure, input};
 use serde_json::json;
 use squall_scenario::parse;
-use std::{fs, path::PathBuf};
+use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, plans, or directories of them
+    /// Scenarios, plans, or directories of them; `-` is standard input
     #[arg(required = true)]
     paths: Vec<PathBuf>,
-    /// Print JSON: one object a mistake
+    /// Print JSON: one object per error
     #[arg(long)]
     json: bool,
 }
@@ -22,13 +22,15 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         return Ok(Exit::Nothing);
     }
     let vocabulary = systems.vocabulary();
-    let mut mistakes = 0;
+    let mut errors = 0;
     for file in &files {
-        let source = fs::read(file).map_err(Failure::io(file))?;
-        let source = String::from_utf8_lossy(&source);
-        let name = file.display().to_string();
-        let Err(diagnostics) = parse(&name, &source, &vocabulary) else { continue };
-        mistakes += diagnostics.all.len();
+        let diagnostics = match input::read(file).map(|source| parse(&file.display().to_string(), &source, &vocabulary)) {
+            Ok(Ok(_)) => continue,
+            Ok(Err(diagnostics)) => diagnostics,
+            Err(Failure::Scenario(diagnostics)) => *diagnostics,
+            Err(failure) => return Err(failure),
+        };
+        errors += diagnostics.all.len();
         if !args.json {
             eprintln!("{diagnostics}");
             continue;
@@ -43,7 +45,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     if !args.json {
         let s = |n: usize| if n == 1 { "" } else { "s" };
-        println!("{} file{}, {mistakes} mistake{}", files.len(), s(files.len()), s(mistakes));
+        println!("{} file{}, {errors} error{}", files.len(), s(files.len()), s(errors));
     }
-    Ok(if mistakes == 0 { Exit::Ok } else { Exit::Scenario })
+    Ok(if errors == 0 { Exit::Ok } else { Exit::Scenario })
 }

@@ -1,0 +1,50 @@
+//! Reads scenario and plan files, so that every command accepts the same encodings, gzip, `-` and pipes.
+
+use crate::failure::Failure;
+use sha2::{Digest, Sha256};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::{Mutex, PoisonError},
+};
+
+/// The contents of the streams read so far. A stream can be read only once, but some commands read their input twice.
+static STREAMS: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
+
+/// Whether the path is `-`, a pipe or a device.
+pub(crate) fn is_stream(path: &Path) -> bool {
+    squall_input::is_stdin(path) || path == Path::new("/dev/stdin") || fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
+}
+
+fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
+    if !is_stream(path) {
+        return fs::read(path).map_err(Failure::io(path));
+    }
+    let mut streams = STREAMS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, bytes)) = streams.iter().find(|(known, _)| known == path) {
+        return Ok(bytes.clone());
+    }
+    let bytes = squall_input::read_bytes(path).map_err(Failure::io(path))?;
+    streams.push((path.to_path_buf(), bytes.clone()));
+    Ok(bytes)
+}
+
+/// The text of a scenario or plan. Bytes that are not text are reported like any other error in a scenario.
+pub(crate) fn read(path: &Path) -> Result<String, Failure> {
+    squall_scenario::decode(&path.display().to_string(), bytes(path)?).map_err(|errors| Failure::Scenario(Box::new(errors)))
+}
+
+/// Replaces each stream among the paths with a copy in `REPORTS/stdin`, which child processes and later commands can read.
+pub(crate) fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let persist = |path: &PathBuf| {
+        if !is_stream(path) {
+            return Ok(path.clone());
+        }
+        let (text, dir) = (read(path)?, reports.join("stdin"));
+        let hash: String = Sha256::digest(text.as_bytes()).iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+        let copy = dir.join(format!("{hash}.yaml"));
+        fs::create_dir_all(&dir).and_then(|()| fs::write(&copy, text)).map_err(Failure::io(&copy))?;
+        Ok(copy)
+    };
+    paths.iter().map(persist).collect()
+}
