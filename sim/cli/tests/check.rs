@@ -27,8 +27,8 @@ fn logs_of_other_tools_are_judged_and_explained() {
     let dir = tempfile::tempdir().unwrap();
     let (code, text) = check(dir.path(), "a.log", STALE, &["--model", "cas-register"]);
     assert_eq!(code, 1, "{text}");
-    assert!(text.contains("No order is left when call 3, `read: 1` by 1, returns."), "{text}");
-    assert!(text.contains("These 3 calls alone have no order"), "{text}");
+    assert!(text.contains("Call 3, `read: 1` by 1, cannot be linearized."), "{text}");
+    assert!(text.contains("These 3 calls are a counterexample"), "{text}");
     let (code, text) = check(dir.path(), "b.log", &STALE.replace(":read\t1", ":read\t2"), &["--model", "cas-register", "--witness"]);
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("in this order:"), "{text}");
@@ -64,8 +64,8 @@ fn anomalies_of_transactions_are_named_with_the_cycle() {
                 {:process 2, :type :invoke, :f :txn, :value [[:r 1 nil]]}\n{:process 2, :type :ok, :f :txn, :value [[:r 1 [4]]]}\n";
     let (code, text) = check(dir.path(), "lost.edn", lost, &["--model", "list-append"]);
     assert_eq!(code, 1, "{text}");
-    let expect = "G-single-realtime:\n  call 3 comes before call 2: it did not see 5 in 1, which that one appended\n  \
-                  call 2 comes before call 3: it had returned when that one began\n\n  \
+    let expect = "G-single-realtime:\n  call 3 comes before call 2: it did not observe 5 in key 1, which call 2 appended\n  \
+                  call 2 comes before call 3: it completed before call 3 was invoked\n\n  \
                   2  txn [[append 1 5]] by 1  ├─────┤\n  3  txn [[r 1 [4]]] by 2                 ├─────┤\n";
     assert!(text.contains(expect), "{text}");
     let (code, text) = check(dir.path(), "lost.edn", lost, &["--model", "list-append", "--isolation", "serializable", "--witness"]);
@@ -78,7 +78,7 @@ fn anomalies_of_transactions_are_named_with_the_cycle() {
     for (option, value) in [("--explain", "0"), ("--nil-is-seen", "")] {
         let more: Vec<&str> = ["--model", "list-append", option, value].into_iter().filter(|word| !word.is_empty()).collect();
         let (code, text) = check(dir.path(), "lost.edn", lost, &more);
-        assert!(code == 2 && text.contains("the cycle is the explanation"), "{code} {text}");
+        assert!(code == 2 && text.contains(&format!("{option} does not apply to list-append")), "{code} {text}");
     }
     let (code, text) = check(dir.path(), "lost.edn", lost, &["--model", "list-append", "--isolation", "weak"]);
     assert!(code == 2 && text.contains("snapshot-isolation"), "{code} {text}");
@@ -152,11 +152,11 @@ fn histories_of_ours_are_judged_by_every_checker_and_exported() {
     let at = good.rfind("{\"got\":{\"value\":\"v").unwrap() + 17;
     let bad = format!("{}nobody-{}", &good[..at], &good[at + 1..]);
     let (code, text) = check(dir.path(), "bad.jsonl", &bad, &["--model", "kv"]);
-    assert!(code == 1 && text.contains("nobody-") && text.contains("alone has no order"), "{code} {text}");
+    assert!(code == 1 && text.contains("nobody-") && text.contains("alone is a counterexample"), "{code} {text}");
     // Cut off, it is not valid.
     let cut = &good[..good[..good.len() / 2].rfind('\n').unwrap() + 1];
     let (code, text) = check(dir.path(), "cut.jsonl", cut, &["--model", "kv"]);
-    assert!(code == 4 && text.contains("does not come to its end"), "{code} {text}");
+    assert!(code == 4 && text.contains("is truncated"), "{code} {text}");
     // An order, at once, and one that names every call that was answered.
     let (code, text) = check(dir.path(), "good.jsonl", &good, &["--model", "kv", "--witness", "--json"]);
     let json: serde_json::Value = serde_json::from_str(&text).unwrap();
@@ -237,7 +237,7 @@ fn full_limits_hold_whatever_it_is_at() {
         }
     }
     let (_, text) = told(squall(&["check", name, "--time-limit", "150ms"]));
-    assert!(text.contains("--time-limit 150ms ended it"), "{text}");
+    assert!(text.contains("stopped by --time-limit 150ms"), "{text}");
     for (what, limit) in [(&[name, "--model", "kv", "--witness"][..], 100.0), (&[queue, "--model", "queue"], 100.0)] {
         keeps(limit * 1.3, &|| {
             let json = ended(&[what, &["--memory-limit", &format!("{limit}MB")]].concat());
@@ -258,7 +258,7 @@ fn calls_are_named_as_the_file_names_them() {
         {\"t\":4,\"what\":\"end\"}\n";
     for model in ["kv", "register"] {
         let (code, told) = check(dir.path(), "h.jsonl", text, &["--model", model]);
-        assert!(code == 1 && told.contains("is left when call 80, `read: nil` by 2, returns"), "{model}: {code} {told}");
+        assert!(code == 1 && told.contains("Call 80") && told.contains("`read: nil` by 2, cannot be linearized"), "{model}: {code} {told}");
         assert!(told.contains("  80  ") && (model == "kv" || told.contains("  700  write")), "{model}: {told}");
         assert!(!told.contains('\0'), "{model}: {told:?}");
     }
@@ -268,9 +268,9 @@ fn calls_are_named_as_the_file_names_them() {
 fn mistakes_say_what_to_do() {
     let dir = tempfile::tempdir().unwrap();
     let (code, text) = check(dir.path(), "a.log", STALE, &["--model", "regster"]);
-    assert!(code == 2 && text.contains("there is no model `regster`; there are register, cas-register"), "{code} {text}");
+    assert!(code == 2 && text.contains("unknown model `regster`; expected one of register, cas-register"), "{code} {text}");
     let (code, text) = check(dir.path(), "a.log", STALE, &[]);
-    assert!(code == 2 && text.contains("--model says what this jepsen-log"), "{code} {text}");
+    assert!(code == 2 && text.contains("this jepsen-log history requires --model"), "{code} {text}");
     let (code, text) = check(dir.path(), "b.log", &STALE.replace(":ok\t:write\t2", ":okay\t:write\t2"), &["--model", "register"]);
     assert!(code == 2 && text.contains("line 4: `:okay`: expected :invoke, :ok, :fail or :info"), "{code} {text}");
     let (code, text) = check(dir.path(), "c.log", STALE, &["--model", "queue"]);

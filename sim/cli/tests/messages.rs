@@ -83,7 +83,7 @@ fn files_of_others_are_told_of_in_words() {
     assert_eq!(not_for_people(&shown), None, "{shown}");
     // Nothing to put in order.
     let shown = check("{:process 0, :type :invoke, :f :write, :value 1}\n", &["--model", "register", "--witness"]);
-    assert!(shown.contains("No call needs to have happened") && !shown.contains("in this order"), "{shown}");
+    assert!(shown.contains("no call succeeded") && !shown.contains("in this order"), "{shown}");
     // An answer that the model does not know.
     let file = "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value [1]}\n";
     let shown = check(file, &["--model", "counter"]);

@@ -82,6 +82,8 @@ pub(crate) type OpaqueCall = Call<Opaque, Answer>;
 
 enum Held<'m, M> {
     Own(M),
+    /// A model that overrides none of the methods that take a whole history, so no typed copy of the history is made for them.
+    Plain(M),
     Lent(&'m M),
 }
 
@@ -90,9 +92,16 @@ impl<M> Deref for Held<'_, M> {
 
     fn deref(&self) -> &M {
         match self {
-            Held::Own(model) => model,
+            Held::Own(model) | Held::Plain(model) => model,
             Held::Lent(model) => model,
         }
+    }
+}
+
+impl<M: Model<Input: 'static, Output: 'static>> Held<'_, M> {
+    /// The calls to pass to a method that takes a whole history.
+    fn history(&self, calls: &[OpaqueCall]) -> Vec<CallOf<M>> {
+        if matches!(self, Held::Plain(_)) { vec![] } else { typed(calls) }
     }
 }
 
@@ -104,11 +113,45 @@ impl<'m> Erased<'m> {
         Erased(Rc::new(Held::Own(model)))
     }
 
+    /// Like [`Erased::own`], for a model that overrides none of the methods that take a whole history.
+    pub(crate) fn plain<M>(model: M) -> Erased<'m>
+    where
+        M: Model<State: 'static, Input: 'static, Output: 'static> + 'm,
+    {
+        Erased(Rc::new(Held::Plain(model)))
+    }
+
     pub(crate) fn lent<M>(model: &'m M) -> Erased<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static>,
     {
         Erased(Rc::new(Held::Lent(model)))
+    }
+}
+
+/// Shares recently used values, so that a long history with few distinct values needs few allocations.
+pub(crate) struct Recent<T>(Vec<Option<Rc<T>>>);
+
+impl<T: Eq + Hash + 'static> Recent<T> {
+    pub(crate) fn new() -> Self {
+        Recent(vec![None; 1024])
+    }
+
+    fn share(&mut self, hash: u64, value: T) -> Rc<T> {
+        let slot = hash as usize % self.0.len();
+        match &mut self.0[slot] {
+            Some(shared) if **shared == value => Rc::clone(shared),
+            slot => Rc::clone(slot.insert(Rc::new(value))),
+        }
+    }
+
+    pub(crate) fn input(&mut self, value: T) -> Opaque {
+        let hash = FxBuildHasher.hash_one(&value);
+        Opaque { hash, value: self.share(hash, value) }
+    }
+
+    pub(crate) fn answer(&mut self, value: T) -> Answer {
+        self.share(FxBuildHasher.hash_one(&value), value)
     }
 }
 
@@ -194,24 +237,24 @@ where
         (**self).of_parts(kept).map(Erased::own)
     }
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects {
-        (**self).suspects(&typed(calls))
+        (**self).suspects(&self.history(calls))
     }
     fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright> {
-        (**self).outright(&typed(calls))
+        (**self).outright(&self.history(calls))
     }
     fn without_order(&self, calls: &[OpaqueCall], last: CallId, watchdog: Watchdog<'_>) -> Option<Outright> {
-        (**self).without_order(&typed(calls), last, watchdog)
+        (**self).without_order(&self.history(calls), last, watchdog)
     }
     fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
-        (**self).built(&typed(calls))
+        (**self).built(&self.history(calls))
     }
     fn settled(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, Answer>> {
-        let Settled { calls, pairs, scale } = (**self).settled(&typed(calls))?;
+        let Settled { calls, pairs, scale } = (**self).settled(&self.history(calls))?;
         let pairs = pairs.into_iter().map(|(brings, takes)| (erased(brings), erased(takes))).collect();
         Some(Settled { calls: calls.into_iter().map(erased).collect(), pairs, scale })
     }
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>> {
-        (**self).groups(&typed(calls))
+        (**self).groups(&self.history(calls))
     }
     fn show_state(&self, state: &Opaque) -> String {
         (**self).show_state(state.get())

@@ -1,8 +1,8 @@
-//! How far transactions are kept apart, and what shows that they were not.
+//! Isolation levels and the anomalies that violate them.
 
 use crate::call::CallId;
 
-/// How far transactions are to be kept apart.
+/// An isolation level for [`Options`](crate::Options). [`txn::Level`](crate::txn::Level) has these and more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Isolation {
     /// No dirty writes: G0 is forbidden.
@@ -37,13 +37,13 @@ impl Isolation {
     }
 }
 
-/// Something that no history of that isolation shows.
+/// Behaviour that the isolation level forbids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
     /// Its name: `G0`, `G1a`, `G-single-realtime`, ...
     pub kind: &'static str,
-    /// What happened, a line for each step; of a cycle, from each transaction to the next, and back to the first.
+    /// The explanation. A cycle has one line for each edge, followed by one for each inferred version order that it relies on.
     pub steps: Vec<String>,
-    /// The transactions that show it.
+    /// The transactions involved. Those of a cycle come first, in its order.
     pub calls: Vec<CallId>,
 }

@@ -1,5 +1,7 @@
 //! A whole history under one model: key by key, with a proof either way.
 
+pub(crate) use crate::verdict::require_success;
+pub use crate::verdict::{Found, Judged, StreamingVerdict};
 use crate::{
     brute::replay,
     call::{Call, CallId, NEVER, Settled},
@@ -7,7 +9,7 @@ use crate::{
     erased::{Answer, Erased, Opaque, OpaqueCall, answer, typed},
     explain::{Counterexample, Effort, explain, explain_from},
     frontier::{Reach, decide_within},
-    isolation::{Anomaly, Isolation},
+    isolation::Isolation,
     model::{CallOf, Model},
     raw::{RawCall, RawHistory, Remark, Value},
     reading::{Initial, Parsed, Reads},
@@ -63,53 +65,6 @@ impl Default for Options<'_> {
     }
 }
 
-/// What was found.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Judged {
-    /// How many calls may have happened.
-    pub calls: usize,
-    /// How many keys were decided by themselves; 1 where there are none.
-    pub keys: usize,
-    /// The verdict.
-    pub verdict: Found,
-    /// What the model passed over.
-    pub remarks: Vec<Remark>,
-}
-
-impl Judged {
-    /// With calls named so: each name once where there are several in a row.
-    pub(crate) fn named(mut self, name: impl Fn(CallId) -> CallId) -> Judged {
-        let all = |ids: &mut Vec<CallId>| {
-            ids.iter_mut().for_each(|id| *id = name(*id));
-            let mut seen = std::collections::BTreeSet::new();
-            ids.retain(|id| seen.insert(*id));
-        };
-        match &mut self.verdict {
-            Found::Linearizable(orders) => orders.iter_mut().for_each(|(_, order)| all(order)),
-            Found::Not(why) => {
-                why.call = name(why.call);
-                all(&mut why.open);
-                all(&mut why.minimal);
-            }
-            Found::Anomalies(_) | Found::Unknown(_) => {}
-        }
-        self
-    }
-}
-
-/// The verdict on a history.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Found {
-    /// There is an order; for each key, the calls in that order, if it was asked for.
-    Linearizable(Vec<(Option<Value>, Vec<CallId>)>),
-    /// Transactions show these, which are forbidden.
-    Anomalies(Vec<Anomaly>),
-    /// There is none, for this key.
-    Not(Box<Counterexample>),
-    /// It was stopped. What was decided by then, in words.
-    Unknown(String),
-}
-
 /// A key: its calls, what is left of them when they are settled, and the models that it may be of.
 struct Key<'m> {
     key: Option<Value>,
@@ -127,33 +82,16 @@ const ONLY_TURN: u64 = 1 << 15;
 /// How many configurations the first search by need keeps; each round four times as many.
 const FIRST_WIDTH: usize = 256;
 
-/// What was decided of a file while it was read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StreamingVerdict {
-    /// There is an order.
-    Valid {
-        /// How many operations there are.
-        ops: usize,
-        /// Whether the history comes to its end.
-        ended: bool,
-    },
-    /// It was not to go on.
-    Stopped {
-        /// How many operations there are.
-        ops: usize,
-        /// Up to where in the service's own order every answer has one.
-        at: u64,
-    },
-    /// Somebody else is to decide.
-    Undecided,
-}
+/// The exact search may make one visit per event for each this many configurations of the search by need. Without that allowance, a long
+/// history would be restarted and handed to the slower searches only because it is long.
+const WIDTH_PER_VISIT: usize = 32;
 
 /// Judges a history. With `keyed`, calls that name a key are decided key by key: linearizability is local (Herlihy and Wing
 /// 1990, theorem 1). Keys take turns, the smallest first, with more and more effort, so that a hard one holds up nobody; a history is
 /// invalid as soon as one key is; else unknown as soon as one key is.
 ///
 /// `parse` reads a call for the model. `models`: the model of each key; several of them, equal but for their beginning, where it is not known what the object holds at
-/// first: an order from any will do.
+/// first: an order from any will do. The verdict is unknown if no call succeeded.
 ///
 /// # Errors
 /// When the model cannot read a call.
@@ -168,20 +106,30 @@ where
     M: Model<State: 'static, Input: 'static, Output: 'static>,
 {
     let models = |key: Option<&Value>, calls: &[OpaqueCall]| models(key, &typed(calls)).into_iter().map(Erased::own).collect();
-    let parse = |call: &RawCall, reads: Reads| {
+    let mut parse = |call: &RawCall, reads: Reads| {
         let told = |(input, output): (M::Input, Option<M::Output>)| (Opaque::of(input), output.map(answer));
         Ok(parse(call, reads)?.map(told))
     };
-    judge_erased(&models, &parse, keyed, history, options)
+    judge_erased(&models, &mut parse, keyed, history, options)
 }
 
 /// The models of a key with such calls.
 type ModelsOf<'f, 'm> = &'f (dyn Fn(Option<&Value>, &[OpaqueCall]) -> Vec<Erased<'m>> + 'f);
 
-/// The same of any model: compiled once.
-fn judge_erased<'m>(
+/// Like [`judge`], for models whose types are erased. It is compiled only once.
+pub(crate) fn judge_erased(
+    models: ModelsOf<'_, '_>,
+    parse: &mut dyn FnMut(&RawCall, Reads) -> Parsed<Opaque, Answer>,
+    keyed: bool,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, crate::Unreadable> {
+    judge_keys(models, parse, keyed, history, options).map(|judged| require_success(history, judged))
+}
+
+fn judge_keys<'m>(
     models: ModelsOf<'_, 'm>,
-    parse: &dyn Fn(&RawCall, Reads) -> Parsed<Opaque, Answer>,
+    parse: &mut dyn FnMut(&RawCall, Reads) -> Parsed<Opaque, Answer>,
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
@@ -208,7 +156,7 @@ fn judge_erased<'m>(
         keys[place].1.push(call);
     }
     keys.tiny_sort_by_key(|(key, _)| *key);
-    let what = "reads of nil passed over, as Knossos does: with --nil-is-seen they saw that nothing is there".to_string();
+    let what = "reads of nil were not checked, as in Knossos; with --nil-is-seen they count as reads of an empty value".to_string();
     let remarks = if nil > 0 { vec![Remark { what, count: nil, line: None }] } else { vec![] };
     let number = keys.len().max(1);
     let judged = |verdict| Judged { calls, keys: number, verdict, remarks: remarks.clone() };
@@ -266,9 +214,13 @@ fn judge_erased<'m>(
             for (reach, visits) in reaches {
                 let (of, found) = decide_any(&models, looked_at, options.order, *reach, &mut |progress| {
                     stopped |= !watchdog(progress);
-                    // Whoever keeps a few configurations and comes forward with them may go on.
-                    let forward = if let Reach::ByNeed(width) = reach { width * progress.events } else { 0 };
-                    !stopped && progress.visits < *visits + forward as u64
+                    // A search that keeps advancing through the history may continue.
+                    let forward = progress.events.saturating_mul(match reach {
+                        Reach::ByNeed(width) => *width,
+                        Reach::Exact => width / WIDTH_PER_VISIT,
+                        Reach::Endless => 0,
+                    });
+                    !stopped && progress.visits < visits.saturating_add(forward as u64)
                 });
                 match (&decision, found) {
                     (Decision::Unknown { events: before, .. }, Decision::Unknown { at, events }) => {
@@ -324,7 +276,7 @@ fn judge_erased<'m>(
                     if stopped {
                         let of = key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
                         unknown = Some(format!(
-                            "everything{of} before the return of call {at} has an order ({events} of {} events)",
+                            "the history{of} is linearizable up to the response of call {at} ({events} of {} events)",
                             2 * looked_at.len()
                         ));
                     }
@@ -340,7 +292,7 @@ fn judge_erased<'m>(
     orders.tiny_sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(judged(match unknown {
         None => Found::Linearizable(orders),
-        Some(so_far) => Found::Unknown(format!("{decided} of {number} keys are decided; {so_far}")),
+        Some(so_far) => Found::Unknown(format!("{decided} of {number} keys were checked; {so_far}")),
     }))
 }
 

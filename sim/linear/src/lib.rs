@@ -113,7 +113,8 @@ mod settle;
 mod states;
 mod stream;
 mod trace;
-mod txn;
+pub mod txn;
+mod verdict;
 
 pub use brute::{replay, some_order_exists};
 pub use call::{Call, CallId, NEVER, Settled};

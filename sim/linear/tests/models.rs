@@ -1,5 +1,7 @@
 //! Tables of legal and illegal histories, each decided in every way.
 
+mod differential;
+
 use squall_history::stream;
 use squall_linear::{Found, Initial, MODELS, Named, Options, Value, formats, fuzz};
 
@@ -222,6 +224,12 @@ fn numbers() {
             ("one is lost", false, &["1 add 2 | 0 1", "1 add 3 | 2 3", "2 read -> 3 | 4 5"]),
             ("too much", false, &["1 add 2 | 0 1", "2 read -> 3 | 4 5"]),
             ("within bounds, and no sum", false, &["1 add 2 | 0 9", "3 add 2 | 0 9", "2 read -> 3 | 4 5"]),
+            ("wrapped around", false, &["1 add 9223372036854775807 | 0 1", "1 add 1 | 2 3", "2 read -> -9223372036854775808 | 4 5"]),
+            (
+                "beyond 64 bits and back",
+                true,
+                &["1 add 9223372036854775807 | 0 1", "1 add 1 | 2 3", "1 add -2 | 4 5", "2 read -> 9223372036854775806 | 6 7"],
+            ),
             ("an unanswered one, late", true, &["1 add 2 | 0 ..", "2 read -> 0 | 1 2", "2 read -> 2 | 3 4"]),
         ],
     );
@@ -234,6 +242,8 @@ fn numbers() {
             ("moved", true, &["2 read -> {\"1\":5,\"2\":5} | 0 1", &moved("2 3"), "2 read -> {\"1\":2,\"2\":8} | 4 5"]),
             ("not moved", false, &["2 read -> {\"1\":5,\"2\":5} | 0 1", &moved("2 3"), "2 read -> {\"1\":5,\"2\":5} | 4 5"]),
             ("money is lost", false, &["2 read -> {\"1\":5,\"2\":5} | 0 1", &moved("2 3"), "2 read -> {\"1\":2,\"2\":7} | 4 5"]),
+            ("overdrawn", false, &["2 read -> {\"1\":2,\"2\":5} | 0 1", &moved("2 3"), "2 read -> {\"1\":-1,\"2\":8} | 4 5"]),
+            ("a nil balance", false, &["2 read -> {\"1\":null,\"2\":5} | 0 1"]),
             ("moved twice", false, &["2 read -> {\"1\":5,\"2\":5} | 0 1", &moved("2 .."), "2 read -> {\"1\":-1,\"2\":11} | 4 5"]),
             ("an unanswered one", true, &["2 read -> {\"1\":5,\"2\":5} | 0 1", &moved("2 .."), "2 read -> {\"1\":5,\"2\":5} | 4 5"]),
         ],
@@ -307,7 +317,9 @@ fn set_full() {
             ("it goes again", false, &["1 add 1 | 0 1", "2 read -> [1] | 2 3", "2 read -> [] | 4 5"]),
             ("an unanswered one that was shown goes", false, &["1 add 1 | 0 ..", "2 read -> [1] | 2 3", "2 read -> [] | 4 5"]),
             ("an unanswered one", true, &["1 add 1 | 0 ..", "3 add 2 | 0 1", "2 read -> [2] | 2 3"]),
-            ("a read that shows it comes back last", true, &["1 add 1 | 0 1", "2 read -> [1] | 2 5", "3 read -> [] | 3 4"]),
+            ("the last read to be invoked lacks it", false, &["1 add 1 | 0 1", "2 read -> [1] | 2 5", "3 read -> [] | 3 4"]),
+            ("the last read to be invoked has it", true, &["1 add 1 | 0 1", "2 read -> [] | 2 5", "3 read -> [1] | 3 4"]),
+            ("read while it is added", true, &["1 add 1 | 0 3", "2 read -> [1] | 1 2"]),
             ("listed twice", false, &["1 add 1 | 0 1", "2 read -> [1 1] | 2 3"]),
         ],
     );
@@ -318,7 +330,7 @@ fn what_no_read_could_show_is_not_called_valid() {
     for rows in [&["1 add 1 | 0 1"][..], &["1 add 1 | 0 ..", "2 read -> [] | 2 3"], &["1 add 1 | 0 3", "2 read -> [] | 1 2"]] {
         let (_, history) = formats::read(&table(rows), Default::default()).unwrap();
         let judged = (model("set-full").judge)(&history, &mut Options::default()).unwrap();
-        assert!(matches!(&judged.verdict, Found::Unknown(why) if why.contains("no read came back")), "{rows:?}: {judged:?}");
+        assert!(matches!(&judged.verdict, Found::Unknown(why) if why.contains("no final read")), "{rows:?}: {judged:?}");
     }
 }
 
@@ -346,6 +358,33 @@ fn calls_that_do_the_same_have_an_order_however_many_are_open_and_wherever_they_
             found => assert!(!legal && matches!(found, Decision::Stuck(_)), "{writes}, {reads:?}: {found:?}"),
         }
     }
+}
+
+/// Restarting the search because a history is long made its cost grow faster than its length.
+#[test]
+fn a_long_easy_history_is_searched_once() {
+    let calls = (0..34_000).map(|n| squall_linear::RawCall {
+        id: squall_linear::CallId(n as u64 + 1),
+        process: Value::Int(0),
+        kind: "cas".into(),
+        key: None,
+        input: Value::list([Value::Int(n % 2), Value::Int(1 - n % 2)]),
+        end: squall_linear::RawEnd::Ok(None),
+        invoked: 2 * n as usize,
+        returned: 2 * n as usize + 1,
+        times: (0, 0),
+    });
+    let history = squall_linear::RawHistory { calls: calls.collect(), remarks: vec![] };
+    let mut events = vec![];
+    let watchdog = |progress: squall_linear::Progress| {
+        events.push(progress.events);
+        true
+    };
+    let mut options = Options { initial: Initial::Value(Value::Int(0)), ..Options::with(watchdog, |_| true, |_| {}) };
+    let verdict = (model("register").judge)(&history, &mut options).unwrap().verdict;
+    drop(options);
+    assert!(matches!(verdict, Found::Linearizable(_)), "{verdict:?}");
+    assert!(events.is_sorted() && events.last() > Some(&66_000), "{events:?}");
 }
 
 #[test]

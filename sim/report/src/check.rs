@@ -51,7 +51,7 @@ pub struct ByModel<'h> {
 }
 
 /// What is said of a history without an end.
-pub(crate) const CUT_OFF: &str = "the history does not come to its end";
+pub(crate) const CUT_OFF: &str = "the history is truncated";
 
 /// One judge's finding, in a few words.
 pub(crate) struct Finding {
@@ -84,7 +84,7 @@ impl ByModel<'_> {
             Found::Unknown(why) => (None, why.clone()),
             Found::Not(why) => {
                 let of = why.key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
-                (Some("no-order".to_string()), format!("no order{of} is left when call {} returns", why.call.0))
+                (Some("no-order".to_string()), format!("call {}{of} cannot be linearized", why.call.0))
             }
             Found::Anomalies(all) => {
                 let tell = |found: &squall_linear::Anomaly| format!("{}: {}", found.kind, found.steps.join("; "));
@@ -121,8 +121,12 @@ impl CheckReport<'_> {
             };
             Finding { judge: (*name).to_string(), judgement: verdict.judgement(), kind, why }
         };
-        let rest =
-            stopped.map(|why| Finding { judge: "the others".to_string(), judgement: Judgement::Unknown, kind: None, why: why.to_string() });
+        let rest = stopped.map(|why| Finding {
+            judge: "remaining checkers".to_string(),
+            judgement: Judgement::Unknown,
+            kind: None,
+            why: why.to_string(),
+        });
         verdicts.iter().map(of).chain(rest).collect()
     }
 }

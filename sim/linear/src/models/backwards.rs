@@ -181,10 +181,8 @@ fn stuck(
     Some(match stuck.call {
         call if stuck.states.iter().any(|needs| needs.held.is_empty()) => format!("the steps of call {call} contradict each other"),
         CallId(u64::MAX) => {
-            format!("what is read later needs {needs}, which is not what it held at first, and no call can have written it")
+            format!("later reads need {needs}, which is not the initial state, and no call can have written it")
         }
-        call => format!(
-            "after call {call}, what is read later needs {needs}: that call does not leave it, and no other can have written it since"
-        ),
+        call => format!("later reads need {needs} after call {call}, but neither that call nor a later one can have written it"),
     })
 }

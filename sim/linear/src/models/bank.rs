@@ -1,14 +1,16 @@
-//! Accounts between which money moves, and which are read all at once.
+//! Bank accounts with transfers and reads of all balances.
 //!
 //! | call | legal answers | after |
 //! | --- | --- | --- |
 //! | `transfer {:from a, :to b, :amount n}` | - | n less on a, n more on b |
 //! | `read` | what is on every account | the same |
 //!
-//! What is on them at first must be known: it is what `--initial` says, or else what any read may have seen first.
+//! The model `bank` first checks the invariants of Jepsen's bank test: every read has the same total, and no balance is nil or negative.
+//! Unlike Jepsen, it then checks linearizability. The initial balances are given, or derived from the first read.
 
 use crate::{
-    call::NEVER,
+    call::{Call, NEVER},
+    explain::Counterexample,
     judge::{Found, Judged, Options, judge},
     model::{CallOf, Model, Nature, Outright},
     raw::{RawCall, RawEnd, RawHistory, Value},
@@ -56,8 +58,7 @@ impl Model for Bank {
         match (input, output) {
             (Ask::Transfer { from, to, amount }, _) => {
                 let mut next = state.clone();
-                *next.entry(from.clone()).or_default() -= amount;
-                *next.entry(to.clone()).or_default() += amount;
+                transfer(&mut next, from, to, *amount)?;
                 Some(next)
             }
             (Ask::Read, Some(Some(seen))) => (seen == state).then(|| state.clone()),
@@ -76,9 +77,8 @@ impl Model for Bank {
         let shown = |call: &CallOf<Self>| if call.returned == NEVER { None } else { call.output.clone().flatten() };
         let read = calls.iter().find(|call| shown(call).is_some_and(|seen| total(&seen) != all))?;
         let seen = total(&shown(read)?);
-        let why =
-            format!("`{}` cannot be: that is {seen} in all, and transfers leave {all}", self.show_call(&read.input, read.output.as_ref()));
-        Some(Outright { calls: vec![read.id], call: read.id, possible: format!("{all} in all"), why, minimal: true })
+        let why = format!("the balances sum to {seen}, but transfers keep the total at {all}");
+        Some(Outright { calls: vec![read.id], call: read.id, possible: format!("a total of {all}"), why, minimal: true })
     }
 
     fn show_state(&self, state: &Accounts) -> String {
@@ -92,6 +92,15 @@ impl Model for Bank {
             (Ask::Read, _) => "read".into(),
         }
     }
+}
+
+/// Moves money. Returns `None` if a balance overflows.
+fn transfer(accounts: &mut Accounts, from: &Value, to: &Value, amount: i64) -> Option<()> {
+    let source = accounts.entry(from.clone()).or_default();
+    *source = source.checked_sub(amount)?;
+    let target = accounts.entry(to.clone()).or_default();
+    *target = target.checked_add(amount)?;
+    Some(())
 }
 
 fn accounts(value: &Value) -> Option<Accounts> {
@@ -123,46 +132,130 @@ fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Accounts>> {
     }))
 }
 
-pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
-    let known = match &options.initial {
-        Initial::Keys(all) => accounts(&Value::map(all.iter().cloned())),
-        Initial::Value(value) => accounts(value),
-        Initial::Default | Initial::Unknown => None,
-    };
-    // Else it is whatever the first read that came back leaves for the beginning: what it saw, less what may have been moved before.
-    let first = history.calls.iter().filter(|call| &*call.kind == "read").min_by_key(|call| call.returned);
-    let seen = first.and_then(|call| if let RawEnd::Ok(Some(value)) = &call.end { accounts(value) } else { None });
-    let before: Vec<&RawCall> = history
-        .calls
-        .iter()
-        .filter(|call| &*call.kind == "transfer" && !matches!(call.end, RawEnd::Failed(_)))
-        .filter(|call| first.is_some_and(|first| call.invoked < first.returned))
-        .collect();
-    if known.is_none() && before.len() > BEFORE_MAX {
-        let what = format!(
-            "{} transfers may have come before the first read that came back: what was on the accounts at first is not known; say so with --initial a=10,b=10",
-            before.len()
-        );
-        let calls = history.calls.len();
-        return Ok(Judged { calls, keys: 1, verdict: Found::Unknown(what), remarks: vec![] });
+impl Bank {
+    /// Checks a history like the model `bank`, but allows negative balances, as Jepsen's `:negative-balances? true` does.
+    ///
+    /// # Errors
+    /// If a call is not a transfer or a read of balances, or an initial balance is not an integer.
+    pub fn check_allowing_negative_balances(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+        check(history, options, true)
     }
-    let mut beginnings = vec![];
-    for some in 0..1u32 << before.len().min(BEFORE_MAX) {
-        let mut accounts = seen.clone().unwrap_or_default();
-        let moved = before.iter().enumerate().filter(|(i, _)| some >> i & 1 == 1).map(|(_, call)| call);
-        for call in moved {
-            if let Some((Ask::Transfer { from, to, amount }, _)) = parse(call, options.reads)? {
-                *accounts.entry(from).or_default() += amount;
-                *accounts.entry(to).or_default() -= amount;
-            }
-        }
-        if !beginnings.contains(&accounts) {
-            beginnings.push(accounts);
-        }
-    }
-    let beginnings = known.map_or(beginnings, |known| vec![known]);
-    judge(move |_, _| beginnings.iter().cloned().map(Bank).collect(), parse, true, history, options)
 }
 
-/// No more transfers than these are taken to have come before the first read or not.
-const BEFORE_MAX: usize = 10;
+pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+    check(history, options, false)
+}
+
+fn check(history: &RawHistory, options: &mut Options<'_>, allow_negative: bool) -> Result<Judged, Unreadable> {
+    let given = match &options.initial {
+        Initial::Keys(all) => Some(Value::map(all.iter().cloned())),
+        Initial::Value(value) => Some(value.clone()),
+        Initial::Default | Initial::Unknown => None,
+    };
+    let known = given.as_ref().and_then(accounts);
+    if let (Some(given), None, Some(call)) = (&given, &known, history.calls.first()) {
+        let what = format!("the initial state must give each account an integer balance, as in `a=10,b=10`, not {given}");
+        return Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what });
+    }
+    let mut banks: BTreeMap<Option<&Value>, Vec<&RawCall>> = BTreeMap::new();
+    for call in history.calls.iter().filter(|call| !matches!(call.end, RawEnd::Failed(_))) {
+        banks.entry(call.key.as_ref()).or_default().push(call);
+    }
+    let judged = |verdict| Judged { calls: banks.values().map(Vec::len).sum(), keys: banks.len().max(1), verdict, remarks: vec![] };
+    if let Some(found) = banks.iter().find_map(|(key, calls)| broken_invariant(*key, calls, known.as_ref(), allow_negative)) {
+        return Ok(judged(Found::Not(Box::new(found))));
+    }
+    let mut starts: BTreeMap<Option<Value>, Vec<Accounts>> = BTreeMap::new();
+    for (key, calls) in &banks {
+        match initial_states(calls, known.as_ref())? {
+            Ok(states) => _ = starts.insert(key.cloned(), states),
+            Err(why) => {
+                return Ok(judged(Found::Unknown(format!("every read has the right total, but linearizability was not checked: {why}"))));
+            }
+        }
+    }
+    judge(|key, _| starts[&key.cloned()].iter().cloned().map(Bank).collect(), parse, true, history, options)
+}
+
+/// The balances that a successful read returned.
+fn balances(call: &RawCall) -> Option<&[(Value, Value)]> {
+    match (&*call.kind, &call.end) {
+        ("read", RawEnd::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => Some(balances),
+        _ => None,
+    }
+}
+
+/// Finds the first read with a nil or negative balance, or with a wrong total.
+fn broken_invariant(key: Option<&Value>, calls: &[&RawCall], known: Option<&Accounts>, allow_negative: bool) -> Option<Counterexample> {
+    // The total, and the read that it was taken from.
+    let mut expected: Option<(i128, Option<&RawCall>)> = known.map(|known| (known.values().map(|n| i128::from(*n)).sum(), None));
+    for (read, balances) in calls.iter().filter_map(|call| Some((*call, balances(call)?))) {
+        let violation = |other: Option<&RawCall>, why: String| {
+            let span = |call: &RawCall| Call { id: call.id, input: (), output: Some(()), invoked: call.invoked, returned: call.returned };
+            let spans: Vec<_> = other.into_iter().chain([read]).map(span).collect();
+            let found =
+                Outright { calls: spans.iter().map(|call| call.id).collect(), call: read.id, possible: String::new(), why, minimal: true };
+            Some(Counterexample::outright(key.cloned(), &spans, &found))
+        };
+        let mut total = 0;
+        for (account, balance) in balances {
+            match balance {
+                Value::Nil => return violation(None, format!("account {account} has a nil balance")),
+                Value::Int(n) if *n < 0 && !allow_negative => {
+                    return violation(
+                        None,
+                        format!("account {account} has the negative balance {n} (--allow-negative-balances permits that)"),
+                    );
+                }
+                Value::Int(n) => total += i128::from(*n),
+                // Parsing rejects this read.
+                _ => return None,
+            }
+        }
+        let (expected, other) = *expected.get_or_insert((total, Some(read)));
+        if total != expected {
+            return violation(other, format!("the balances sum to {total}, but transfers keep the total at {expected}"));
+        }
+    }
+    None
+}
+
+/// The possible initial balances, or the reason why the search cannot run.
+fn initial_states(calls: &[&RawCall], known: Option<&Accounts>) -> Result<Result<Vec<Accounts>, String>, Unreadable> {
+    let first = calls.iter().filter(|call| balances(call).is_some()).min_by_key(|call| call.returned);
+    let (mut seen, mut early, mut moved) = (None, vec![], 0_u128);
+    for call in calls {
+        match parse(call, Reads::NilIsSeen)? {
+            Some((Ask::Transfer { from, to, amount }, _)) => {
+                moved += u128::from(amount.unsigned_abs());
+                if known.is_none() && first.is_some_and(|first| call.invoked < first.returned) {
+                    early.push((from, to, amount));
+                }
+            }
+            Some((Ask::Read, read)) if first.is_some_and(|first| first.id == call.id) => seen = read.flatten(),
+            Some((Ask::Read, _)) | None => {}
+        }
+    }
+    let mut states = vec![known.cloned().or(seen).unwrap_or_default()];
+    if states[0].values().map(|n| u128::from(n.unsigned_abs())).max().unwrap_or(0) + 2 * moved > u128::from(i64::MAX.unsigned_abs()) {
+        return Ok(Err("a balance could overflow 64 bits".to_string()));
+    }
+    if early.len() > EARLY_TRANSFERS_MAX {
+        return Ok(Err(format!(
+            "{} transfers may precede the first read; give the initial balances with --initial a=10,b=10",
+            early.len()
+        )));
+    }
+    // Undo each subset of the transfers that the first read may include.
+    for (from, to, amount) in early {
+        for mut state in states.clone() {
+            if transfer(&mut state, &to, &from, amount).is_some() && !states.contains(&state) {
+                states.push(state);
+            }
+        }
+    }
+    Ok(Ok(states))
+}
+
+/// The number of initial states is exponential in the number of transfers that may precede the first read.
+const EARLY_TRANSFERS_MAX: usize = 10;

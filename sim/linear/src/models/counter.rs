@@ -1,4 +1,4 @@
-//! A number to which one adds; 0 at first, unless it is said what else.
+//! A counter that starts at 0 or at a given value. Sums are exact: they never wrap around.
 //!
 //! | call | legal answers | after |
 //! | --- | --- | --- |
@@ -7,9 +7,10 @@
 
 use crate::{
     call::NEVER,
+    judge::{Judged, Options, judge},
     model::{CallOf, Model, Nature, Outright},
-    raw::{RawCall, RawEnd, Value},
-    reading::{Parsed, Reads, bad_answer, bad_input},
+    raw::{RawCall, RawEnd, RawHistory, Value},
+    reading::{Parsed, Reads, Unreadable, bad_answer, bad_input},
 };
 use squall_collections::TinySort;
 
@@ -22,19 +23,13 @@ pub enum Ask {
     Read,
 }
 
-/// The model: what it is at first.
+/// A 64-bit counter with this initial value. An addition that would overflow is illegal.
 pub struct Counter(pub i64);
-
-impl Counter {
-    pub(super) fn from(initial: Option<&Value>) -> Counter {
-        Counter(if let Some(Value::Int(n)) = initial { *n } else { 0 })
-    }
-}
 
 impl Model for Counter {
     type State = i64;
     type Input = Ask;
-    /// What a read showed.
+    /// The value that a read returned.
     type Output = Option<i64>;
 
     fn may_lose_hope(&self) -> bool {
@@ -46,9 +41,47 @@ impl Model for Counter {
     }
 
     fn step(&self, state: &i64, input: &Ask, output: Option<&Option<i64>>) -> Option<i64> {
+        Unbounded(self.0).step(&i128::from(*state), input, output)?.try_into().ok()
+    }
+
+    fn nature(&self, input: &Ask, _: Option<&Option<i64>>) -> Nature {
+        if *input == Ask::Read { Nature::Observes } else { Nature::Changes }
+    }
+
+    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+        Unbounded(self.0).outright(calls)
+    }
+
+    fn show_state(&self, state: &i64) -> String {
+        state.to_string()
+    }
+
+    fn show_call(&self, input: &Ask, output: Option<&Option<i64>>) -> String {
+        Unbounded(self.0).show_call(input, output)
+    }
+}
+
+/// The model `counter`: its sum may leave the 64-bit range and return to it.
+struct Unbounded(i64);
+
+impl Model for Unbounded {
+    type State = i128;
+    type Input = Ask;
+    /// What a read showed.
+    type Output = Option<i64>;
+
+    fn may_lose_hope(&self) -> bool {
+        false
+    }
+
+    fn init(&self) -> i128 {
+        self.0.into()
+    }
+
+    fn step(&self, state: &i128, input: &Ask, output: Option<&Option<i64>>) -> Option<i128> {
         match (input, output) {
-            (Ask::Add(n), _) => Some(state.wrapping_add(*n)),
-            (Ask::Read, Some(Some(seen))) => (seen == state).then_some(*state),
+            (Ask::Add(n), _) => Some(state + i128::from(*n)),
+            (Ask::Read, Some(Some(seen))) => (i128::from(*seen) == *state).then_some(*state),
             (Ask::Read, _) => Some(*state),
         }
     }
@@ -76,11 +109,6 @@ impl Model for Counter {
             bounds.push((last.0 + least, last.1 + most));
         }
         let until = |place: usize| bounds[moves.partition_point(|(at, ..)| *at < place)];
-        // Sums wrap around: nothing is said of those.
-        let all: i128 = calls.iter().map(|call| i128::from(added(call)).abs()).sum();
-        if all + i128::from(self.0).abs() > i64::MAX.into() {
-            return None;
-        }
         for read in calls.iter().filter(|call| call.input == Ask::Read && call.returned != NEVER) {
             let Some(Some(seen)) = read.output else { continue };
             // What was open when it was asked may happen before or after; so may what was asked while it was open.
@@ -108,16 +136,15 @@ impl Model for Counter {
                 }
                 needed.tiny_sort_by_key(|call| call.invoked);
                 let possible = if least == most { least.to_string() } else { format!("{least} to {most}") };
-                let what = if above { "all that may have been added by then makes it" } else { "all that was added for certain makes it" };
-                let (bound, end) = if above { (most, "at the most") } else { (least, "at the least") };
-                let why = format!("`read: {seen}` cannot be: {what} {bound} {end}");
+                let (limit, bound) = if above { ("at most", most) } else { ("at least", least) };
+                let why = format!("`read: {seen}` is impossible: the counter was {limit} {bound}");
                 return Some(Outright { calls: needed.iter().map(|call| call.id).collect(), call: read.id, possible, why, minimal: true });
             }
         }
         None
     }
 
-    fn show_state(&self, state: &i64) -> String {
+    fn show_state(&self, state: &i128) -> String {
         state.to_string()
     }
 
@@ -130,7 +157,19 @@ impl Model for Counter {
     }
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
+pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+    let initial = options.initial.clone();
+    for call in &history.calls {
+        if let Some(value) = initial.of(call.key.as_ref()).filter(|value| !matches!(value, Value::Int(_))) {
+            let what = format!("the initial value of a counter must be an integer, not {value}");
+            return Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what });
+        }
+    }
+    let start = |key: Option<&Value>| if let Some(Value::Int(n)) = initial.of(key) { *n } else { 0 };
+    judge(|key, _| vec![Unbounded(start(key))], parse, true, history, options)
+}
+
+fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
@@ -138,7 +177,10 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
         ("add" | "inc" | "increment", Value::Int(n)) => (Ask::Add(*n), Some(None)),
         ("inc" | "increment", Value::Nil) => (Ask::Add(1), Some(None)),
         ("dec" | "decrement", Value::Nil) => (Ask::Add(-1), Some(None)),
-        ("dec" | "decrement", Value::Int(n)) => (Ask::Add(n.wrapping_neg()), Some(None)),
+        ("dec" | "decrement", Value::Int(n)) => match n.checked_neg() {
+            Some(n) => (Ask::Add(n), Some(None)),
+            None => return bad_input(call, "a decrement whose negation fits in 64 bits"),
+        },
         ("read" | "get", _) => match &call.end {
             RawEnd::Ok(Some(Value::Int(n))) => (Ask::Read, Some(Some(*n))),
             RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsSeen => return bad_answer(call, "a number"),

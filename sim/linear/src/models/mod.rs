@@ -37,6 +37,7 @@ use crate::{
     judge::{Judged, Options, judge},
     raw::RawHistory,
     reading::Unreadable,
+    txn::{self, Workload},
 };
 
 /// A model that can be named.
@@ -56,19 +57,19 @@ pub struct Named {
 pub static MODELS: &[Named] = &[
     Named {
         name: "register",
-        about: "one value: read, write, cas; nil at first (--initial); decided key by key where there are keys",
+        about: "A single value with read, write and cas. Starts as nil (--initial). Keys are checked separately",
         initial: true,
         judge: register::judge_all,
     },
     Named {
         name: "cas-register",
-        about: "the same as register, by the name that porcupine and Knossos give it",
+        about: "Another name for register, as in porcupine and Knossos",
         initial: true,
         judge: register::judge_all,
     },
     Named {
         name: "multi-register",
-        about: "several registers: transactions of reads and writes, all at once; all nil at first (--initial)",
+        about: "Several registers with atomic transactions of reads and writes. All start as nil (--initial)",
         initial: true,
         judge: |history, options| {
             let initial = options.initial.clone();
@@ -77,7 +78,7 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "append-kv",
-        about: "keys that hold text: get, put, append; empty at first; decided key by key",
+        about: "String values with get, put and append. They start empty. Keys are checked separately",
         initial: false,
         judge: |history, options| {
             let grows = !history.calls.iter().any(|call| matches!(&*call.kind, "put" | "write"));
@@ -86,25 +87,26 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "set",
-        about: "a set: add, remove, contains, read; empty at first; decided key by key where there are keys",
+        about: "A linearizable set with add, remove, contains and read. Starts empty. Keys are checked separately",
         initial: false,
         judge: |history, options| judge(|_, _| vec![Set], set::parse, true, history, options),
     },
     Named {
         name: "set-full",
-        about: "a set whose reads may lag behind, as Jepsen's set-full: add, read; what was acknowledged or shown must not be lost for good",
+        about: "A set with add and read whose reads may lag, as Jepsen's set-full without :linearizable?. Invalid if the final read \
+                lacks an element that was acknowledged or read before, or if a read has duplicates. Unknown if it confirms no element",
         initial: false,
         judge: set_full::judge_all,
     },
     Named {
         name: "queue",
-        about: "a FIFO queue: enqueue, dequeue, drain; empty at first; decided key by key where there are keys",
+        about: "A FIFO queue with enqueue, dequeue and drain. Starts empty. Keys are checked separately",
         initial: false,
         judge: |history, options| queue::drained(history, |history| judge(|_, _| vec![Queue], queue::parse, true, history, options)),
     },
     Named {
         name: "unordered-queue",
-        about: "a queue that hands out in any order: enqueue, dequeue, drain; empty at first; decided key by key where there are keys",
+        about: "Like queue, but a dequeue may return any element",
         initial: false,
         judge: |history, options| {
             queue::drained(history, |history| judge(|_, _| vec![UnorderedQueue], unordered_queue::parse, true, history, options))
@@ -112,7 +114,7 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "priority-queue",
-        about: "a queue that hands out the smallest first: enqueue, dequeue, drain; empty at first; decided key by key where there are keys",
+        about: "Like queue, but a dequeue returns the smallest element",
         initial: false,
         judge: |history, options| {
             queue::drained(history, |history| judge(|_, _| vec![PriorityQueue], priority_queue::parse, true, history, options))
@@ -120,65 +122,66 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "stack",
-        about: "last in, first out: push, pop; empty at first; decided key by key where there are keys",
+        about: "A stack with push and pop. Starts empty. Keys are checked separately",
         initial: false,
         judge: |history, options| judge(|_, _| vec![Stack], stack::parse, true, history, options),
     },
     Named {
         name: "counter",
-        about: "a number: add, read; 0 at first (--initial); decided key by key where there are keys",
+        about: "An integer with add and read that never wraps around. Starts at 0 (--initial). Keys are checked separately",
         initial: true,
-        judge: |history, options| {
-            let initial = options.initial.clone();
-            judge(move |key, _| vec![Counter::from(initial.of(key))], counter::parse, true, history, options)
-        },
+        judge: counter::judge_all,
     },
     Named {
         name: "bank",
-        about: "accounts: transfer {:from :to :amount}, read of all of them; what they hold at first is what the first read saw, or --initial",
+        about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in Jepsen, reads must have a constant total \
+                and no nil or negative balance (--allow-negative-balances). Unlike in Jepsen, the history must also be linearizable, \
+                so a stale read is invalid; a read of nil is skipped; and the accounts and total come from --initial or the first read",
         initial: true,
         judge: bank::judge_all,
     },
     Named {
         name: "mutex",
-        about: "a lock with owners (processes), not re-entrant: acquire, release; only its holder may release it; free at first",
+        about: "A non-reentrant lock with acquire and release. Only the process that holds it may release it. Starts free",
         initial: false,
         judge: |history, options| judge(|_, _| vec![Mutex], mutex::parse, true, history, options),
     },
     Named {
         name: "mutex-without-owners",
-        about: "a lock that anybody may release, as Knossos' mutex: acquire, release; free at first",
+        about: "A lock that any process may release, as Knossos's mutex. Starts free",
         initial: false,
         judge: |history, options| judge(|_, _| vec![Semaphore { permits: 1 }], semaphore::parse, true, history, options),
     },
     Named {
         name: "reentrant-mutex",
-        about: "a lock with owners (processes), which its holder may acquire again: acquire, release; free after as many releases",
+        about: "Like mutex, but the holder may acquire it again and must release it as many times",
         initial: false,
         judge: |history, options| judge(|_, _| vec![ReentrantMutex], reentrant_mutex::parse, true, history, options),
     },
     Named {
         name: "fenced-mutex",
-        about: "a mutex with owners whose acquire answers a fencing token, a number above all before; free at first",
+        about: "Like mutex, but acquire returns a fencing token greater than all earlier ones",
         initial: false,
         judge: |history, options| judge(|_, _| vec![FencedMutex], fenced_mutex::parse, true, history, options),
     },
     Named {
         name: "semaphore",
-        about: "permits without owners: acquire, release; --initial says how many there are, all free at first",
+        about: "Permits with acquire and release by any process. --initial gives their number. All start free",
         initial: true,
         judge: semaphore::judge_all,
     },
     Named {
         name: "list-append",
-        about: "transactions of [append k v] and [r k [v ...]]: Elle's anomalies, with the cycle; values unique, lists empty at first; --isolation",
+        about: "Elle's transactions of [append k v] and [r k [v ...]], checked at an --isolation level. Lists start empty, and the \
+                values of a key must be unique",
         initial: false,
-        judge: crate::txn::list_append::judge,
+        judge: |history, options| txn::check(history, Workload::ListAppend, options.isolation.into(), options),
     },
     Named {
         name: "rw-register",
-        about: "transactions of [w k v] and [r k v]: Elle's anomalies, with the cycle; values unique, nil at first; --isolation",
+        about: "Elle's transactions of [w k v] and [r k v], checked at an --isolation level. Registers start as nil, and the values of \
+                a key must be unique",
         initial: false,
-        judge: crate::txn::rw_register::judge,
+        judge: |history, options| txn::check(history, Workload::RwRegister, options.isolation.into(), options),
     },
 ];

@@ -121,7 +121,7 @@ impl Model for MultiRegister {
 
     fn show_state(&self, state: &BTreeMap<Value, Value>) -> String {
         if state.is_empty() {
-            return "what it held at first".into();
+            return "the initial state".into();
         }
         state.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>().join(" ")
     }

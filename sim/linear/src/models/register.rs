@@ -9,7 +9,8 @@
 
 use crate::{
     call::NEVER,
-    judge::{Judged, Options, judge},
+    erased::{Erased, OpaqueCall, Recent, typed},
+    judge::{Judged, Options, judge_erased},
     model::{CallOf, Model, Nature},
     raw::{RawCall, RawEnd, RawHistory, Value},
     reading::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
@@ -107,7 +108,7 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
             (Ask::Read, Some(Answer::Holds(value))) => format!("read: {value}"),
             (Ask::Read, _) => "read".into(),
             (Ask::Write(value), _) => format!("write {value}"),
-            (Ask::Cas { from, to }, Some(Answer::Swapped(false))) => format!("cas {from} to {to}: refused"),
+            (Ask::Cas { from, to }, Some(Answer::Swapped(false))) => format!("cas {from} to {to}: failed"),
             (Ask::Cas { from, to }, _) => format!("cas {from} to {to}"),
         }
     }
@@ -149,11 +150,16 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<V
 /// Judges a history: the object begins with nil, with what is said, or with whatever some read may have seen first.
 pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
     let initial = options.initial.clone();
-    let models = move |key: Option<&Value>, calls: &[CallOf<Register<Value>>]| match &initial {
-        Initial::Unknown => beginnings(calls).into_iter().map(Register).collect(),
-        initial => vec![Register(initial.of(key).cloned().unwrap_or(Value::Nil))],
+    let models = move |key: Option<&Value>, calls: &[OpaqueCall]| match &initial {
+        Initial::Unknown => beginnings(&typed(calls)).into_iter().map(|value| Erased::plain(Register(value))).collect(),
+        initial => vec![Erased::plain(Register(initial.of(key).cloned().unwrap_or(Value::Nil)))],
     };
-    judge(models, parse, true, history, options)
+    // Register histories are the longest, so they avoid the copies and allocations of the generic `judge`.
+    let (mut inputs, mut outputs) = (Recent::new(), Recent::new());
+    let mut parse = |call: &RawCall, reads| {
+        Ok(parse(call, reads)?.map(|(input, output)| (inputs.input(input), output.map(|output| outputs.answer(output)))))
+    };
+    judge_erased(&models, &mut parse, true, history, options)
 }
 
 /// What it may have held before: something that nobody names, or what was read, or swapped from, before any write had certainly happened.

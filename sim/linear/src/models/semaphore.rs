@@ -83,7 +83,7 @@ pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Resu
     };
     let Some(permits) = permits(&options.initial) else {
         let Some(first) = history.calls.first() else { return judge(|_, _| vec![Semaphore { permits: 1 }], parse, true, history, options) };
-        let what = "of a semaphore, and nothing says how many permits there are: --initial 3".to_string();
+        let what = "the number of permits is missing; give it with --initial, as in `--initial 3`".to_string();
         return Err(Unreadable { kind: first.kind.to_string(), process: first.process.clone(), what });
     };
     judge(move |_, _| vec![Semaphore { permits }], parse, true, history, options)

@@ -1,118 +1,150 @@
-//! A set of which reads may lag behind, as Jepsen's `set-full`: what is in it for certain, because its add was acknowledged or a read
-//! showed it, must come to stay. It is not asked when.
+//! A grow-only set whose reads may lag, with the verdicts of Jepsen's `set-full`.
 //!
-//! A member is *lost* if the last read that was asked for does not show it, and began after it was in for certain, and after every read
-//! that shows it had come back. Reads list members; one that lists a member twice is wrong, too. Where no read came back that was asked
-//! for after something was in for certain, nothing is known.
+//! An element is tracked from the invocation of its add, and it is *known* once the add or a read that contains it completes. Of the reads
+//! that complete while it is tracked, the last one to be invoked decides. If that read contains the element, it is *stable*. If not, and
+//! the element was known before that read was invoked, it is *lost*.
+//!
+//! A lost or duplicated element makes the history invalid. Without a stable element, the verdict is unknown.
 
-use super::set;
 use crate::{
     call::{Call, NEVER},
     explain::Counterexample,
     judge::{Found, Judged, Options},
     model::Outright,
-    raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Reads, Unreadable, bad_input},
+    raw::{RawCall, RawEnd, RawHistory, Remark, Value},
+    reading::{Unreadable, bad_answer, bad_input},
 };
 use rustc_hash::FxHashMap;
-use set::{Answer, Ask};
-use squall_collections::TinySort;
+use squall_collections::{LookupSet, TinySort};
 use std::collections::BTreeMap;
 
-/// What is known of a member.
-#[derive(Clone, Copy)]
-struct Member {
-    /// The call that says for certain that it is in, and when that was told: the earliest.
-    certain: (usize, usize),
-    /// When the last read that shows it came back.
-    shown: Option<usize>,
+struct Element<'h> {
+    /// Its latest add. Adding an element again restarts its tracking.
+    add: &'h RawCall,
+    /// The first call whose completion made it known.
+    known: Option<&'h RawCall>,
+    /// The invocation of the latest read that contains it.
+    present: Option<usize>,
+    /// Whether every add of it failed.
+    failed: bool,
+}
+
+impl<'h> Element<'h> {
+    fn confirm(&mut self, call: &'h RawCall) {
+        if self.known.is_none_or(|known| call.returned < known.returned) {
+            self.known = Some(call);
+        }
+    }
+}
+
+/// The result for one set.
+#[derive(Default)]
+struct Summary {
+    stable: usize,
+    /// Elements that were read although no add can have inserted them.
+    unexpected: u64,
+    violation: Option<Counterexample>,
 }
 
 pub(super) fn judge_all(history: &RawHistory, _: &mut Options<'_>) -> Result<Judged, Unreadable> {
     let mut keys: BTreeMap<Option<&Value>, Vec<&RawCall>> = BTreeMap::new();
     history.calls.iter().for_each(|call| keys.entry(call.key.as_ref()).or_default().push(call));
-    let number = keys.len().max(1);
-    let (mut calls, mut looked_at) = (0, 0);
-    for (key, all) in keys {
-        let One { calls: of, members, found } = one(key, &all)?;
-        (calls, looked_at) = (calls + of, looked_at + members);
-        if let Some(found) = found {
-            return Ok(Judged { calls: history.calls.len(), keys: number, verdict: Found::Not(Box::new(found)), remarks: vec![] });
+    let calls = history.calls.iter().filter(|call| !matches!(call.end, RawEnd::Failed(_))).count();
+    let mut judged = Judged { calls, keys: keys.len().max(1), verdict: Found::Linearizable(vec![]), remarks: vec![] };
+    let mut unexpected = 0;
+    for (key, calls) in &keys {
+        let summary = summarize(*key, calls)?;
+        unexpected += summary.unexpected;
+        if let Some(violation) = summary.violation {
+            judged.verdict = Found::Not(Box::new(violation));
+            break;
+        }
+        if summary.stable == 0 {
+            let of = key.map_or(String::new(), |key| format!(" of key {key}"));
+            judged.verdict = Found::Unknown(format!("no element{of} was lost, but no final read confirmed one either"));
         }
     }
-    let verdict = match looked_at {
-        0 if calls > 0 => Found::Unknown("no read came back that was asked for after something was in for certain".to_string()),
-        _ => Found::Linearizable(vec![]),
-    };
-    Ok(Judged { calls, keys: number, verdict, remarks: vec![] })
+    if unexpected > 0 {
+        let what =
+            "elements were read although no add can have inserted them; like Jepsen, set-full allows that (the model `set` does not)";
+        judged.remarks.push(Remark { what: what.to_string(), count: unexpected, line: None });
+    }
+    Ok(crate::judge::require_success(history, judged))
 }
 
-/// What is known of one set: how many calls may have happened, of how many members a read could tell, and what is wrong.
-struct One {
-    calls: usize,
-    members: usize,
-    found: Option<Counterexample>,
+fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreadable> {
+    let mut elements: FxHashMap<&Value, Element<'_>> = FxHashMap::default();
+    let mut reads: Vec<(&RawCall, &[Value])> = vec![];
+    for &call in calls {
+        match (&*call.kind, &call.end) {
+            ("add", end) => {
+                let element = elements.entry(&call.input).or_insert(Element { add: call, known: None, present: None, failed: true });
+                element.add = call;
+                element.failed &= matches!(end, RawEnd::Failed(_));
+            }
+            ("read", RawEnd::Ok(Some(Value::List(members)))) => reads.push((call, members)),
+            ("read", RawEnd::Ok(Some(Value::Nil))) => reads.push((call, &[])),
+            ("read", RawEnd::Ok(Some(_))) => return bad_answer(call, "a list"),
+            ("read", _) => {}
+            _ => return bad_input(call, "add or read"),
+        }
+    }
+    for &add in calls.iter().filter(|call| &*call.kind == "add" && matches!(call.end, RawEnd::Ok(_))) {
+        elements
+            .get_mut(&add.input)
+            .filter(|element| element.add.invoked < add.returned)
+            .into_iter()
+            .for_each(|element| element.confirm(add));
+    }
+    reads.retain(|(read, _)| read.returned != NEVER);
+    reads.tiny_sort_by_key(|(read, _)| read.returned);
+    let (mut summary, mut unexpected) = (Summary::default(), LookupSet::default());
+    for &(read, members) in &reads {
+        let mut listed = LookupSet::default();
+        for member in members {
+            if !listed.insert(member) {
+                summary.violation = Some(violation(key, &[read], format!("the read contains {member} more than once")));
+                return Ok(summary);
+            }
+            let element = elements.get_mut(member);
+            if element.as_ref().is_none_or(|element| element.failed) && unexpected.insert(member) {
+                summary.unexpected += 1;
+            }
+            if let Some(element) = element.filter(|element| element.add.invoked < read.returned) {
+                element.confirm(read);
+                element.present = element.present.max(Some(read.invoked));
+            }
+        }
+    }
+    // For each read, the last to be invoked among it and the reads that complete after it.
+    let mut finals: Vec<&RawCall> = reads.iter().map(|(read, _)| *read).collect();
+    for at in (1..finals.len()).rev() {
+        if finals[at].invoked > finals[at - 1].invoked {
+            finals[at - 1] = finals[at];
+        }
+    }
+    let mut lost = vec![];
+    for (value, element) in &elements {
+        let Some(&last) = finals.get(reads.partition_point(|(read, _)| read.returned <= element.add.invoked)) else { continue };
+        if element.present == Some(last.invoked) {
+            summary.stable += 1;
+        } else if let Some(known) = element.known.filter(|known| known.returned < last.invoked) {
+            lost.push((known, *value, last));
+        }
+    }
+    if let Some(&(known, value, last)) = lost.iter().min_by_key(|(known, value, _)| (known.returned, *value)) {
+        let more = if lost.len() > 1 { format!("; {} elements are lost in total", lost.len()) } else { String::new() };
+        let how = if &*known.kind == "add" { "acknowledged" } else { "read" };
+        let why = format!("{value} was {how} before the final read was invoked, but that read does not contain it{more}");
+        summary.violation = Some(violation(key, &[known, last], why));
+    }
+    Ok(summary)
 }
 
-fn one(key: Option<&Value>, all: &[&RawCall]) -> Result<One, Unreadable> {
-    let mut calls: Vec<Call<Ask, Answer>> = vec![];
-    for raw in all {
-        let Some((input, output)) = set::parse(raw, Reads::NilIsSeen)? else { continue };
-        if !matches!(input, Ask::Add(_) | Ask::Read) {
-            return bad_input(raw, "add or read");
-        }
-        if let RawEnd::Ok(Some(Value::List(listed))) = &raw.end
-            && let Some(Answer::Members(members)) = &output
-            && listed.len() > members.len()
-        {
-            let twice = members.iter().find(|member| listed.iter().filter(|other| other == member).count() > 1);
-            let why = format!("it lists {} more than once", twice.map_or(String::new(), Value::to_string));
-            let call = Call { id: raw.id, input, output, invoked: raw.invoked, returned: raw.returned };
-            return Ok(One { calls: 1, members: 1, found: Some(wrong(key, &[call], &[0], why)) });
-        }
-        let output = if raw.returned == NEVER { None } else { output };
-        calls.push(Call { id: raw.id, input, output, invoked: raw.invoked, returned: raw.returned });
-    }
-    let mut reads: Vec<usize> = (0..calls.len()).filter(|at| matches!(calls[*at].output, Some(Answer::Members(_)))).collect();
-    reads.tiny_sort_by_key(|at| calls[*at].invoked);
-    let mut members: FxHashMap<&Value, Member> = FxHashMap::default();
-    let mut certain = |value, at: usize, shown: Option<usize>| {
-        let known = members.entry(value).or_insert(Member { certain: (at, calls[at].returned), shown: None });
-        if calls[at].returned < known.certain.1 {
-            known.certain = (at, calls[at].returned);
-        }
-        known.shown = known.shown.max(shown);
-    };
-    for (at, call) in calls.iter().enumerate().filter(|(_, call)| call.returned != NEVER) {
-        if let Ask::Add(value) = &call.input {
-            certain(value, at, None);
-        }
-    }
-    for at in &reads {
-        if let Some(Answer::Members(shown)) = &calls[*at].output {
-            shown.iter().for_each(|value| certain(value, *at, Some(calls[*at].returned)));
-        }
-    }
-    // What the last read does not show, and could.
-    let last = reads.last().copied();
-    let asked = last.map_or(0, |last| calls[last].invoked);
-    let told = || members.iter().filter(|(_, member)| member.certain.1 < asked);
-    let is_lost = |member: &Member| member.shown.is_none_or(|returned| returned < asked);
-    let mut lost: Vec<(&Value, Member)> = told().filter(|(_, member)| is_lost(member)).map(|(value, member)| (*value, *member)).collect();
-    lost.tiny_sort_by_key(|(value, member)| (member.certain.1, *value));
-    if let (Some(last), Some((value, member))) = (last, lost.first()) {
-        let more = if lost.len() > 1 { format!("; {} members are lost in all", lost.len()) } else { String::new() };
-        let how = if matches!(calls[member.certain.0].input, Ask::Add(_)) { "was acknowledged" } else { "was shown" };
-        let why = format!("{value} {how} before this read was asked for, and neither it nor a later one shows it{more}");
-        let found = Some(wrong(key, &calls, &[member.certain.0, last], why));
-        return Ok(One { calls: calls.len(), members: told().count(), found });
-    }
-    Ok(One { calls: calls.len(), members: told().count(), found: None })
-}
-
-fn wrong(key: Option<&Value>, calls: &[Call<Ask, Answer>], which: &[usize], why: String) -> Counterexample {
-    let ids: Vec<_> = which.iter().map(|at| calls[*at].id).collect();
-    let call = calls[which[which.len() - 1]].id;
-    let found = Outright { calls: ids, call, possible: String::new(), why, minimal: true };
-    Counterexample::outright(key.cloned(), calls, &found)
+/// A counterexample of these calls, of which the last is the offending read.
+fn violation(key: Option<&Value>, calls: &[&RawCall], why: String) -> Counterexample {
+    let span = |call: &&RawCall| Call { id: call.id, input: (), output: Some(()), invoked: call.invoked, returned: call.returned };
+    let ids: Vec<_> = calls.iter().map(|call| call.id).collect();
+    let found = Outright { call: ids[ids.len() - 1], calls: ids, possible: String::new(), why, minimal: true };
+    Counterexample::outright(key.cloned(), &calls.iter().map(span).collect::<Vec<_>>(), &found)
 }

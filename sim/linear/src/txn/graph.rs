@@ -1,72 +1,78 @@
-//! A graph of what must come before what, and the shortest cycles of a kind in it.
+//! A dependency graph with labelled edges, and the search for short cycles in it.
 //!
-//! Some nodes are no transactions: an edge that holds for many (*everything that returned before this comes before everything
-//! that begins after it*) goes through one, so that there are few of them. Such an edge has the kind of its first half.
+//! Some nodes are hubs, not transactions. When each of many transactions precedes each of many others, their edges pass through a hub,
+//! which keeps the graph small. Such an edge has the kind of its first half.
 
+use super::parse::NONE;
+use squall_collections::TinySort;
 use std::collections::VecDeque;
 
-/// What kind of order an edge is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+/// The kind of a dependency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Kind {
-    /// A write, and one that overwrites it.
     Ww = 1,
-    /// A write, and a read of it.
     Wr = 2,
-    /// A read, and a write of what it did not see.
     Rw = 4,
-    /// The same process did the one after the other.
     Process = 8,
-    /// One had returned before the other began.
     Realtime = 16,
-    /// The second half of another edge.
+    /// An edge that leaves a hub.
     Pass = 32,
 }
 
-/// Kinds, as a set of bits.
+/// A set of kinds.
 pub(super) type Mask = u8;
 
-/// Why there is an edge: which key, and which values of it (places in the tables of whoever built it).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// The versions that cause an edge, or `NONE`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Why {
-    pub(super) key: u32,
     pub(super) before: u32,
     pub(super) after: u32,
 }
 
-pub(super) const NOTHING: Why = Why { key: u32::MAX, before: u32::MAX, after: u32::MAX };
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Edge {
-    pub(super) to: u32,
-    pub(super) kind: Kind,
-    pub(super) why: Why,
+impl Why {
+    pub(super) const NONE: Why = Why { before: NONE, after: NONE };
 }
 
-/// The graph, built edge by edge.
-#[derive(Default)]
+/// Receives the edges of a graph. Hubs are numbered after the transactions.
+pub(super) trait Sink {
+    /// Creates a hub for edges of one kind.
+    fn hub(&mut self, kind: Kind) -> u32;
+
+    /// Adds an edge, unless it leads from a transaction to itself.
+    fn edge(&mut self, from: u32, to: u32, kind: Kind, why: Why);
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Edge {
+    to: u32,
+    kind: Kind,
+    why: Why,
+}
+
+/// Collects the edges of a [`Graph`].
 pub(super) struct Builder {
-    /// Nodes below this are transactions.
     transactions: u32,
     nodes: u32,
     edges: Vec<(u32, Edge)>,
 }
 
-impl Builder {
-    pub(super) fn new(transactions: usize) -> Builder {
-        Builder { transactions: transactions as u32, nodes: transactions as u32, edges: vec![] }
-    }
-
-    /// A node that is no transaction.
-    pub(super) fn place(&mut self) -> u32 {
+impl Sink for Builder {
+    fn hub(&mut self, _: Kind) -> u32 {
         self.nodes += 1;
         self.nodes - 1
     }
 
-    pub(super) fn edge(&mut self, from: u32, to: u32, kind: Kind, why: Why) {
+    fn edge(&mut self, from: u32, to: u32, kind: Kind, why: Why) {
         if from != to {
             self.edges.push((from, Edge { to, kind, why }));
         }
+    }
+}
+
+impl Builder {
+    pub(super) fn new(transactions: u32) -> Builder {
+        Builder { transactions, nodes: transactions, edges: vec![] }
     }
 
     pub(super) fn finish(self) -> Graph {
@@ -76,7 +82,7 @@ impl Builder {
             starts[at] += starts[at - 1];
         }
         let mut next = starts.clone();
-        let mut edges = vec![Edge { to: 0, kind: Kind::Pass, why: NOTHING }; self.edges.len()];
+        let mut edges = vec![Edge { to: 0, kind: Kind::Pass, why: Why::NONE }; self.edges.len()];
         for (from, edge) in self.edges {
             edges[next[from as usize] as usize] = edge;
             next[from as usize] += 1;
@@ -85,24 +91,24 @@ impl Builder {
     }
 }
 
-/// The graph: from each node its edges, in the order in which they were found.
+/// A graph in compressed sparse rows.
 pub(super) struct Graph {
     transactions: u32,
     starts: Vec<u32>,
     edges: Vec<Edge>,
 }
 
-/// A cycle: transactions, each with the edge to the next one, and from the last to the first.
+/// The transactions of a cycle, each with its edge to the next.
 pub(super) type Cycle = Vec<(u32, Kind, Why)>;
 
-/// What a cycle is to be like.
+/// The shape of a cycle to search for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wanted {
-    /// It begins with an edge of this kind.
+    /// The kind of its first edge.
     pub(super) first: Kind,
-    /// And goes on along these.
+    /// The kinds of its other edges.
     pub(super) rest: Mask,
-    /// No two edges of kind `Rw` stand side by side.
+    /// Whether adjacent `Rw` edges are excluded.
     pub(super) apart: bool,
 }
 
@@ -115,7 +121,7 @@ impl Graph {
         self.starts.len() - 1
     }
 
-    /// The strongly connected component of each node along such edges: those of one are equal (Tarjan 1972, without recursion).
+    /// Numbers the strongly connected components of the edges in `mask` (Tarjan 1972, without recursion).
     fn components(&self, mask: Mask) -> Vec<u32> {
         const UNSEEN: u32 = u32::MAX;
         let n = self.len();
@@ -164,122 +170,100 @@ impl Graph {
         component
     }
 
-    /// The shortest cycle that is so, in transactions; the first of several. `suits` may refuse one. `Err`: `budget` visits were not enough.
-    pub(super) fn cycle(&self, wanted: Wanted, suits: impl Fn(&Cycle) -> bool, budget: &mut u64) -> Result<Option<Cycle>, ()> {
-        let mask = wanted.rest | wanted.first as Mask | Kind::Pass as Mask;
-        let component = self.components(mask);
-        // A walk in a graph of nodes, each twice: come to by an edge of kind `Rw`, or otherwise.
-        let mut seen = vec![0_u32; 2 * self.len()];
-        let mut from: Vec<(u32, Edge)> = vec![(0, Edge { to: 0, kind: Kind::Pass, why: NOTHING }); 2 * self.len()];
-        let (mut walk, mut queue) = (0, VecDeque::new());
-        let mut best: Option<Cycle> = None;
-        for u in 0..self.transactions {
-            for first in self.of(u).iter().filter(|edge| edge.kind == wanted.first && component[edge.to as usize] == component[u as usize])
-            {
-                walk += 1;
-                queue.clear();
-                let state = |node: u32, kind: Kind| 2 * node as usize + usize::from(wanted.apart && kind == Kind::Rw);
-                let start = state(first.to, first.kind);
-                seen[start] = walk;
-                queue.push_back((start, usize::from(first.to < self.transactions)));
-                let mut end = None;
-                // `others`: how many transactions lie on the way, with this one.
-                'walk: while let Some((at, others)) = queue.pop_front() {
-                    if *budget == 0 {
-                        return best.map(Some).ok_or(());
-                    }
-                    *budget -= 1;
-                    if best.as_ref().is_some_and(|best| others + 1 >= best.len()) {
-                        continue;
-                    }
-                    for edge in self.of((at / 2) as u32) {
-                        if edge.kind as Mask & (wanted.rest | Kind::Pass as Mask) == 0
-                            || component[edge.to as usize] != component[u as usize]
-                        {
-                            continue;
-                        }
-                        let by_rw = at % 2 == 1;
-                        if wanted.apart && by_rw && edge.kind == Kind::Rw {
-                            continue;
-                        }
-                        // The second half of an edge is of the kind of the first.
-                        let to = match edge.kind {
-                            Kind::Pass => 2 * edge.to as usize + usize::from(by_rw),
-                            kind => state(edge.to, kind),
-                        };
-                        // What holds for many holds for none by itself.
-                        if seen[to] == walk || (edge.to == u && others == 0) {
-                            continue;
-                        }
-                        // Side by side with the first edge, too.
-                        if edge.to == u && wanted.apart && first.kind == Kind::Rw && to % 2 == 1 {
-                            continue;
-                        }
-                        seen[to] = walk;
-                        from[to] = (at as u32, *edge);
-                        if edge.to == u {
-                            end = Some(to);
-                            break 'walk;
-                        }
-                        queue.push_back((to, others + usize::from(edge.to < self.transactions)));
-                    }
-                }
-                let Some(mut at) = end else { continue };
-                let mut steps: Vec<(u32, Edge)> = vec![];
-                while at != start {
-                    let (before, edge) = from[at];
-                    steps.push((before / 2, edge));
-                    at = before as usize;
-                }
-                steps.push((u, *first));
-                steps.reverse();
-                let cycle = self.joined(&steps);
-                if cycle.len() > 1 && suits(&cycle) && best.as_ref().is_none_or(|best| cycle.len() < best.len()) {
-                    let shortest = cycle.len() == 2;
-                    best = Some(cycle);
-                    if shortest {
-                        return Ok(best);
-                    }
-                }
-            }
+    /// The edges of one kind that lie on a cycle. Those that point furthest back in the history come first: they are the likely culprits.
+    fn candidates(&self, kind: Kind, component: &[u32]) -> Vec<(u32, &Edge)> {
+        let on_cycle = |from: u32, edge: &Edge| component[edge.to as usize] == component[from as usize];
+        let mut candidates = vec![];
+        for from in 0..self.transactions {
+            candidates.extend(self.of(from).iter().filter(|edge| edge.kind == kind && on_cycle(from, edge)).map(|edge| (from, edge)));
         }
-        Ok(best)
+        candidates.tiny_sort_by_key(|(from, edge)| {
+            let to = if edge.to < self.transactions { edge.to } else { self.of(edge.to)[0].to };
+            i64::from(to) - i64::from(*from)
+        });
+        candidates
     }
 
-    /// Halves of edges put together.
+    /// The shortest cycle of this shape that `accept` allows, among those found within `budget` visits.
+    pub(super) fn cycle(&self, wanted: Wanted, accept: impl Fn(&Cycle) -> bool, mut budget: u64) -> Option<Cycle> {
+        let component = self.components(wanted.rest | wanted.first as Mask | Kind::Pass as Mask);
+        let candidates = self.candidates(wanted.first, &component);
+        if candidates.is_empty() {
+            return None;
+        }
+        // A state is a node and whether an `Rw` edge led to it.
+        let state = |node: u32, kind: Kind| 2 * node as usize + usize::from(wanted.apart && kind == Kind::Rw);
+        let mut seen = vec![0_u32; 2 * self.len()];
+        let mut from: Vec<(u32, &Edge)> = vec![(0, candidates[0].1); 2 * self.len()];
+        let mut queue = VecDeque::new();
+        let mut best: Option<Cycle> = None;
+        for (walk, (origin, first)) in (1..).zip(candidates) {
+            queue.clear();
+            let start = state(first.to, first.kind);
+            seen[start] = walk;
+            queue.push_back((start, usize::from(first.to < self.transactions)));
+            let mut end = None;
+            // `others` counts the transactions on the path, without the origin.
+            'walk: while let Some((at, others)) = queue.pop_front() {
+                if budget == 0 {
+                    return best;
+                }
+                budget -= 1;
+                if best.as_ref().is_some_and(|best| others + 1 >= best.len()) {
+                    continue;
+                }
+                let by_rw = at % 2 == 1;
+                for edge in self.of((at / 2) as u32) {
+                    let allowed = edge.kind as Mask & (wanted.rest | Kind::Pass as Mask) != 0 && !(by_rw && edge.kind == Kind::Rw);
+                    if !allowed || component[edge.to as usize] != component[origin as usize] {
+                        continue;
+                    }
+                    let to = if edge.kind == Kind::Pass { 2 * edge.to as usize + usize::from(by_rw) } else { state(edge.to, edge.kind) };
+                    // A hub does not order a transaction before itself, and the last edge is adjacent to the first.
+                    if seen[to] == walk || (edge.to == origin && (others == 0 || (first.kind == Kind::Rw && to % 2 == 1))) {
+                        continue;
+                    }
+                    seen[to] = walk;
+                    from[to] = (at as u32, edge);
+                    if edge.to == origin {
+                        end = Some(to);
+                        break 'walk;
+                    }
+                    // Paths through hubs go first, because hubs do not lengthen a cycle.
+                    if edge.to < self.transactions { queue.push_back((to, others + 1)) } else { queue.push_front((to, others)) }
+                }
+            }
+            let Some(mut at) = end else { continue };
+            let mut steps: Vec<(u32, Edge)> = vec![];
+            while at != start {
+                let (before, edge) = from[at];
+                steps.push((before / 2, *edge));
+                at = before as usize;
+            }
+            steps.push((origin, *first));
+            steps.reverse();
+            let cycle = self.joined(&steps);
+            if accept(&cycle) && best.as_ref().is_none_or(|best| cycle.len() < best.len()) {
+                if cycle.len() == 2 {
+                    return Some(cycle);
+                }
+                best = Some(cycle);
+            }
+        }
+        best
+    }
+
+    /// Joins the halves of edges that pass through hubs.
     fn joined(&self, steps: &[(u32, Edge)]) -> Cycle {
         let mut cycle: Cycle = vec![];
         for (node, edge) in steps {
             match cycle.last_mut() {
                 Some((_, _, why)) if *node >= self.transactions => {
-                    // What is known of both halves.
-                    why.after = if edge.why.after == u32::MAX { why.after } else { edge.why.after };
-                    why.key = if why.key == u32::MAX { edge.why.key } else { why.key };
+                    why.after = if edge.why.after == NONE { why.after } else { edge.why.after };
                 }
                 _ => cycle.push((*node, edge.kind, edge.why)),
             }
         }
         cycle
-    }
-
-    /// An order of the transactions along every edge; `None` where there is a cycle.
-    pub(super) fn order(&self) -> Option<Vec<u32>> {
-        let mut before = vec![0_u32; self.len()];
-        self.edges.iter().for_each(|edge| before[edge.to as usize] += 1);
-        let ready = (0..self.len() as u32).filter(|node| before[*node as usize] == 0).map(std::cmp::Reverse);
-        let mut ready: std::collections::BinaryHeap<_> = ready.collect();
-        let mut order = vec![];
-        while let Some(std::cmp::Reverse(node)) = ready.pop() {
-            order.push(node);
-            for edge in self.of(node) {
-                before[edge.to as usize] -= 1;
-                if before[edge.to as usize] == 0 {
-                    ready.push(std::cmp::Reverse(edge.to));
-                }
-            }
-        }
-        let all = order.len() == self.len();
-        order.retain(|node| *node < self.transactions);
-        all.then_some(order)
     }
 }

@@ -1,11 +1,10 @@
-//! Published anomalies, written anew; and every order of small histories, tried.
+//! Examples of each anomaly. The comparison with brute-force oracles is in `tests/differential`.
 
 use super::*;
-use crate::{judge::Options, unlimited};
-use squall_history::{SeededStream, stream};
+use crate::{CallId, NEVER, RawCall, RawEnd, Value};
 
-/// Words, an event each: `1 append x 1, r x` asks as process 1, `1 ok [1]` answers (what the reads saw, in order), `1 fail`, `1 info`.
-/// Values seen: `_` is nil, `1.2` the list of 1 and 2, `.` the empty one.
+/// Parses a script of events. `1 append x 1, r x` is an invocation by process 1. It completes with `1 fail`, `1 info`, or `1 ok` and the
+/// results of its reads: `_` is nil, `.` the empty list, and `1.2` the list of 1 and 2.
 fn history(script: &str, lists: bool) -> RawHistory {
     let seen = |word: &str| match (word, lists) {
         ("_", _) => Value::Nil,
@@ -17,7 +16,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
     for (place, line) in script.split("; ").enumerate() {
         let (process, rest) = line.trim().split_once(' ').unwrap();
         let process = Value::Int(process.parse().unwrap());
-        let open = calls.iter_mut().rev().find(|call| call.process == process && call.returned == NEVER && call.end == RawEnd::Unknown);
+        let open = calls.iter_mut().rev().find(|call| call.process == process && call.returned == NEVER && call.times.1 == 0);
         let words: Vec<&str> = rest.split(' ').collect();
         match (words[0], open) {
             ("ok", Some(call)) => {
@@ -36,7 +35,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
                 call.returned = place;
             }
             ("fail", Some(call)) => (call.end, call.returned) = (RawEnd::Failed(None), place),
-            ("info", Some(call)) => call.process = Value::Int(1000 + place as i64),
+            ("info", Some(call)) => call.times.1 = place as u64,
             _ => {
                 let step = |step: &str| {
                     let words: Vec<&str> = step.split(' ').collect();
@@ -54,15 +53,12 @@ fn history(script: &str, lists: bool) -> RawHistory {
     RawHistory { calls, remarks: vec![] }
 }
 
-fn judged(history: &RawHistory, lists: bool, isolation: Isolation, order: bool) -> Result<Found, Unreadable> {
-    let (mut watchdog, mut may_explain, mut found) = (unlimited, unlimited, |_: &Judged| ());
-    let mut options = Options::with(&mut watchdog, &mut may_explain, &mut found);
-    (options.isolation, options.order) = (isolation, order);
-    let judge = if lists { list_append::judge } else { rw_register::judge };
-    judge(history, &mut options).map(|judged| judged.verdict)
+fn judged(history: &RawHistory, lists: bool, level: Level, order: bool) -> Result<Found, Unreadable> {
+    let workload = if lists { Workload::ListAppend } else { Workload::RwRegister };
+    check(history, workload, level, &mut Options { order, ..Options::default() }).map(|judged| judged.verdict)
 }
 
-fn kinds(script: &str, lists: bool, isolation: Isolation) -> String {
+fn kinds(script: &str, lists: bool, isolation: Level) -> String {
     match judged(&history(script, lists), lists, isolation, false).unwrap() {
         Found::Anomalies(all) => all.iter().map(|found| found.kind).collect::<Vec<_>>().join(" "),
         Found::Linearizable(_) => "valid".to_string(),
@@ -70,10 +66,10 @@ fn kinds(script: &str, lists: bool, isolation: Isolation) -> String {
     }
 }
 
-use Isolation::{ReadCommitted, ReadUncommitted, Serializable, SnapshotIsolation, StrictSerializable, StrongSessionSerializable};
+use Level::*;
 
 /// Each script, under which isolation, and which anomalies it shows.
-fn table(lists: bool, rows: &[(&str, Isolation, &str)]) {
+fn table(lists: bool, rows: &[(&str, Level, &str)]) {
     for (script, isolation, expect) in rows {
         assert_eq!(kinds(script, lists, *isolation), *expect, "{script} {isolation:?}");
     }
@@ -118,6 +114,27 @@ fn lists() {
         // It saw all, and appended what nobody saw.
         ("1 append x 1; 1 ok; 2 r x, append x 2; 2 ok 1", StrictSerializable, "valid"),
         ("1 append x 1; 1 ok; 2 append x 2; 3 append x 3; 2 ok; 3 ok; 4 r x; 4 ok 1", StrictSerializable, "G-single-realtime"),
+        // Reads that no execution produces.
+        ("1 append x 4, append x 5, append x 6; 1 ok; 2 r x; 2 ok 5.4.6", ReadUncommitted, "reordered-appends"),
+        ("1 append x 4, append x 5, append x 6; 1 ok; 2 r x; 2 ok 4.6", Serializable, "reordered-appends"),
+        ("1 r x, append x 4; 1 ok 4", ReadCommitted, "future-read"),
+        ("1 append x 4, r x; 1 ok 4.4", Serializable, "duplicate-elements"),
+        // Every read of a key is checked, not only the first.
+        ("1 append x 1; 1 fail; 2 r x, r x; 2 ok . 1", ReadCommitted, "G1a"),
+        ("1 append x 1; 2 r x, r x; 1 ok; 2 ok . 1", ReadCommitted, "valid"),
+        ("1 append x 1; 2 r x, r x; 1 ok; 2 ok . 1", RepeatableRead, "internal"),
+        // A dirty read of an append that is rolled back says nothing about the order.
+        ("1 append x 1; 2 r x; 2 ok 1; 1 fail; 1 append x 2; 1 ok; 2 r x; 2 ok 2", ReadUncommitted, "valid"),
+        // An unknown append may commit after the next transaction of its process, but not before the previous one.
+        ("1 append x 1; 1 info; 1 r x; 1 ok .; 2 r x; 2 ok 1", StrongSessionSerializable, "valid"),
+        ("1 r x; 1 ok 1; 1 append x 1; 1 info", StrongSessionSerializable, "G1c-process"),
+        ("1 append x 1; 1 ok; 1 append y 1; 1 info; 1 r x, r y; 1 ok . 1", StrongSessionSerializable, "G-single-process"),
+        ("1 append x 1; 1 ok; 1 r x; 1 ok .", StrongSessionSnapshotIsolation, "G-single-process"),
+        ("1 append x 1; 1 ok; 1 r x; 1 ok .", SnapshotIsolation, "valid"),
+        ("1 r x, append y 1; 2 r y, append x 1; 1 ok .; 2 ok .", StrongSessionSnapshotIsolation, "valid"),
+        ("1 r x, append y 1; 2 r y, append x 1; 1 ok .; 2 ok .", RepeatableRead, "G2-item"),
+        // Write skew needs concurrent transactions, and those cannot both append to z.
+        ("1 r x, append y 1, append z 1; 2 r y, append x 1, append z 2; 1 ok .; 2 ok .", SnapshotIsolation, "G-single"),
     ];
     table(true, &rows);
 }
@@ -144,175 +161,79 @@ fn registers() {
         ("1 w x 1; 1 ok; 2 r x; 2 ok 1; 2 r x; 2 ok _", Serializable, "valid"),
         ("1 w x 1; 1 ok; 2 r x, w x 2; 2 ok 1; 3 r x, w x 3; 3 ok 2; 4 r x; 4 ok 3", StrictSerializable, "valid"),
         ("1 w x 1; 1 info; 2 r x; 2 ok _; 3 r x; 3 ok 1; 4 r x; 4 ok _", StrictSerializable, "G-single-realtime"),
+        ("1 r x, w x 1; 1 ok 1", Serializable, "future-read"),
+        ("1 w x 5; 1 ok; 1 w x 6; 1 ok; 1 r x; 1 ok 5", StrongSessionSerializable, "G-single-process"),
+        ("1 w x 5; 1 ok; 1 w x 6; 1 ok; 1 r x; 1 ok 5", StrongSessionSnapshotIsolation, "G-single-process"),
+        ("1 w x 5; 2 w x 6; 1 ok; 2 ok; 3 r x; 3 ok 6; 4 r x; 4 ok 5", StrictSerializable, "G-single-realtime"),
+        // A fractured read of two blind writes.
+        ("1 w x 1, w y 1; 2 w x 2, w y 2; 3 r x, r y; 1 ok; 2 ok; 3 ok 1 2", Serializable, "G-single"),
     ];
     table(false, &rows);
 }
 
 #[test]
-fn what_cannot_be_judged_is_said() {
+fn malformed_histories_are_rejected() {
     let twice = "1 append x 1; 1 ok; 2 append x 1; 2 ok";
     let text = judged(&history(twice, true), true, StrictSerializable, false).unwrap_err().to_string();
-    assert_eq!(text, "`txn` by process 2: writes 1 to x, which call 1 does, too: values must be unique, or nobody knows whose was read");
+    assert_eq!(text, "`txn` by process 2: writes 1 to key x, as call 1 does; the values written to a key must be unique");
     let nil = RawHistory { calls: history("1 w x 1; 1 ok", false).calls, remarks: vec![] };
     assert!(judged(&nil, true, StrictSerializable, false).unwrap_err().to_string().contains("`[append k v]`"));
 }
 
 #[test]
-fn a_cycle_is_told_in_words() {
+fn a_cycle_is_explained_edge_by_edge() {
     let script = "1 append x 1, append y 1; 2 r x, r y; 1 ok; 2 ok 1 .; 3 r y; 3 ok 1";
     let Found::Anomalies(all) = judged(&history(script, true), true, SnapshotIsolation, false).unwrap() else { panic!() };
     assert_eq!(
         all[0].steps,
         [
-            "call 2 comes before call 1: it did not see 1 in y, which that one appended",
-            "call 1 comes before call 2: it appended 1 to x, which that one saw",
+            "call 2 comes before call 1: it did not observe 1 in key y, which call 1 appended",
+            "call 1 comes before call 2: it appended 1 to key x, which call 2 read",
         ]
     );
     assert_eq!(all[0].calls, [CallId(2), CallId(1)]);
 }
 
-/// What each key holds in one order, done transaction by transaction; `None` where a read saw something else.
-fn replays(txns: &Txns, order: &[usize], lists: bool) -> bool {
-    let mut state: BTreeMap<u32, Vec<Value>> = BTreeMap::new();
-    order.iter().all(|at| {
-        txns.all[*at].steps.iter().all(|step| match step {
-            Step::Write { key, value } => {
-                let held = state.entry(*key).or_default();
-                if !lists {
-                    held.clear();
-                }
-                held.push(value.clone());
-                true
-            }
-            Step::Read { seen: None, .. } => true,
-            Step::Read { key, seen: Some(seen) } => {
-                let held = state.get(key).cloned().unwrap_or_default();
-                match lists {
-                    true => *seen == Value::list(held.clone()) || (held.is_empty() && *seen == Value::Nil),
-                    false => *seen == held.last().cloned().unwrap_or(Value::Nil),
-                }
-            }
-        })
-    })
-}
-
-/// Whether there is an order at all: every one is tried, with and without those of unknown outcome.
-fn some_order(txns: &Txns, lists: bool, realtime: bool) -> bool {
-    fn grow(txns: &Txns, order: &mut Vec<usize>, lists: bool, realtime: bool) -> bool {
-        if !replays(txns, order, lists) {
-            return false;
-        }
-        let left: Vec<usize> = (0..txns.all.len()).filter(|at| !order.contains(at) && !txns.all[*at].aborted).collect();
-        if left.iter().all(|at| !txns.all[*at].certain) {
-            return true;
-        }
-        left.iter().any(|next| {
-            let first = |other: &usize| txns.all[*other].certain && txns.all[*other].returned < txns.all[*next].invoked;
-            if realtime && left.iter().any(first) {
-                return false;
-            }
-            order.push(*next);
-            let found = grow(txns, order, lists, realtime);
-            order.pop();
-            found
-        })
-    }
-    grow(txns, &mut vec![], lists, realtime)
-}
-
-/// A small history of a store that now and then answers wrongly.
-fn drawn(draws: &mut SeededStream, lists: bool) -> String {
-    let mut below = |n: u32| draws.below(n.into()) as u32;
-    let (mut state, mut next): (BTreeMap<u32, Vec<u32>>, _) = (BTreeMap::new(), 0);
-    let mut script: Vec<String> = vec![];
-    let mut open: Vec<(u32, Vec<String>, Vec<String>)> = vec![];
-    let wrong = 3 + below(12);
-    let mut process = 0;
-    while process < 6 || !open.is_empty() {
-        if process < 6 && (open.is_empty() || below(2) == 0) && open.len() < 3 {
-            let (mut asks, mut sees) = (vec![], vec![]);
-            // It takes effect where it begins; what it sees may be of another time.
-            let earlier = state.clone();
-            for _ in 0..1 + below(3) {
-                let key = below(2);
-                let name = ["x", "y"][key as usize];
-                if below(2) == 0 {
-                    next += 1;
-                    let held = state.entry(key).or_default();
-                    if !lists {
-                        held.clear();
-                    }
-                    held.push(next);
-                    asks.push(format!("{} {name} {next}", if lists { "append" } else { "w" }));
-                } else {
-                    let from = if below(wrong) == 0 { &earlier } else { &state };
-                    let mut held = from.get(&key).cloned().unwrap_or_default();
-                    if below(wrong) == 0 {
-                        held.pop();
-                    }
-                    let held: Vec<String> = held.iter().map(u32::to_string).collect();
-                    let empty = if lists { "." } else { "_" };
-                    sees.push(if held.is_empty() {
-                        empty.to_string()
-                    } else if lists {
-                        held.join(".")
-                    } else {
-                        held[held.len() - 1].clone()
-                    });
-                    asks.push(format!("r {name}"));
-                }
-            }
-            process += 1;
-            script.push(format!("{process} {}", asks.join(", ")));
-            open.push((process, asks, sees));
-        } else {
-            let (process, _, sees) = open.remove(below(open.len() as u32) as usize);
-            script.push(match below(8) {
-                0 => format!("{process} info"),
-                1 if below(3) == 0 => format!("{process} fail"),
-                _ => format!("{process} ok {}", sees.join(" ")).trim_end().to_string(),
-            });
-        }
-    }
-    script.join("; ")
+#[test]
+fn an_inferred_version_order_is_explained() {
+    let script = "1 w x 5; 1 ok; 1 w x 6; 1 ok; 1 r x; 1 ok 5";
+    let Found::Anomalies(all) = judged(&history(script, false), false, StrongSessionSerializable, false).unwrap() else { panic!() };
+    assert_eq!(
+        all[0].steps,
+        [
+            "call 3 comes before call 2: it read 5 from key x before call 2 wrote 6",
+            "call 2 comes before call 3: process 1 ran them in this order",
+            "5 precedes 6 in key x: the opposite order leads to a cycle involving calls 1, 2",
+        ]
+    );
+    assert_eq!(all[0].calls, [3, 2, 1].map(CallId));
 }
 
 #[test]
-fn every_order_of_small_histories_agrees() {
-    compare_with_every_order(600);
+fn a_search_that_reaches_its_bound_is_unknown() {
+    let history = history("1 w x 5; 2 w x 6; 1 ok; 2 ok; 3 r x; 3 ok 5", false);
+    let txns = Txns::parse(&history, Workload::RwRegister).unwrap();
+    let verdict = |budget, mut options| check_within(&txns, StrictSerializable, budget, &mut options).unwrap().verdict;
+    assert!(matches!(verdict(Budget { work: 0, choices: 0 }, Options::default()), Found::Unknown(why) if why.contains("bound")));
+    let stopped = Options::with(|_| false, |_| false, |_| {});
+    assert!(matches!(verdict(schedule::budget(&txns), stopped), Found::Unknown(why) if why.contains("stopped")));
+    let order = vec![(None, [2, 1, 3].map(CallId).to_vec())];
+    assert_eq!(verdict(schedule::budget(&txns), Options { order: true, ..Options::default() }), Found::Linearizable(order));
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
-fn full_every_order_of_small_histories_agrees() {
-    compare_with_every_order(6000);
-}
-
-fn compare_with_every_order(histories: usize) {
-    let (mut illegal, mut missed) = ([0, 0], [0, 0]);
-    for n in 0..histories {
-        let lists = n % 2 == 0;
-        let script = drawn(&mut stream(15, &n.to_string()), lists);
-        let history = history(&script, lists);
-        let write: &[&str] = if lists { &["append"] } else { &["w"] };
-        let txns = Txns::of(&history, write, "").unwrap();
-        for isolation in [Serializable, StrictSerializable] {
-            let legal = some_order(&txns, lists, isolation == StrictSerializable);
-            illegal[usize::from(!lists)] += usize::from(!legal);
-            match judged(&history, lists, isolation, lists).unwrap() {
-                Found::Anomalies(all) => assert!(!legal, "{script} {isolation:?}: {all:?}"),
-                Found::Linearizable(orders) if lists => {
-                    assert!(legal, "{script} {isolation:?}");
-                    let order: Vec<usize> = orders[0].1.iter().map(|id| id.0 as usize - 1).collect();
-                    assert!(replays(&txns, &order, true), "{script}: {order:?}");
-                }
-                // Of registers not every order of versions is known.
-                Found::Linearizable(_) => missed[1] += usize::from(!legal),
-                other => panic!("{script}: {other:?}"),
-            }
-        }
-    }
-    eprintln!("illegal {illegal:?}, missed {missed:?}");
-    assert!(illegal[0] > histories / 12 && illegal[1] > histories / 12, "{illegal:?}");
-    assert!(missed[1] * 10 < illegal[1], "{missed:?} of {illegal:?}");
+fn the_replay_rejects_wrong_executions() {
+    use Event::{Commit, Start};
+    let history = history("1 w x 5; 1 ok; 1 w x 6; 1 ok; 2 r x; 2 ok 5", false);
+    let txns = Txns::parse(&history, Workload::RwRegister).unwrap();
+    let serial = |order: &[u32]| order.iter().flat_map(|txn| [Start(*txn), Commit(*txn)]).collect::<Vec<_>>();
+    let replay = |events: &[Event], level: Level| replay::replay(&txns, events, level.rules());
+    assert_eq!(replay(&serial(&[0, 2, 1]), StrongSessionSerializable), Ok(()));
+    assert_eq!(replay(&serial(&[0, 2, 1]), StrictSerializable), Err(1), "real time");
+    assert_eq!(replay(&serial(&[1, 0, 2]), StrongSessionSerializable), Err(1), "process order");
+    assert_eq!(replay(&serial(&[0, 1, 2]), Serializable), Err(2), "a wrong read");
+    assert_eq!(replay(&serial(&[0, 2]), Serializable), Err(1), "a missing transaction");
+    let overlapping = [Start(0), Commit(0), Start(2), Start(1), Commit(1), Commit(2)];
+    assert_eq!((replay(&overlapping, SnapshotIsolation), replay(&overlapping, Serializable)), (Ok(()), Err(2)));
+    assert_eq!(replay(&[Start(0), Start(1), Commit(1), Commit(0), Start(2), Commit(2)], SnapshotIsolation), Err(0), "a write conflict");
 }

@@ -296,16 +296,16 @@ fn a_check_by_a_model_says_what_it_found() {
     let check = by_model(&judged, true, Some(&history));
     let text = of("text", &check);
     assert!(text.starts_with("INVALID  h.edn as register: 2 calls, 1 key\n1.5 ms to read, 2.5 ms to check (CPU)\n"), "{text}");
-    assert!(text.contains("No order is left when call 2, `read: 2` by 1, returns.") && text.contains("├─────┤\n"), "{text}");
+    assert!(text.contains("Call 2, `read: 2` by 1, cannot be linearized.") && text.contains("├─────┤\n"), "{text}");
     let json: serde_json::Value = serde_json::from_str(&of("json", &check)).unwrap();
     assert_eq!((&json["counterexample"]["call"], &json["peak_mb"], &json["calls"]), (&2.into(), &12.0.into(), &2.into()));
-    assert!(of("github", &check).starts_with("::error file=h.edn,title=register/no-order::no order is left when call 2 returns"));
+    assert!(of("github", &check).starts_with("::error file=h.edn,title=register/no-order::call 2 cannot be linearized"));
     // What was found of a history without an end is no verdict.
     let judged = squall_linear::Judged { verdict: Found::Linearizable(vec![]), ..judged };
     let check = by_model(&judged, false, None);
     assert_eq!(check.judgement(), Judgement::Unknown);
-    assert!(of("text", &check).contains("(CPU); the history does not come to its end\n"));
-    assert!(of("github", &check).starts_with("::warning file=h.edn,title=register/unknown::the history does not come to its end"));
+    assert!(of("text", &check).contains("(CPU); the history is truncated\n"));
+    assert!(of("github", &check).starts_with("::warning file=h.edn,title=register/unknown::the history is truncated"));
 }
 
 #[test]

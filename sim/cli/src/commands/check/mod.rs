@@ -1,7 +1,8 @@
-//! `squall check`: judges a history that somebody recorded, ours or another tool's.
+//! `squall check`: checks a history recorded by Squall or by another tool.
 
 mod deprecated;
 mod limits;
+mod options;
 mod render;
 mod source;
 mod values;
@@ -19,14 +20,16 @@ use source::{Source, calls_of, is_ours, read};
 use squall_history::{History, View};
 use squall_judge::{Verdict, check_each};
 use squall_linear::{
-    Found, Initial, Isolation, Judged, MODELS, Options, Progress, RawHistory, Reads, Remark,
+    Bank, Found, Initial, Judged, MODELS, Options, Progress, RawHistory, Reads, Remark,
     formats::{self, Format as HistoryFormat},
+    txn::{self, Level, Workload},
 };
 use squall_report::{ByModel, CheckReport, Format, JudgedBy, Kind};
 use squall_run::{AtOnce, OwnModel, Pack, StreamingVerdict};
 use std::{
     cell::Cell,
     fs::File,
+    io::{BufRead, BufReader},
     path::PathBuf,
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering},
     time::Duration,
@@ -37,46 +40,49 @@ use values::{EXPLAIN, Explain, duration, explained_by, explaining, initial, isol
 pub(crate) struct Args {
     /// The history: ours (JSON lines), porcupine's or Jepsen's logs, EDN, or opaque JSON lines
     file: PathBuf,
-    /// Whose history it is, of ours; without it, the first system's that knows its operations
+    /// The system that recorded a Squall history [default: the first one that can parse its operations]
     #[arg(long, value_name = "NAME")]
     system: Option<String>,
-    /// What it is to be linearizable as (`squall list models`); without it every checker judges a history of ours
+    /// The model to check against (`squall list models`); without it, every checker runs on a Squall history
     #[arg(long, value_name = "NAME")]
     model: Option<String>,
-    /// What to print (`squall list formats`)
+    /// The output format (`squall list formats`)
     #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Check))]
     format: &'static Format,
-    /// Short for --format json: one object
+    /// Short for --format json
     #[arg(long, conflicts_with = "format")]
     json: bool,
-    /// Print an order of the calls that explains every answer, where there is one
+    /// For a valid history, print an order of the calls that explains every response
     #[arg(long, requires = "model")]
     witness: bool,
-    /// Stop when the process has taken this much CPU time, reading and explaining included: `10s`, `500ms`
+    /// Stop after this much CPU time, including parsing and explanation: `10s`, `500ms`
     #[arg(long, value_name = "TIME", value_parser = duration)]
     time_limit: Option<Duration>,
-    /// Stop when the process holds this much memory: `256MB`, `2GB`
+    /// Stop when the process uses this much memory: `256MB`, `2GB`
     #[arg(long, value_name = "SIZE", value_parser = size)]
     memory_limit: Option<u64>,
     /// Values of an EDN history are `[key value]`, as of jepsen.independent
     #[arg(long)]
     independent: bool,
-    /// A read of nil saw that nothing is there. (In EDN it says that nobody knows what there was, as in Knossos' models.)
+    /// Treat a read of nil as a read of an empty value; by default in EDN it means an unknown value, as in Knossos
     #[arg(long)]
     nil_is_seen: bool,
-    /// What the object holds at first: a value (`0`), values by key (`x=0,y=0`), or `unknown`, for a part of a history
+    /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of a history
     #[arg(long, value_name = "VALUE", requires = "model", value_parser = initial)]
     initial: Option<Initial>,
-    /// How far transactions are to be kept apart (models list-append and rw-register): `read-uncommitted`, `read-committed`,
-    /// `snapshot-isolation`, `serializable`, `strong-session-serializable` (of single reads and
-    /// writes: sequential consistency), `strict-serializable` (the default)
+    /// The isolation level for list-append and rw-register: `read-uncommitted`, `read-committed`, `repeatable-read`,
+    /// `snapshot-isolation`, `strong-session-snapshot-isolation`, `serializable`, `strong-session-serializable` or
+    /// `strict-serializable` (the default)
     #[arg(long, value_name = "LEVEL", requires = "model", value_parser = isolation)]
-    isolation: Option<Isolation>,
-    /// How much CPU time may go into a small counterexample, once the verdict is out: `0`, `10s`, or `full`, for as long as it takes
-    /// [default: until 2s are used in all, and at least 500ms]
+    isolation: Option<Level>,
+    /// Let the model bank accept negative balances, like Jepsen's `:negative-balances? true`
+    #[arg(long, requires = "model")]
+    allow_negative_balances: bool,
+    /// CPU time for minimizing the counterexample after the verdict: `0`, `10s`, or `full` for no limit
+    /// [default: until 2s have been used in total, and at least 500ms]
     #[arg(long, value_name = "TIME", requires = "model", value_parser = explaining)]
     explain: Option<Explain>,
-    /// Print the history itself, for other tools, and do not judge it
+    /// Print the history for other tools instead of checking it
     #[arg(long, value_name = "FORMAT", value_parser = EXPORTS)]
     #[arg(conflicts_with_all = ["model", "format", "json", "nil_is_seen", "time_limit", "memory_limit"])]
     export: Option<String>,
@@ -127,11 +133,11 @@ impl std::fmt::Display for SoFar {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             SoFar::Reading => f.write_str("reading the history")?,
-            SoFar::Judging { found: Some(_), .. } => f.write_str("looking for a small counterexample")?,
-            SoFar::Judging { events, .. } => write!(f, "judging: {events} events of the key at hand are decided")?,
-            SoFar::Checkers(verdicts) => write!(f, "{} checkers have judged", verdicts.len())?,
+            SoFar::Judging { found: Some(_), .. } => f.write_str("minimizing the counterexample")?,
+            SoFar::Judging { events, .. } => write!(f, "checking: {events} events of the current key done")?,
+            SoFar::Checkers(verdicts) => write!(f, "{} checkers finished", verdicts.len())?,
         }
-        write!(f, ", {:.0} CPU-seconds, {:.0} MB (Ctrl-C tells what is known)", cpu().as_secs_f64(), rss_mb())
+        write!(f, ", {:.0} CPU-seconds, {:.0} MB (Ctrl-C prints the results so far)", cpu().as_secs_f64(), rss_mb())
     }
 }
 
@@ -143,46 +149,9 @@ fn lock(so_far: &Shared) -> MutexGuard<'_, SoFar> {
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let args = &deprecated::upgraded(args)?;
-    // Models that only histories of one system have.
-    let own = || systems.all().iter().filter_map(|pack| pack.model());
-    if let Some(model) = &args.model
-        && !own().any(|own| own.name == model)
-        && !MODELS.iter().any(|m| m.name == model)
-    {
-        let names: Vec<&str> = MODELS.iter().map(|m| m.name).chain(own().map(|own| own.name)).collect();
-        return Err(Failure::Usage(format!("there is no model `{model}`; there are {}", names.join(", "))));
-    }
-    if let Some(named) = MODELS.iter().find(|m| Some(m.name) == args.model.as_deref()).filter(|m| args.initial.is_some() && !m.initial) {
-        let which: Vec<&str> = MODELS.iter().filter(|m| m.initial).map(|m| m.name).collect();
-        let text = format!("--initial: the model {} is empty at first; it is for {}", named.name, which.join(", "));
-        return Err(Failure::Usage(text));
-    }
-    let own = own().find(|own| Some(own.name) == args.model.as_deref());
-    if let Some(own) = own.filter(|_| args.initial.is_some()) {
-        return Err(Failure::Usage(format!("--initial: the model {} begins with nothing", own.name)));
-    }
-    if args.initial == Some(Initial::Unknown) && !matches!(args.model.as_deref(), Some("register" | "cas-register")) {
-        return Err(Failure::Usage("--initial unknown: it is for the models register and cas-register".into()));
-    }
-    // Nothing is accepted and then ignored.
-    let judges_transactions = matches!(args.model.as_deref(), Some("list-append" | "rw-register"));
-    if args.isolation.is_some() && !judges_transactions {
-        return Err(Failure::Usage("--isolation: it is for the models list-append and rw-register".into()));
-    }
-    if judges_transactions && (args.nil_is_seen || args.explain.is_some()) {
-        let why = "of transactions nil is the absent key, and the cycle is the explanation";
-        return Err(Failure::Usage(format!("--nil-is-seen and --explain: {why}")));
-    }
-    if args.witness && args.model.as_deref() == Some("rw-register") {
-        return Err(Failure::Usage("--witness: an order of rw-register is not known; what is told is what cannot be in any".into()));
-    }
-    if is_ours(&args.file)? && (args.independent || args.nil_is_seen) {
-        let why = "they are for EDN; this is a history of ours, which says both by itself";
-        return Err(Failure::Usage(format!("--independent and --nil-is-seen: {why}")));
-    }
-    if args.memory_limit.is_some() && rss_mb() == 0.0 {
-        return Err(Failure::Usage("--memory-limit: this system does not tell how much memory a process holds".into()));
-    }
+    options::validate(args, systems)?;
+    // A model that only the histories of one system have.
+    let own = systems.all().iter().filter_map(|pack| pack.model()).find(|own| Some(own.name) == args.model.as_deref());
     let so_far: Shared = Arc::new(Mutex::new(SoFar::Reading));
     let (last, of) = (Arc::clone(&so_far), args.clone());
     let limits = Limits { time: args.time_limit, memory: args.memory_limit };
@@ -197,6 +166,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         && !args.witness
         && args.export.is_none()
         && is_ours(&args.file)?
+        && has_success(args)?
         && let Some(exit) = in_one_go(args, at_once, &guard, &so_far)?
     {
         return Ok(exit);
@@ -216,7 +186,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         (Source::Other(format, _), None, _) => {
             guard.claim_output();
             return Err(Failure::Usage(format!(
-                "{}: --model says what this {} is to be linearizable as: `squall list models`",
+                "{}: checking this {} history requires --model; see `squall list models`",
                 args.file.display(),
                 format.name()
             )));
@@ -228,7 +198,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             let positions = own.is_some() && view.ops().iter().all(|op| op.output().is_none() || op.position.is_some());
             *lock(&so_far) = SoFar::Judging { format: "squall", read: took, positions, events: 0, found: None, whole };
             let (judged, calls) = if let Some(OwnModel { judge: decide, .. }) = own {
-                let judged = judge(args, (Reads::NilIsSeen, &[]), &guard, &so_far, |options| Ok(decide(&view, options)))?;
+                let mut judged = judge(args, (Reads::NilIsSeen, &[]), &guard, &so_far, |options| Ok(decide(&view, options)))?;
+                if matches!(judged.verdict, Found::Linearizable(_)) && view.ops().iter().all(|op| op.output().is_none()) {
+                    judged.verdict = Found::nothing_succeeded();
+                }
                 // What its calls are is wanted only where some are told of.
                 let tells = match &judged.verdict {
                     Found::Not(_) | Found::Anomalies(_) => true,
@@ -258,7 +231,13 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-/// A history of ours, judged while it is read. `None`: somebody else is to judge.
+/// Whether a Squall history has a successful operation. Reads only as far as the first one.
+fn has_success(args: &Args) -> Result<bool, Failure> {
+    let file = File::open(&args.file).map_err(Failure::io(&args.file))?;
+    Ok(BufReader::new(file).lines().map_while(Result::ok).any(|line| line.contains("{\"ok\":")))
+}
+
+/// Checks a Squall history while reading it. Returns `None` if it needs the general checker.
 fn in_one_go(args: &Args, at_once: AtOnce, guard: &Guard, so_far: &Shared) -> Result<Option<Exit>, Failure> {
     let file = File::open(&args.file).map_err(Failure::io(&args.file))?;
     let mut read = Duration::ZERO;
@@ -271,7 +250,7 @@ fn in_one_go(args: &Args, at_once: AtOnce, guard: &Guard, so_far: &Shared) -> Re
     let (calls, verdict, ended) = match decided {
         StreamingVerdict::Valid { ops, ended } => (ops, Found::Linearizable(vec![]), ended),
         StreamingVerdict::Stopped { ops, at } => {
-            (ops, Found::Unknown(format!("it was stopped at position {at}: every answer before that has an order")), true)
+            (ops, Found::Unknown(format!("stopped at position {at}; the history is linearizable up to there")), true)
         }
         StreamingVerdict::Undecided => {
             *lock(so_far) = SoFar::Reading;
@@ -317,7 +296,6 @@ fn judge(
         reads,
         initial: args.initial.clone().unwrap_or_default(),
         order: args.witness,
-        isolation: args.isolation.unwrap_or_default(),
         explain: explain.effort,
         ..Options::with(watchdog, may_explain, known)
     };
@@ -329,28 +307,35 @@ fn judge(
 fn by_model(args: &Args, model: &str, history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Failure> {
     let named = MODELS.iter().find(|m| m.name == model).ok_or_else(|| {
         Failure::Usage(format!(
-            "{}: the model {model} is for histories of its own system; register and append-kv are for others",
+            "{}: the model {model} applies only to histories of its own system; try register or append-kv",
             args.file.display()
         ))
     })?;
-    (named.judge)(history, options).map_err(|e| Failure::Usage(format!("{}: model {model}: {e}", args.file.display())))
+    let judged = match Workload::from_name(model) {
+        Some(workload) => txn::check(history, workload, args.isolation.unwrap_or_default(), options),
+        None if args.allow_negative_balances => Bank::check_allowing_negative_balances(history, options),
+        None => (named.judge)(history, options),
+    };
+    judged.map_err(|e| Failure::Usage(format!("{}: model {model}: {e}", args.file.display())))
 }
 
-/// Where a limit has ended it: what is decided by then.
+/// Reports the results so far when a limit or an interrupt stops the check.
 fn report_limit(args: &Args, so_far: &SoFar) -> Result<Exit, Failure> {
     let limits = [
         args.time_limit.map(|limit| format!("--time-limit {}ms", limit.as_millis())),
         args.memory_limit.map(|limit| format!("--memory-limit {}MB", limit >> 20)),
     ];
     let stopped = match interrupted().load(Ordering::Relaxed) {
-        true => "it was interrupted".to_string(),
-        false => format!("{} ended it", limits.into_iter().flatten().collect::<Vec<_>>().join(" or ")),
+        true => "interrupted".to_string(),
+        false => format!("stopped by {}", limits.into_iter().flatten().collect::<Vec<_>>().join(" or ")),
     };
     let unknown = |why: String| Judged { calls: 0, keys: 0, verdict: Found::Unknown(why), remarks: vec![] };
     match so_far {
-        SoFar::Checkers(verdicts) => tell(args, &args.checked(verdicts, Some(&format!("{stopped}: the others have not judged")))),
+        SoFar::Checkers(verdicts) => {
+            tell(args, &args.checked(verdicts, Some(&format!("{stopped} before the remaining checkers finished"))))
+        }
         SoFar::Reading => {
-            let why = format!("{stopped} while it was read: nothing is decided");
+            let why = format!("{stopped} while reading the history; nothing was checked");
             match args.model {
                 None => tell(args, &args.checked(&[], Some(&why))),
                 Some(_) => tell(args, &args.found(by_number(args, "", &unknown(why), (cpu(), true)))),
@@ -359,9 +344,9 @@ fn report_limit(args: &Args, so_far: &SoFar) -> Result<Exit, Failure> {
         SoFar::Judging { format, read, positions, events, found, whole } => {
             let judged = found.clone().unwrap_or_else(|| {
                 unknown(match events {
-                    0 => format!("{stopped} before the first answer was decided"),
-                    _ if *positions => format!("{stopped} at position {events}: every answer before that has an order"),
-                    _ => format!("{stopped} when {events} events of the key at hand were decided"),
+                    0 => format!("{stopped} before any result was known"),
+                    _ if *positions => format!("{stopped} at position {events}; the history is linearizable up to there"),
+                    _ => format!("{stopped} after checking {events} events of the current key"),
                 })
             });
             tell(args, &args.found(by_number(args, format, &judged, (*read, *whole))))
@@ -369,7 +354,7 @@ fn report_limit(args: &Args, so_far: &SoFar) -> Result<Exit, Failure> {
     }
 }
 
-/// Every checker that applies judges a history of ours.
+/// Runs every applicable checker on a Squall history.
 fn every_checker(args: &Args, history: &History, pack: &dyn Pack, guard: &Guard, so_far: &Shared) -> Result<Exit, Failure> {
     *lock(so_far) = SoFar::Checkers(vec![]);
     for (name, judge) in check_each(&View::new(history), &[], pack.checkers()) {

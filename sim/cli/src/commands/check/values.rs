@@ -1,7 +1,7 @@
 //! The values of the options of `squall check`.
 
 use squall_input::units::{self, UnitError};
-use squall_linear::{Effort, Initial, Isolation, formats};
+use squall_linear::{Effort, Initial, formats, txn::Level};
 use std::time::Duration;
 
 pub(super) fn duration(text: &str) -> Result<Duration, UnitError> {
@@ -45,9 +45,9 @@ pub(super) fn initial(text: &str) -> Result<Initial, String> {
     formats::initial(text).map_err(|e| format!("{e}: expected a value such as `0`, values by key such as `x=0,y=0`, or `unknown`"))
 }
 
-pub(super) fn isolation(text: &str) -> Result<Isolation, String> {
-    let names: Vec<&str> = Isolation::ALL.iter().map(|(_, name)| *name).collect();
-    Isolation::from_name(text).ok_or_else(|| format!("there is no isolation `{text}`; there are {}", names.join(", ")))
+pub(super) fn isolation(text: &str) -> Result<Level, String> {
+    let names: Vec<&str> = Level::ALL.iter().map(|(_, name)| *name).collect();
+    Level::from_name(text).ok_or_else(|| format!("unknown isolation level `{text}`; expected one of {}", names.join(", ")))
 }
 
 pub(super) fn size(text: &str) -> Result<u64, UnitError> {

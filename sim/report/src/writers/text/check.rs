@@ -1,4 +1,4 @@
-//! The check of a history, for people: the verdict at once, and then what explains it.
+//! The text output of `squall check`: the verdict line, then the explanation.
 
 use crate::{
     ByModel, CheckReport, JudgedBy,
@@ -50,15 +50,12 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
     let cut = if by.whole { String::new() } else { format!("; {CUT_OFF}") };
     say!(out, "{read:.1} ms to read, {check:.1} ms to check (CPU){cut}");
     match (&judged.verdict, by.history) {
-        (Found::Linearizable(_), _) if by.witness && judged.calls == 0 => {
-            say!(out, "\nNo call may have happened: there is nothing to put in order.");
-        }
-        (Found::Linearizable(orders), _) if by.witness && orders.is_empty() => say!(out, "\nNo time was left for its order."),
+        (Found::Linearizable(orders), _) if by.witness && orders.is_empty() => say!(out, "\nThe order was not computed within the limits."),
         (Found::Linearizable(orders), Some(history)) if by.witness => {
             for (key, order) in orders {
                 if order.is_empty() {
                     let of = key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
-                    say!(out, "\nNo call{of} needs to have happened: none of them came back.");
+                    say!(out, "\nThe order{of} is empty: no call is known to have taken effect.");
                     continue;
                 }
                 say!(out, "\n{}", key.as_ref().map_or("in this order:".to_string(), |key| format!("key {key}, in this order:")));
@@ -99,7 +96,7 @@ fn said(call: &RawCall) -> String {
     let input = if call.input == Value::Nil { String::new() } else { format!(" {}", call.input) };
     let output = match &call.end {
         RawEnd::Ok(Some(output)) => format!(": {output}"),
-        RawEnd::Failed(_) => ": refused".into(),
+        RawEnd::Failed(_) => ": failed".into(),
         RawEnd::Ok(None) => String::new(),
         RawEnd::Unknown => " (outcome unknown)".into(),
     };
@@ -122,10 +119,10 @@ fn counterexample(out: &mut String, why: &Counterexample, history: Option<&RawHi
     let what = call.map_or(String::new(), |call| format!(", `{}` by {},", said(call), call.process));
     let of = why.key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
     let by: Vec<String> = why.looked_at.iter().map(ToString::to_string).collect();
-    let by = if by.is_empty() { String::new() } else { format!(", by what is said of {} alone,", by.join(" and ")) };
-    say!(out, "\nNo order{of} is left{by} when call {}{what} returns.", why.call.0);
+    let by = if by.is_empty() { String::new() } else { format!(", even considering only {}", by.join(" and ")) };
+    say!(out, "\nCall {}{of}{what} cannot be linearized{by}.", why.call.0);
     if !why.states.is_empty() {
-        say!(out, "It could hold then: {}", flat(&why.states.join(", ")));
+        say!(out, "Possible states before its response: {}", flat(&why.states.join(", ")));
     }
     if why.states_in_all > why.states.len() {
         say!(out, "and {} more states", why.states_in_all - why.states.len());
@@ -134,14 +131,14 @@ fn counterexample(out: &mut String, why: &Counterexample, history: Option<&RawHi
         say!(out, "  {}", flat(line));
     }
     if let Some(history) = history.filter(|_| !why.minimal.is_empty()) {
-        let whatever = if why.relaxed > 0 { format!(", whatever became of {} others", why.relaxed) } else { String::new() };
-        let more = if why.one_minimal { "" } else { " (perhaps not all of them are needed: looking for less was ended)" };
+        let whatever = if why.relaxed > 0 { format!(", whatever the outcome of {} others", why.relaxed) } else { String::new() };
+        let more = if why.one_minimal { "" } else { " (minimization stopped early, so some may be unnecessary)" };
         let about: Vec<String> = why.about.iter().map(ToString::to_string).collect();
-        let about = if about.is_empty() { String::new() } else { format!(", as far as they are about {}", about.join(", ")) };
-        let from = if why.from.is_empty() { String::new() } else { format!(", from {}", why.from.join(" or ")) };
+        let about = if about.is_empty() { String::new() } else { format!(", considering only {}", about.join(", ")) };
+        let from = if why.from.is_empty() { String::new() } else { format!(", starting from {}", why.from.join(" or ")) };
         match why.minimal.len() {
-            1 => say!(out, "\nThis call alone has no order{about}{from}{whatever}:\n"),
-            n => say!(out, "\nThese {n} calls alone have no order{about}{from}{whatever}{more}:\n"),
+            1 => say!(out, "\nThis call alone is a counterexample{about}{from}{whatever}:\n"),
+            n => say!(out, "\nThese {n} calls are a counterexample{about}{from}{whatever}{more}:\n"),
         }
         out.push_str(&lanes(history, &why.minimal, said));
     }

@@ -1,0 +1,262 @@
+//! Searches for the part of the version order that reads do not reveal.
+//!
+//! The versions of a key form chains, and two chains of one key must not overlap: one of them, with all its readers, precedes the other.
+//! Choosing these orders without creating a cycle is NP-complete (Papadimitriou 1979). The solver starts from a topological order that
+//! follows completion times, and decides only the pairs that overlap in it. A choice whose alternative would close a cycle is an
+//! inference; the others are guesses. A conflict retracts the latest guess that caused it and keeps all unrelated choices (dynamic
+//! backtracking, Ginsberg 1993). A conflict that depends on no guess proves that no order exists.
+
+use super::{dag::Dag, parse::NONE};
+use crate::decision::{Progress, Watchdog};
+use squall_collections::TinySort;
+
+/// How many nodes a proof keeps for the explanation.
+const EVIDENCE_MAX: usize = 24;
+
+/// The watchdog is polled after this much work.
+const POLL_INTERVAL: u64 = 1 << 16;
+
+/// A chain of versions, as nodes of the graph.
+#[derive(Clone, Copy)]
+pub(super) struct Chain {
+    pub(super) key: u32,
+    /// The first version.
+    pub(super) head: u32,
+    /// The start and the commit of the first writer. They are the same node at the serializable levels.
+    pub(super) start: u32,
+    pub(super) commit: u32,
+    /// The commit of the last writer.
+    pub(super) last: u32,
+    /// A hub that follows every reader of the last version. Equal to `last` if there is no reader.
+    pub(super) readers: u32,
+}
+
+/// Bounds of a search. They do not depend on time, so verdicts are reproducible.
+#[derive(Clone, Copy)]
+pub(super) struct Budget {
+    pub(super) work: u64,
+    pub(super) choices: usize,
+}
+
+/// An order of two chains whose opposite is impossible.
+pub(super) struct Inference {
+    /// The first versions of the two chains.
+    pub(super) before: u32,
+    pub(super) after: u32,
+    /// Nodes that rule out the opposite order.
+    pub(super) evidence: Vec<u32>,
+}
+
+/// Why no order was found.
+pub(super) enum Failure {
+    /// These nodes form a cycle, given these inferences.
+    Cycle { nodes: Vec<u32>, inferences: Vec<Inference> },
+    /// The budget is used up.
+    Exhausted,
+    /// The watchdog stopped the search.
+    Stopped,
+}
+
+/// Why an order of two chains is impossible.
+#[derive(Clone, Default)]
+struct Proof {
+    /// The guesses that it depends on, ascending.
+    guesses: Vec<u32>,
+    evidence: Vec<u32>,
+}
+
+impl Proof {
+    fn merge(&mut self, other: &Proof) {
+        self.guesses.extend(&other.guesses);
+        self.guesses.tiny_sort();
+        self.guesses.dedup();
+        other.evidence.iter().for_each(|node| self.mention(*node));
+    }
+
+    fn mention(&mut self, node: u32) {
+        if self.evidence.len() < EVIDENCE_MAX && !self.evidence.contains(&node) {
+            self.evidence.push(node);
+        }
+    }
+}
+
+/// The cycle that an order of two chains would close.
+struct Conflict {
+    proof: Proof,
+    path: Vec<(u32, u32)>,
+    /// Whether the order of the writers alone closes it.
+    between_writers: bool,
+}
+
+/// An order of two chains. Its index labels its edges.
+struct Choice {
+    pair: (u32, u32),
+    /// The refutation of the opposite order, or `None` for a guess.
+    proof: Option<Box<Proof>>,
+    /// The inferences that depend on this guess.
+    dependents: Vec<u32>,
+}
+
+struct Solver<'s> {
+    dag: &'s mut Dag,
+    chains: &'s [Chain],
+    /// Nodes from this one on are hubs.
+    first_hub: u32,
+    choices: Vec<Choice>,
+    budget: Budget,
+    watchdog: Watchdog<'s>,
+    next_poll: u64,
+}
+
+/// Reorders `dag` until no two chains of a key overlap. `chains` must be sorted by key.
+pub(super) fn solve<'s>(
+    dag: &'s mut Dag,
+    chains: &'s [Chain],
+    first_hub: u32,
+    budget: Budget,
+    watchdog: Watchdog<'s>,
+) -> Result<(), Failure> {
+    let mut solver = Solver { dag, chains, first_hub, choices: vec![], budget, watchdog, next_poll: 0 };
+    let mut sorted: Vec<u32> = (0..chains.len() as u32).collect();
+    // Separating two chains moves transactions, which can make chains of other keys overlap.
+    loop {
+        let before = solver.choices.len();
+        for of_key in sorted.chunk_by_mut(|a, b| chains[*a as usize].key == chains[*b as usize].key) {
+            solver.separate_all(of_key)?;
+        }
+        if solver.choices.len() == before {
+            return Ok(());
+        }
+    }
+}
+
+impl Solver<'_> {
+    /// The edges that put one chain before another: from its last writer, and from its last readers.
+    fn edges(&self, (before, after): (u32, u32)) -> [(u32, u32); 2] {
+        let (before, after) = (&self.chains[before as usize], &self.chains[after as usize]);
+        [(before.last, after.start), (before.readers, after.commit)]
+    }
+
+    fn holds(&self, pair: (u32, u32)) -> bool {
+        self.edges(pair).iter().all(|(from, to)| self.dag.position[*from as usize] < self.dag.position[*to as usize])
+    }
+
+    /// Twice the middle of the positions that a chain spans. Ordering two chains by it moves nodes the least.
+    fn middle(&self, chain: u32) -> u64 {
+        let (chain, position) = (&self.chains[chain as usize], |node: u32| u64::from(self.dag.position[node as usize]));
+        position(chain.commit) + position(chain.last).max(position(chain.readers))
+    }
+
+    fn poll(&mut self) -> Result<(), Failure> {
+        self.dag.work += 1;
+        if self.dag.work > self.budget.work || self.choices.len() > self.budget.choices {
+            return Err(Failure::Exhausted);
+        }
+        if self.dag.work >= self.next_poll {
+            self.next_poll = self.dag.work + POLL_INTERVAL;
+            if !(self.watchdog)(Progress { visits: self.dag.work, bytes: self.choices.len() * size_of::<Choice>(), events: 0 }) {
+                return Err(Failure::Stopped);
+            }
+        }
+        Ok(())
+    }
+
+    /// Insertion-sorts the chains of one key, separating neighbours that overlap.
+    fn separate_all(&mut self, chains: &mut [u32]) -> Result<(), Failure> {
+        chains.tiny_sort_by_key(|chain| self.middle(*chain));
+        let mut at = 1;
+        while at < chains.len() {
+            self.poll()?;
+            let (a, b) = (chains[at - 1], chains[at]);
+            if self.holds((a, b)) {
+                at += 1;
+            } else if self.holds((b, a)) {
+                chains.swap(at - 1, at);
+                at = (at - 1).max(1);
+            } else {
+                self.separate(if self.middle(a) <= self.middle(b) { (a, b) } else { (b, a) })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Orders two chains, preferably as given. If neither order is possible, reverses an earlier guess instead.
+    fn separate(&mut self, preferred: (u32, u32)) -> Result<(), Failure> {
+        let Err(first) = self.choose(preferred, None) else { return Ok(()) };
+        let (mut pair, mut proof) = ((preferred.1, preferred.0), first.proof.clone());
+        let mut first = Some(first);
+        loop {
+            self.poll()?;
+            let Err(conflict) = self.choose(pair, Some(&proof)) else { return Ok(()) };
+            let first = first.take();
+            if proof.guesses.is_empty() && conflict.proof.guesses.is_empty() {
+                return Err(match first {
+                    // A stale read is easier to understand than the write cycle that would avoid it.
+                    Some(first) if conflict.between_writers && !first.between_writers => self.refutation(preferred, conflict.proof, &first),
+                    _ => self.refutation(pair, proof, &conflict),
+                });
+            }
+            proof.merge(&conflict.proof);
+            let guess = proof.guesses.pop().expect("one of the proofs depends on a guess");
+            let (before, after) = self.choices[guess as usize].pair;
+            for choice in std::mem::take(&mut self.choices[guess as usize].dependents).into_iter().chain([guess]) {
+                self.retract(choice);
+            }
+            pair = (after, before);
+        }
+    }
+
+    /// Adds the edges of an order, as an inference if `proof` refutes its opposite.
+    fn choose(&mut self, pair: (u32, u32), proof: Option<&Proof>) -> Result<(), Conflict> {
+        let label = self.choices.len() as u32;
+        let [writers, readers] = self.edges(pair);
+        self.dag.insert(writers.0, writers.1, label).map_err(|path| self.conflict(path, true))?;
+        if readers.0 != writers.0
+            && let Err(path) = self.dag.insert(readers.0, readers.1, label)
+        {
+            self.dag.remove(writers.0, label);
+            return Err(self.conflict(path, false));
+        }
+        for guess in proof.iter().flat_map(|proof| &proof.guesses) {
+            self.choices[*guess as usize].dependents.push(label);
+            // This also bounds the memory that proofs take.
+            self.dag.work += 16;
+        }
+        self.choices.push(Choice { pair, proof: proof.cloned().map(Box::new), dependents: vec![] });
+        Ok(())
+    }
+
+    fn retract(&mut self, choice: u32) {
+        self.choices[choice as usize].proof = None;
+        for (from, _) in self.edges(self.choices[choice as usize].pair) {
+            self.dag.remove(from, choice);
+        }
+    }
+
+    fn conflict(&mut self, path: Vec<(u32, u32)>, between_writers: bool) -> Conflict {
+        let mut proof = Proof::default();
+        path.iter().filter(|(node, _)| *node < self.first_hub).for_each(|(node, _)| proof.mention(*node));
+        for &(_, label) in path.iter().filter(|(_, label)| *label != NONE) {
+            match &self.choices[label as usize].proof {
+                Some(inferred) => proof.merge(inferred),
+                None => proof.merge(&Proof { guesses: vec![label], evidence: vec![] }),
+            }
+            self.dag.work += proof.guesses.len() as u64;
+        }
+        Conflict { proof, path, between_writers }
+    }
+
+    /// Describes the cycle that `pair` closes although `proof` refutes its opposite.
+    fn refutation(&self, pair: (u32, u32), proof: Proof, conflict: &Conflict) -> Failure {
+        let inference = |(before, after): (u32, u32), evidence| Inference {
+            before: self.chains[before as usize].head,
+            after: self.chains[after as usize].head,
+            evidence,
+        };
+        let mut inferences = vec![inference(pair, proof.evidence)];
+        for choice in conflict.path.iter().filter_map(|(_, label)| self.choices.get(*label as usize)) {
+            inferences.push(inference(choice.pair, choice.proof.as_ref().expect("the path has no guess").evidence.clone()));
+        }
+        Failure::Cycle { nodes: conflict.path.iter().map(|(node, _)| *node).collect(), inferences }
+    }
+}

@@ -1,0 +1,91 @@
+//! The result of checking a whole history.
+
+use crate::{
+    call::CallId,
+    explain::Counterexample,
+    isolation::Anomaly,
+    raw::{RawEnd, RawHistory, Remark, Value},
+};
+
+/// The result of a check.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Judged {
+    /// The number of calls that may have taken effect.
+    pub calls: usize,
+    /// The number of keys; 1 if the history has none.
+    pub keys: usize,
+    /// The verdict.
+    pub verdict: Found,
+    /// Notes on what was skipped or not checked.
+    pub remarks: Vec<Remark>,
+}
+
+impl Judged {
+    /// Renames the calls in the verdict, keeping only the first occurrence of each new name.
+    pub(crate) fn named(mut self, name: impl Fn(CallId) -> CallId) -> Judged {
+        let all = |ids: &mut Vec<CallId>| {
+            ids.iter_mut().for_each(|id| *id = name(*id));
+            let mut seen = std::collections::BTreeSet::new();
+            ids.retain(|id| seen.insert(*id));
+        };
+        match &mut self.verdict {
+            Found::Linearizable(orders) => orders.iter_mut().for_each(|(_, order)| all(order)),
+            Found::Not(why) => {
+                why.call = name(why.call);
+                all(&mut why.open);
+                all(&mut why.minimal);
+            }
+            Found::Anomalies(_) | Found::Unknown(_) => {}
+        }
+        self
+    }
+}
+
+/// The verdict on a history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Found {
+    /// The history is valid. Holds an order of each key's calls, if one was requested.
+    Linearizable(Vec<(Option<Value>, Vec<CallId>)>),
+    /// The transactions show anomalies that the isolation level forbids.
+    Anomalies(Vec<Anomaly>),
+    /// The calls of one key are not linearizable.
+    Not(Box<Counterexample>),
+    /// The check reached a limit or had nothing to check. Holds the reason.
+    Unknown(String),
+}
+
+impl Found {
+    /// The verdict on a history in which no call succeeded. Every system allows such a history, so it is not evidence of correctness.
+    pub fn nothing_succeeded() -> Found {
+        Found::Unknown("no call succeeded, so there is nothing to check".to_string())
+    }
+}
+
+/// Replaces a valid verdict by an unknown one if no call succeeded.
+pub(crate) fn require_success(history: &RawHistory, mut judged: Judged) -> Judged {
+    if matches!(judged.verdict, Found::Linearizable(_)) && !history.calls.iter().any(|call| matches!(call.end, RawEnd::Ok(_))) {
+        judged.verdict = Found::nothing_succeeded();
+    }
+    judged
+}
+
+/// The verdict on a file that was checked while it was read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StreamingVerdict {
+    /// The history is linearizable.
+    Valid {
+        /// The number of operations.
+        ops: usize,
+        /// Whether the history has its end marker.
+        ended: bool,
+    },
+    /// The watchdog stopped the check.
+    Stopped {
+        /// The number of operations.
+        ops: usize,
+        /// The position in the service's own order up to which the history is linearizable.
+        at: u64,
+    },
+    /// The history needs the general checker.
+    Undecided,
+}
