@@ -58,7 +58,7 @@ where
     };
     let may_have_happened = ops.iter().copied().filter(|op| !matches!(op.end, OpEnd::Fail(_)));
     let Some(calls) = may_have_happened.map(call).collect::<Option<Vec<CallOf<M>>>>() else {
-        return Verdict::Unknown("there are operations of another service in it".to_string());
+        return Verdict::Unknown("the history contains operations of another service".to_string());
     };
     judged(ops, &Case::new(model, calls), VISITS_MAX)
 }
@@ -67,7 +67,7 @@ fn judged(ops: &[&CompletedOp], case: &Case<'_>, visits_max: u64) -> Verdict {
     let mut may_go_on = |progress: Progress| progress.visits < visits_max;
     let stuck = match case.decide(false, &mut may_go_on) {
         Decision::Linearizable(_) => return Verdict::Valid,
-        Decision::Unknown { events, .. } => return Verdict::Unknown(format!("the search was given up after {events} events")),
+        Decision::Unknown { events, .. } => return Verdict::Unknown(format!("the search exceeded its budget after {events} events")),
         Decision::Stuck(stuck) => stuck,
     };
     let effort = if IS_EXPLAINED.get() { Effort::Brief } else { Effort::Nothing };
@@ -76,7 +76,7 @@ fn judged(ops: &[&CompletedOp], case: &Case<'_>, visits_max: u64) -> Verdict {
     let at = culprit.map_or(SimTime(0), |op| if let OpEnd::Ok(at, _) = &op.end { *at } else { op.invoked });
     let said = culprit.map_or(String::new(), |op| {
         let answer = op.output().map_or("nothing".to_string(), ToString::to_string);
-        format!("{} by {} was answered {answer}, and ", op.ask, op.client)
+        format!("{} by {} returned {answer}, but ", op.ask, op.client)
     });
     let summary = format!("{said}no order of the operations allows that");
     let ops = why.minimal.iter().map(|id| OpId(id.0)).collect();

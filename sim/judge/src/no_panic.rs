@@ -23,7 +23,7 @@ fn check(view: &View<'_>) -> Verdict {
         match saw {
             Observation::Panicked { message } => return Verdict::invalid("panic", at, format!("{node} panicked: {message}")),
             Observation::Refused { why } if !disks.excuse(node) => {
-                return Verdict::invalid("refusal", at, format!("{node} refused to go on: {why}"));
+                return Verdict::invalid("refusal", at, format!("{node} exited with an error: {why}"));
             }
             _ => {}
         }

@@ -127,7 +127,7 @@ fn check(view: &View<'_>) -> Verdict {
         if let Some((op, asked)) = calm.late(entry.t, within) {
             let (took, within) = (in_words(entry.t.since(asked)), in_words(within));
             let summary =
-                format!("{op} was asked at {asked} and had no answer {took} later, while nothing was wrong; {within} was promised");
+                format!("{op}, invoked at {asked} with no fault active, had no response after {took}; `prompt.within` is {within}");
             return Verdict::Invalid(Box::new(Witness {
                 kind: "too-late",
                 summary,
@@ -139,13 +139,13 @@ fn check(view: &View<'_>) -> Verdict {
         }
         match entry.what {
             EntryKind::FinalReads if calm.has_judged => return Verdict::Valid,
-            EntryKind::FinalReads => return Verdict::Unknown("nobody was answered while nothing was wrong".to_string()),
+            EntryKind::FinalReads => return Verdict::Unknown("no operation succeeded in the fault-free period".to_string()),
             _ => calm.observe(entry),
         }
     }
     match promised {
-        Some(_) => Verdict::Unknown("the history does not come to where the promise ends".to_string()),
-        None => Verdict::Unknown("nothing was promised".to_string()),
+        Some(_) => Verdict::Unknown("the history ends before the final reads".to_string()),
+        None => Verdict::Unknown("the run never reached the fault-free period that `prompt` checks".to_string()),
     }
 }
 

@@ -26,8 +26,8 @@ impl Seen {
     fn state(&mut self, at: SimTime, node: NodeId, index: u64, state: u32) -> Option<Verdict> {
         let (first, by) = *self.states.get_or_insert(index, (state, node));
         (first != state).then(|| {
-            let now = if by == node { "now".to_string() } else { node.to_string() };
-            let text = format!("after index {index}, {by} held state {first:08x} and {now} holds {state:08x}");
+            let now = if by == node { "it now".to_string() } else { node.to_string() };
+            let text = format!("replicas diverged at index {index}: {by} had state {first:08x}, but {now} has {state:08x}");
             Verdict::invalid("divergence", at, text)
         })
     }
@@ -52,8 +52,8 @@ fn check_group(view: &View<'_>, group: u64) -> Verdict {
                 let (first, by) = *finals.entry(*applied).or_insert((*hash, node));
                 (first != *hash).then(|| {
                     let text = match by == node {
-                        true => format!("at the end, having applied {applied}, {node} told of two stores that differ"),
-                        false => format!("at the end, having applied {applied}, the stores of {by} and {node} differ"),
+                        true => format!("{node} reported two different final states at applied index {applied}"),
+                        false => format!("the final states of {by} and {node} differ, although both are at applied index {applied}"),
                     };
                     Verdict::invalid("divergence-at-the-end", at, text)
                 })

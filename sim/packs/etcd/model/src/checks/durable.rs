@@ -61,9 +61,9 @@ fn check(view: &View<'_>) -> Verdict {
 fn judge(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Option<Witness> {
     // Whoever left it so, no acknowledged write may lie wholly after every one of them.
     let latest_end = writes.iter().filter(|w| w.value == read).map(|w| w.op.ended_at).max();
-    let holds = read.map_or(format!("{key} is absent at the end"), |value| format!("{key} holds {value} at the end"));
+    let holds = read.map_or(format!("the final read found {key} absent"), |value| format!("the final read of {key} returned {value}"));
     if read.is_some() && latest_end.is_none() {
-        let summary = format!("{holds}, which nobody wrote");
+        let summary = format!("{holds}, which no operation wrote");
         return Some(Witness { kind: "invented-value", summary, details: vec![], at, ops: vec![], surviving: vec![] });
     }
     let after = |w: &&Write<'_>| w.certain && w.value != read && latest_end.is_none_or(|end| w.op.invoked_at > end);
@@ -71,7 +71,7 @@ fn judge(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Op
     let details = vec![format!("{} {} was acknowledged to {}", lost.id, lost.ask, lost.client)];
     Some(Witness {
         kind: "lost-write",
-        summary: format!("{holds}, although a later write was acknowledged"),
+        summary: format!("lost write: {holds}, although a later write ({}) was acknowledged", lost.id),
         details,
         at,
         ops: vec![lost.id],

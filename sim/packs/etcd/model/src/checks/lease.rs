@@ -183,9 +183,9 @@ fn told_keys(ops: &[CompletedOp]) -> Option<Witness> {
             keys.iter().find(|key| !in_line.contains(lease) && !hung.iter().any(|(k, other)| k == key && other.invoked_at < op.ended_at));
         let (text, ops) = match (missing, strange) {
             (Some((key, by)), _) => {
-                (format!("{} was not told {key}, which {} had hung on lease {lease}", op.id, by.id), vec![by.id, op.id])
+                (format!("{} did not list {key}, which {} had attached to lease {lease}", op.id, by.id), vec![by.id, op.id])
             }
-            (None, Some(key)) => (format!("{} was told {key}, which nobody hung on lease {lease}", op.id), vec![op.id]),
+            (None, Some(key)) => (format!("{} listed {key}, which was never attached to lease {lease}", op.id), vec![op.id]),
             (None, None) => continue,
         };
         return Some(Witness { kind: "wrong-keys", summary: text, details: vec![], at: *at, ops, surviving: vec![] });
@@ -276,7 +276,7 @@ fn what_is_left(lease: LeaseId, life: &Life, clocks: &Clocks) -> Option<Witness>
         let told = Duration::from_secs(*left);
         // A new leader may add its own time to find out that it leads.
         if told > ttl + Duration::from_secs(2) {
-            let text = format!("{} was told that {left} s are left of lease {lease}, which lives {} s", sign.op, ttl.as_secs());
+            let text = format!("{} reported {left} s remaining for lease {lease}, whose TTL is {} s", sign.op, ttl.as_secs());
             return witness("left-too-much", sign, &[sign.op], text);
         }
         let leapt =
@@ -286,7 +286,7 @@ fn what_is_left(lease: LeaseId, life: &Life, clocks: &Clocks) -> Option<Witness>
             // Rounded down, it is less than a second short.
             if life.end_asked.is_none() && sign.told.since(renewed.asked) + leapt(renewed.asked) + told + Duration::from_secs(1) <= ttl {
                 let text = format!(
-                    "lease {lease} of {} s was renewed by {}, asked at {}, and {} was told at {} that {left} s are left",
+                    "lease {lease} (TTL {} s) was renewed by {}, invoked at {}, but {} at {} reported only {left} s remaining",
                     ttl.as_secs(),
                     renewed.op,
                     renewed.asked,
@@ -309,7 +309,7 @@ fn what_is_left(lease: LeaseId, life: &Life, clocks: &Clocks) -> Option<Witness>
             let elapsed = clocks.at_least(sign.asked.since(from.told));
             if quiet && told > most.saturating_sub(elapsed) {
                 let text = format!(
-                    "lease {lease} of {} s had at most {} left for {} at {}, nobody renewed it, and {} was told at {} that {left} s are left",
+                    "lease {lease} (TTL {} s) had at most {} remaining ({} at {}) and was not renewed, but {} at {} reported {left} s",
                     ttl.as_secs(),
                     in_words(most),
                     from.op,
@@ -345,7 +345,7 @@ fn judge(lease: LeaseId, life: &Life, settled: Option<(SimTime, SimTime)>, leaps
     for gone in &life.gone {
         if let Some(later) = life.renewed.iter().chain(&life.alive).find(|sign| sign.asked_at > gone.told_at) {
             let text = format!(
-                "lease {lease} was gone for {} at {}, and {} found it there, asked at {}",
+                "lease {lease} came back: {} found it gone at {}, but {}, invoked at {}, found it alive",
                 gone.op, gone.told, later.op, later.asked
             );
             return witness("revived", later.told, &[gone.op, later.op], text);
@@ -356,7 +356,7 @@ fn judge(lease: LeaseId, life: &Life, settled: Option<(SimTime, SimTime)>, leaps
         let leapt = |from: SimTime| leaps.iter().filter(|(at, _)| *at >= from && *at <= gone.told).map(|(_, by)| *by).sum::<Duration>();
         if let Some(renewed) = life.renewed.iter().find(|renewed| gone.told + leapt(renewed.asked) < renewed.asked + life.ttl) {
             let text = format!(
-                "lease {lease} of {} was renewed by {}, asked at {}, and gone for {} at {}",
+                "lease {lease} (TTL {}) expired early: {}, invoked at {}, granted or renewed it, but {} found it gone at {}",
                 in_words(life.ttl),
                 renewed.op,
                 renewed.asked,
@@ -368,7 +368,8 @@ fn judge(lease: LeaseId, life: &Life, settled: Option<(SimTime, SimTime)>, leaps
     }
     let mut went = life.went.iter();
     if let (Some((first, (key, by, told))), Some((second, (other, by_other, told_other)))) = (went.next(), went.next()) {
-        let text = format!("of the keys of lease {lease}, {key} went at revision {first} and {other} at revision {second}");
+        let text =
+            format!("the keys of lease {lease} were not deleted atomically: {key} at revision {first}, {other} at revision {second}");
         return witness("not-at-once", *told.max(told_other), &[*by, *by_other], text);
     }
     let (quiet, ended) = settled?;
@@ -377,10 +378,11 @@ fn judge(lease: LeaseId, life: &Life, settled: Option<(SimTime, SimTime)>, leaps
     let due = quiet.max(renewable) + life.ttl + GRACE;
     let late = life.alive.iter().find(|alive| alive.asked > due)?;
     let text = format!(
-        "lease {lease} of {} could not be renewed after {renewable}, and {} found it there at {}",
+        "lease {lease} (TTL {}) still existed at {} ({}), {} after its last possible renewal",
         in_words(life.ttl),
+        late.told,
         late.op,
-        late.told
+        in_words(late.told.since(renewable))
     );
     witness("never-ends", late.told, &[late.op], text)
 }

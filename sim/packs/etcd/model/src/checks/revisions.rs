@@ -76,7 +76,7 @@ fn kept(view: &View<'_>) -> Option<Verdict> {
                 if let (Some(at), Some(floor)) = (asked.get(op), floor)
                     && *at >= floor
                 {
-                    let text = format!("{op} asked for revision {at}, and was told `{why}`; no node has compacted beyond {floor}");
+                    let text = format!("{op} read revision {at} and failed with `{why}`, but no node has compacted beyond {floor}");
                     return Some(wrong("compacted-too-much", entry.t, vec![*op], text));
                 }
             }
@@ -91,7 +91,7 @@ fn one_request_a_revision(ops: &[CompletedOp]) -> Option<Verdict> {
     for op in ops {
         let Some(revision) = op.position.filter(|_| !writes::certain(op).is_empty()) else { continue };
         if let Some(other) = made.insert(revision, op.id) {
-            let text = format!("{other} and {} {} both say that they made revision {revision}", op.id, op.ask);
+            let text = format!("{other} and {} {} were both acknowledged as the write of revision {revision}", op.id, op.ask);
             return Some(wrong("one-request-a-revision", ended(op), vec![other, op.id], text));
         }
     }
@@ -105,7 +105,7 @@ fn never_back(ops: &[CompletedOp]) -> Option<Verdict> {
         let (before, by) = *told.get(&op.client).unwrap_or(&(0, op.id));
         if revision < before {
             let text =
-                format!("{} {} told {} of revision {revision}, after {by} had told it of revision {before}", op.id, op.ask, op.client);
+                format!("{} {} returned revision {revision} to {}, after {by} had returned revision {before}", op.id, op.ask, op.client);
             return Some(wrong("monotonic", ended(op), vec![by, op.id], text));
         }
         told.insert(op.client, (revision, op.id));
@@ -135,21 +135,21 @@ fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
     for (op, told_at, seen_at, kvs) in ranged.chain(shown) {
         for kv in kvs {
             let (Some(revision), Some(made)) = (kv.revision, kv.made) else { continue };
-            let says = format_args!("{op} says that {} was written at revision {revision}, {made}", kv.key);
+            let says = format_args!("{op} returned {} with mod revision {revision}, {made}", kv.key);
             if let Some(seen_at) = seen_at.filter(|at| revision > *at) {
-                return Some(wrong("from-the-future", told_at, vec![op], format!("{says}, and was answered at revision {seen_at}")));
+                return Some(wrong("from-the-future", told_at, vec![op], format!("{says}, but was served at revision {seen_at}")));
             }
             if made.version == 0 || made.created > revision || (made.version == 1) != (made.created == revision) {
                 return Some(wrong("version", told_at, vec![op], says.to_string()));
             }
             if let Some((writer, told)) = elsewhere(&kv.key, &kv.value, revision) {
-                let text = format!("{says}, and {writer}, which wrote that, was told of revision {told}");
+                let text = format!("{says}, but its write ({writer}) returned revision {told}");
                 return Some(wrong("one-revision-a-request", told_at, vec![writer, op], text));
             }
             let fact = Fact { value: kv.value.clone(), made };
             let (known, by, _) = facts.entry((kv.key.clone(), revision)).or_insert((fact.clone(), op, told_at));
             if *known != fact {
-                return Some(wrong("disagreement", told_at, vec![*by, op], format!("{says}, and {by} saw {known}")));
+                return Some(wrong("disagreement", told_at, vec![*by, op], format!("{says}, but {by} observed {known}")));
             }
         }
     }
@@ -159,7 +159,7 @@ fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             let Some(value) = &told.value else { continue };
             if let Some((writer, revision)) = elsewhere(&told.key, value, told.revision) {
                 let text = format!(
-                    "{op} tells {} at revision {}, and {writer}, which wrote that, was told of {revision}",
+                    "{op} received {} at revision {}, but its write ({writer}) returned revision {revision}",
                     told.key, told.revision
                 );
                 return Some(wrong("one-revision-a-request", at, vec![writer, op], text));
@@ -167,7 +167,7 @@ fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             let fact = Fact { value: value.clone(), made: Made { created: told.created, version: told.version } };
             let (known, by, _) = facts.entry((told.key.clone(), told.revision)).or_insert((fact.clone(), op, at));
             if *known != fact {
-                let text = format!("{op} tells {} at revision {}: {fact}, and {by} saw {known}", told.key, told.revision);
+                let text = format!("{op} received {} at revision {} as {fact}, but {by} observed {known}", told.key, told.revision);
                 return Some(wrong("disagreement", at, vec![*by, op], text));
             }
         }

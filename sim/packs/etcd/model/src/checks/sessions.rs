@@ -45,8 +45,8 @@ impl Writes {
         if first == revision {
             return Ok(());
         }
-        let summary = format!("{key} = {value} was asked for once, and written at revision {first} and at revision {revision}");
-        let details = vec![format!("the first was told at {told}")];
+        let summary = format!("{key} = {value} was requested once, but written at both revision {first} and revision {revision}");
+        let details = vec![format!("the first write was observed at {told}")];
         Err(Box::new(Witness { kind: "done-twice", summary, details, at, ops: vec![written.op], surviving: vec![] }))
     }
 
@@ -85,7 +85,7 @@ fn answered(
     revision: Option<u64>,
 ) -> Result<(), Box<Witness>> {
     if let (Some((op, ask)), Output::Once { output: first, then: Some(then), .. }) = (asked, output) {
-        let summary = format!("`{ask}` was answered `{first}`, and when it was sent again `{then}`");
+        let summary = format!("`{ask}` returned `{first}`, but `{then}` when it was resent");
         return Err(Box::new(Witness { kind: "answered-otherwise", summary, details: vec![], at, ops: vec![op], surviving: vec![] }));
     }
     if let (Some((_, ask)), Some(revision)) = (asked, revision) {

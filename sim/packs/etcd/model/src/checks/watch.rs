@@ -142,7 +142,7 @@ impl<'h> Watches<'h> {
         let who = format!("{op} ({})", session.what());
         let wrong = |kind, summary: String| Err(broken(kind, at, &[op], format!("{who} {summary}")));
         if session.is_over {
-            return wrong("told-after-the-end", format!("was ended, and went on: {heard}"));
+            return wrong("told-after-the-end", format!("received a response after it was canceled: {heard}"));
         }
         match heard {
             StreamEvent::Created { .. } if session.is_there => return wrong("created-twice", "was created twice".to_string()),
@@ -154,13 +154,16 @@ impl<'h> Watches<'h> {
             // announced, as it does with events. It says nothing about a watch that the client does not know yet.
             StreamEvent::Progress { .. } if !session.is_there => {}
             StreamEvent::Events { .. } if !session.is_there => {
-                return wrong("told-before-created", format!("told something before it was there: {heard}"));
+                return wrong("told-before-created", format!("received events before the created response: {heard}"));
             }
             StreamEvent::Progress { revision } => {
                 // That a change may be told before an older vouching comes is legal: they are two queues in etcd.
                 if *revision < session.vouched {
                     let before = session.vouched;
-                    return wrong("progress-goes-back", format!("says that it is at revision {revision}, and was at {before}"));
+                    return wrong(
+                        "progress-goes-back",
+                        format!("received a progress notification for revision {revision} after one for revision {before}"),
+                    );
                 }
                 session.vouched = *revision;
             }
@@ -169,18 +172,18 @@ impl<'h> Watches<'h> {
             StreamEvent::Canceled { compacted, .. } => {
                 session.is_over = true;
                 if *compacted == 0 && session.is_there {
-                    return wrong("ended-for-nothing", format!("was ended, and nothing was compacted: {heard}"));
+                    return wrong("ended-for-nothing", format!("was canceled without a compaction: {heard}"));
                 }
                 if *compacted > 0 && *compacted < session.next_told() {
                     let next = session.next_told();
-                    let text = format!("was ended because revisions below {compacted} are compacted away, and it was to go on from {next}");
+                    let text = format!("was canceled by a compaction at revision {compacted}, although its next revision was {next}");
                     return wrong("ended-for-nothing", text);
                 }
                 // What it was to go on from is gone, so it had not come as far as it said.
                 if *compacted > 0 && *compacted <= session.vouched {
                     let vouched = session.vouched;
                     let text = format!(
-                        "had said that all up to revision {vouched} was told, and was ended because revisions below {compacted} are compacted away"
+                        "was canceled by a compaction at revision {compacted}, after a progress notification for revision {vouched}"
                     );
                     return wrong("overtaken", text);
                 }
@@ -198,24 +201,24 @@ impl<'h> Watches<'h> {
         let before = session.told;
         for told in events {
             let change = format!("{} at revision {}", told.key, told.revision);
-            let wrong = |kind, why: String| Err(broken(kind, at, &[op], format!("{who} tells {change}, {why}")));
+            let wrong = |kind, why: String| Err(broken(kind, at, &[op], format!("{who} received {change}, {why}")));
             if !session.asks_for(&told.key, told.value.as_deref()) {
-                return wrong("filter", "which it was not asked for".to_string());
+                return wrong("filter", "which does not match its key or filter".to_string());
             }
             if let Some(from) = session.from.filter(|from| told.revision < *from) {
-                return wrong("filter", format!("and was to begin with revision {from}"));
+                return wrong("filter", format!("although it starts at revision {from}"));
             }
             if told.revision <= session.vouched {
-                return wrong("overtaken", format!("after it had said that all up to revision {} was told", session.vouched));
+                return wrong("overtaken", format!("after a progress notification for revision {}", session.vouched));
             }
             if told.revision > header {
-                return wrong("ahead-of-itself", format!("in an answer of revision {header}"));
+                return wrong("ahead-of-itself", format!("in a response with header revision {header}"));
             }
             if !session.changes.insert((told.revision, &told.key)) {
                 return wrong("unique", "for the second time".to_string());
             }
             if told.revision == before {
-                return wrong("atomic", "after an earlier answer had told a part of that revision".to_string());
+                return wrong("atomic", "although an earlier response had part of that revision".to_string());
             }
             if told.revision < session.told {
                 return wrong("ordered", format!("after revision {}", session.told));
@@ -226,13 +229,13 @@ impl<'h> Watches<'h> {
             }
             let was_there = told.value.is_none() || told.version > 1;
             if was_there && told.before.is_none() && self.floor.is_some_and(|floor| told.revision > floor) {
-                return wrong("without-before", "and not what was before it".to_string());
+                return wrong("without-before", "without its previous value".to_string());
             }
             let known = self.known.entry((told.revision, &told.key)).or_insert(Known { told, by: op });
             let same = |t: &WatchEvent| (t.value.clone(), t.created, t.version);
             if same(known.told) != same(told) {
                 let (by, other) = (known.by, known.told);
-                return Err(broken("disagreement", at, &[by, op], format!("{who} tells {told}, and {by} told {other}")));
+                return Err(broken("disagreement", at, &[by, op], format!("{who} received {told}, but {by} received {other}")));
             }
         }
         Ok(())
@@ -250,29 +253,29 @@ impl<'h> Watches<'h> {
             possible.extend(writes::possible(op));
         }
         for ((revision, key), Known { told, by }) in &self.known {
-            let holds = |value: &Option<String>| value.as_deref().map_or("nothing".to_string(), brief);
-            let change = format!("{by} told that {key} holds {} since revision {revision}", holds(&told.value));
+            let holds = |value: &Option<String>| value.as_deref().map_or("(deleted)".to_string(), brief);
+            let change = format!("{by} received {key} = {} at revision {revision}", holds(&told.value));
             if let Some((value, op)) = written.get(&(*revision, key.to_string()))
                 && *value != told.value
             {
-                return Err(broken("wrong-value", self.last, &[*by, *op], format!("{change}, and {op} left {} there", holds(value))));
+                return Err(broken("wrong-value", self.last, &[*by, *op], format!("{change}, but {op} wrote {}", holds(value))));
             }
             let value = told.value.iter().chain(told.before.as_ref().map(|b| &b.value));
             if let Some(value) = value.into_iter().find(|value| !possible.contains(&(key.to_string(), (*value).clone()))) {
-                return Err(broken("invented", self.last, &[*by], format!("{change}, and nobody wrote {}", brief(value))));
+                return Err(broken("invented", self.last, &[*by], format!("{change}, but no operation wrote {}", brief(value))));
             }
             if let Some(before) = &told.before
                 && let Some(at) = self.between(&written, key, before.revision, *revision)
             {
                 let text =
-                    format!("{change}, and that before it was what revision {} wrote; revision {at} changed it, too", before.revision);
+                    format!("{change} with a previous value from revision {}, but revision {at} also changed the key", before.revision);
                 return Err(broken("wrong-before", self.last, &[*by], text));
             }
             if let Some(before) = &told.before
                 && let Some(known) = self.known.get(&(before.revision, key))
                 && known.told.value.as_ref() != Some(&before.value)
             {
-                let text = format!("{change}, and before that {before}; {} told otherwise", known.by);
+                let text = format!("{change} with the previous value {before}, but {} received a different one", known.by);
                 return Err(broken("wrong-before", self.last, &[*by, known.by], text));
             }
         }
@@ -287,7 +290,10 @@ impl<'h> Watches<'h> {
         let deleted: BTreeMap<(&str, u64), OpId> = told.chain(done).collect_tree();
         for ((revision, key), Known { told, by }) in self.known.iter().filter(|(_, known)| known.told.value.is_some()) {
             if let Some(((_, at), op)) = deleted.range((*key, told.created)..(*key, *revision)).next() {
-                let text = format!("{by} told that {key} of revision {revision} was made at {}, and {op} deleted it at {at}", told.created);
+                let text = format!(
+                    "{by} received {key} at revision {revision} with create revision {}, but {op} shows its deletion at {at}",
+                    told.created
+                );
                 return Err(broken("is-create", self.last, &[*by, *op], text));
             }
         }
@@ -314,7 +320,7 @@ impl<'h> Watches<'h> {
             let mut due = due.filter(|(change, _)| !session.changes.contains(change));
             if let Some(((revision, key), (_, by))) = due.next() {
                 let who = format!("{id} ({}, from {from})", session.what());
-                let text = format!("{who} told everything up to revision {upto}, but not what {by} has of {key} at revision {revision}");
+                let text = format!("{who} reached revision {upto}, but missed the change to {key} at revision {revision} (see {by})");
                 return Err(broken("left-out", self.last, &[*id, *by], text));
             }
         }
@@ -328,17 +334,17 @@ fn misfit(told: &WatchEvent) -> Option<String> {
     if let Some(before) = before
         && before.revision >= *revision
     {
-        return Some(format!("and says that before it there was revision {}", before.revision));
+        return Some(format!("with a previous value from revision {}", before.revision));
     }
     // Of a removal only the revision is told.
     told.value.as_ref()?;
     if *version == 0 || *created == 0 || created > revision || (*version == 1) != (created == revision) {
-        return Some(format!("made at {created}, version {version}"));
+        return Some(format!("with inconsistent create revision {created} and version {version}"));
     }
     let fits = before.as_ref().is_none_or(|b| b.created == *created && b.version + 1 == *version);
     (!fits).then(|| {
-        let before = before.as_ref().map_or(String::new(), |before| format!(", and before that {before}"));
-        format!("made at {created}, version {version}{before}")
+        let before = before.as_ref().map_or(String::new(), |before| format!(", which do not follow from {before}"));
+        format!("with create revision {created} and version {version}{before}")
     })
 }
 

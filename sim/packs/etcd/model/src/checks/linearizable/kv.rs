@@ -37,7 +37,7 @@ pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
             Found::Not(Box::new(case.explain(&stuck, options.explain, &mut *options.may_explain)))
         }
         Decision::Unknown { at, events } => {
-            Found::Unknown(format!("everything before the return of call {at} has an order ({events} events)"))
+            Found::Unknown(format!("everything before the return of call {at} is linearizable ({events} events)"))
         }
     })
 }
@@ -124,7 +124,7 @@ mod tests {
             let (verdict, told, asked) = judge(&good, n);
             match verdict {
                 Found::Unknown(why) => {
-                    assert!(told.is_none() && why.contains("every answer before that has an order"), "{n}: {why}");
+                    assert!(told.is_none() && why.contains("every earlier response is linearizable"), "{n}: {why}");
                     unknown += 1;
                 }
                 other => assert!(matches!(other, Found::Linearizable(_)) && told == Some(false), "{n}, {asked}: {other:?}"),

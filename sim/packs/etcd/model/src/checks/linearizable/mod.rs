@@ -85,9 +85,13 @@ fn told(clash: Contradiction, ops: &[CompletedOp], out_of_model: &OutOfModel) ->
     witness.details.extend(explanation.why);
     let MinimalCore { calls: part, relaxed, surviving, .. } = minimal(ops, out_of_model, &witness.ops, Effort::LITTLE, &mut unlimited);
     if !part.is_empty() {
-        let others = if relaxed > 0 { format!(", whatever became of {relaxed} other writes") } else { String::new() };
+        let others = match relaxed {
+            0 => String::new(),
+            1 => ", whether or not the other write took effect".to_string(),
+            n => format!(", whether or not the {n} other writes took effect"),
+        };
         let list: Vec<String> = part.iter().map(OpId::to_string).collect();
-        witness.details.push(format!("{} alone: there is no order{others}", list.join(", ")));
+        witness.details.push(format!("{} cannot be linearized{others}", list.join(", ")));
         witness.ops = part;
         witness.surviving = surviving.into_iter().collect();
         witness.ops.dedup();
@@ -143,7 +147,9 @@ fn check_store(ops: &[CompletedOp]) -> Verdict {
     let case = Case::new(&Store, store_calls(ops));
     match case.decide(false, &mut in_bounds) {
         Decision::Linearizable(_) => Verdict::Valid,
-        Decision::Unknown { at, .. } => Verdict::Unknown(format!("more than {VISITS_MAX} configurations, at the answer of op{at}")),
+        Decision::Unknown { at, .. } => {
+            Verdict::Unknown(format!("the search exceeded {VISITS_MAX} configurations at the response of op{at}"))
+        }
         Decision::Stuck(stuck) => Verdict::Invalid(Box::new(witness("", ops, &counterexample(&case, &stuck)))),
     }
 }
@@ -162,7 +168,7 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
         let case = Case::new(&register, calls);
         match case.decide(false, &mut in_bounds) {
             Decision::Linearizable(_) => {}
-            Decision::Unknown { .. } => unknown = Some(format!("key {key}: more than {VISITS_MAX} configurations")),
+            Decision::Unknown { .. } => unknown = Some(format!("the search for key {key} exceeded {VISITS_MAX} configurations")),
             Decision::Stuck(stuck) => {
                 return Verdict::Invalid(Box::new(witness(key, ops, &counterexample(&case, &stuck))));
             }
@@ -233,24 +239,24 @@ fn counterexample(case: &Case<'_>, stuck: &Stuck<Opaque>) -> Counterexample {
 fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
     let culprit = ops.iter().find(|op| op.id.0 == why.call.0).expect("a call is an operation");
     let on = if key.is_empty() { String::new() } else { format!(" on {key}") };
-    let mut details = vec![format!("before that answer it could hold: {}", why.states.join(", "))];
+    let mut details = vec![format!("possible values before that response: {}", why.states.join(", "))];
     if why.states_in_all > why.states.len() {
         details.push(format!("... and {} more", why.states_in_all - why.states.len()));
     }
     details.extend(why.why.iter().cloned());
     if !why.from.is_empty() {
-        details.push(format!("the operations shown begin when it held {}", why.from.join(" or ")));
+        details.push(format!("the operations shown start from {}", why.from.join(" or ")));
     }
     match why.relaxed {
         0 => {}
-        1 => details.push("whatever became of 1 other operation".to_string()),
-        n => details.push(format!("whatever became of {n} other operations")),
+        1 => details.push("whether or not the other operation took effect".to_string()),
+        n => details.push(format!("whether or not the {n} other operations took effect")),
     }
     let answer = if let OpEnd::Ok(_, output) = &culprit.end { output.to_string() } else { String::new() };
     let at = if let OpEnd::Ok(at, _) = culprit.end { at } else { culprit.invoked };
     Witness {
         kind: "no-order",
-        summary: format!("{} by {} answered `{answer}`, and no order of the operations{on} allows that", culprit.ask, culprit.client),
+        summary: format!("{} by {} returned `{answer}`, which no order of the operations{on} allows", culprit.ask, culprit.client),
         details,
         at,
         ops: why.minimal.iter().map(|id| OpId(id.0)).collect(),

@@ -140,7 +140,7 @@ impl Raft {
                 let gone = node.log.from(from).find_map(committed);
                 if let Some((index, (term, by))) = gone {
                     // A leader's snapshot may follow, which has it: openraft makes room for that first.
-                    let text = format!("{id} removed its entry of term {term} at index {index}, which {by} had committed");
+                    let text = format!("{id} truncated its entry of term {term} at index {index}, which {by} had committed");
                     node.removed = Some(Removed { index, term, durable: node.durable >= Some(index), text });
                 }
                 node.truncate(id, *after)
@@ -159,7 +159,7 @@ impl Raft {
                 if matches!(saw, Observation::SnapshotInstalled { .. })
                     && let Some(missing) = node.missing.take()
                 {
-                    return Err(("committed-lost", format!("{}; it started anew without it", missing.text)));
+                    return Err(("committed-lost", format!("{}; it loaded a snapshot in its place", missing.text)));
                 }
                 node.jump(id, *index)?;
                 let committed = |at: &(u64, u64)| self.committed.get(at.0).is_some_and(|(term, _)| *term == at.1);
@@ -202,9 +202,9 @@ impl Raft {
         let theirs = self.nodes.get(&leader).filter(|theirs| theirs.leads == Some(term))?;
         let of = node.log.at(from)?.1;
         (theirs.log.at(from)?.1 == of).then(|| match leader == id {
-            true => format!("{id} leads term {term} and removed its own log from index {from} on"),
+            true => format!("{id}, the leader of term {term}, truncated its own log from index {from}"),
             false => {
-                format!("{id} removed its log from index {from} on, where it had the same entry of term {of} as {leader}, which leads term {term}")
+                format!("{id} truncated its log from index {from}, where its entry of term {of} matched that of {leader}, the leader of term {term}")
             }
         })
     }
@@ -240,17 +240,18 @@ impl Raft {
         {
             // What it finds at its start is told first, from the beginning.
             if node.log.last().is_some_and(|last| last + 1 == entries[0].0) && node.log.at(entries[0].0 - 1).is_some() {
-                return Err(("committed-lost", format!("{}; it started anew without it, and was sent it again", missing.text)));
+                return Err(("committed-lost", format!("{}; it restarted without the entry and received it again", missing.text)));
             }
         }
         let log = &mut node.log;
         for mark in entries {
             if let Some(&(term, by)) = self.committed.get(mark.0).filter(|(term, by)| *by == id && *term != mark.1) {
-                let text = format!("{by} committed an entry of term {term} at index {}, and puts one of term {} there", mark.0, mark.1);
+                let text =
+                    format!("{by} committed an entry of term {term} at index {}, then overwrote it with one of term {}", mark.0, mark.1);
                 return Err(("committed-overwritten", text));
             }
             if let Some(last) = log.last().filter(|last| mark.0 > last.saturating_add(1)) {
-                return Err(("log-gap", format!("{id} put index {} into its log, which ends at index {last}", mark.0)));
+                return Err(("log-gap", format!("{id} appended index {} to its log, which ends at index {last}", mark.0)));
             }
             log.put(*mark);
         }

@@ -151,7 +151,7 @@ impl NodeState {
         let Some(mark @ LogMark(index, ..)) = lost else { return Ok(()) };
         let now = self.log.term_at(index).map_or("nothing".to_string(), |term| format!("an entry of term {term}"));
         let text = format!(
-            "{id} told that its log was durable up to index {upto}, and found {now} at index {index} when it started again, where an entry of term {} was",
+            "{id} had synced its log up to index {upto}, but after a restart it had {now} at index {index} instead of an entry of term {}",
             mark.1
         );
         Err(("durable-lost", text))
@@ -168,8 +168,11 @@ impl NodeState {
         if let Some((before, old)) = self.memberships.last_key_value()
             && !voters.iter().any(|set| old.contains(set))
         {
-            let text =
-                format!("{id} goes from {} at index {before} to {} at index {index}, which share no whole set", sets(old), sets(voters));
+            let text = format!(
+                "{id} changed from {} at index {before} to {} at index {index} without a joint configuration",
+                sets(old),
+                sets(voters)
+            );
             return Err(("not-joint", text));
         }
         self.memberships.insert(index, voters.to_vec());
@@ -236,7 +239,7 @@ impl NodeState {
         let fresh = TermVote { term, voted_for: None, leader: None };
         let mut vote = match self.vote {
             Some(before) if term < before.term => {
-                return Err(("monotonic-term", format!("{id} goes back from term {} to term {term}", before.term)));
+                return Err(("monotonic-term", format!("{id}'s term decreased from {} to {term}", before.term)));
             }
             Some(before) if term == before.term => before,
             _ => fresh,
@@ -258,7 +261,7 @@ impl NodeState {
     pub(super) fn truncate(&mut self, id: NodeId, after: Option<u64>) -> Result<(), Broken> {
         let from = after.map_or(0, |i| i + 1);
         if let Some(committed) = self.committed.filter(|c| from <= *c) {
-            return Err(("committed-truncated", format!("{id} removed its log from index {from} on, but had committed up to {committed}")));
+            return Err(("committed-truncated", format!("{id} truncated its log from index {from}, but had committed up to {committed}")));
         }
         self.log.entries.truncate(from);
         drop(self.memberships.split_off(&from));
@@ -271,11 +274,11 @@ impl NodeState {
         if let Some(last) = self.log.last().max(self.snapshot)
             && index > last
         {
-            return Err(("committed-beyond-log", format!("{id} committed index {index}, and its log ends at index {last}")));
+            return Err(("committed-beyond-log", format!("{id} committed index {index}, but its log ends at index {last}")));
         }
         let from = match self.committed {
             Some(before) if index < before => {
-                return Err(("monotonic-commit", format!("{id} goes back from commit {before} to {index}")));
+                return Err(("monotonic-commit", format!("{id}'s commit index decreased from {before} to {index}")));
             }
             Some(before) => before + 1,
             None => index,
@@ -298,7 +301,7 @@ impl NodeState {
         // A log whose head is gone is covered by a snapshot, before it is used.
         if let Some((upto, _)) = self.log.purged.filter(|(upto, _)| self.snapshot.is_none_or(|snapshot| *upto > snapshot)) {
             let snapshot = self.snapshot.map_or("nothing".to_string(), |i| format!("index {i}"));
-            return Err(("purged-ahead", format!("{id} purged its log up to index {upto}, and its snapshot ends at {snapshot}")));
+            return Err(("purged-ahead", format!("{id} purged its log up to index {upto}, but its snapshot ends at {snapshot}")));
         }
         self.applied = Some(last);
         Ok(())

@@ -104,17 +104,17 @@ impl<'o> Engine<'o> {
             shown(output, &mut self.values_seen);
             // An empty store is at revision 1.
             if revision < 1 + u64::from(modified(&op.ask, output)) {
-                let summary = format!("{}, before there was a first revision", told(op));
+                let summary = format!("{}, which is below the first possible revision", told(op));
                 return self.refuse(i, "write-in-the-past", summary, (vec![], vec![op.id]), revision);
             }
             if modified(&op.ask, output) {
                 if self.out_of_model.claims.contains_key(&revision) {
-                    let summary = format!("{}, and something else that was acknowledged made that revision", told(op));
+                    let summary = format!("{}, but an acknowledged lease or lock operation created that revision", told(op));
                     return self.refuse(i, "two-writes-of-one-revision", summary, (vec![], vec![op.id]), revision - 1);
                 }
                 if let Some(other) = self.claims.insert(revision, i) {
                     let other = &self.ops[other];
-                    let summary = format!("{} and {} both say that they wrote revision {revision}", other.id, op.id);
+                    let summary = format!("{} and {} were both acknowledged as the write of revision {revision}", other.id, op.id);
                     let shown = (vec![told(other), told(op)], vec![other.id, op.id]);
                     return self.refuse(i, "two-writes-of-one-revision", summary, shown, revision - 1);
                 }
@@ -153,9 +153,11 @@ impl<'o> Engine<'o> {
             let writes = self.claims.get(&revision) == Some(&i);
             if revision < seen || (writes && revision == seen) {
                 let earlier = &self.ops[by];
-                let kind = if writes { "write-in-the-past" } else { "stale-read" };
-                let summary =
-                    format!("{} {} by {} began after revision {seen} was seen, and answered at {revision}", op.id, op.ask, op.client);
+                let (kind, title) = if writes { ("write-in-the-past", "write in the past") } else { ("stale-read", "stale read") };
+                let summary = format!(
+                    "{title}: {}'s {} ({}) was served at revision {revision}, but revision {seen} had already been observed",
+                    op.client, op.id, op.ask
+                );
                 return self.refuse(i, kind, summary, (vec![told(earlier), told(op)], vec![earlier.id, op.id]), seen);
             }
         }

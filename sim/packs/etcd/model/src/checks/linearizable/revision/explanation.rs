@@ -111,7 +111,7 @@ impl There<'_> {
     fn show(&self, store: &State) -> String {
         let keys = self.keys(store);
         let held = |key: &String| match store.keys.get(key.as_str()) {
-            Some((value, written)) => format!("{key} = {value} (of revision {written})"),
+            Some((value, written)) => format!("{key} = {value} (written at revision {written})"),
             None => format!("no {key}"),
         };
         let some: Vec<String> = keys.iter().take(MAX).map(held).collect();
@@ -135,18 +135,18 @@ impl There<'_> {
         let more = relevant.len().saturating_sub(MAX);
         texts.extend((more > 0).then(|| format!("and {more} more")));
         if let Some(last) = happened.iter().filter_map(|i| taken.get(i)).max() {
-            texts.push(format!("{} of unknown outcome happened, the last at revision {last}", happened.len()));
+            texts.push(format!("{} of unknown outcome took effect, the last at revision {last}", happened.len()));
         }
         let keys = Vec::from_iter(keys).join(", ");
         texts.extend(match others {
             0 => None,
-            1 => Some(format!("another one that was open does not change {keys}")),
-            _ => Some(format!("{others} others that were open do not change {keys}")),
+            1 => Some(format!("one other pending operation does not change {keys}")),
+            _ => Some(format!("{others} other pending operations do not change {keys}")),
         });
-        let rest = if texts.is_empty() { "nothing else was open".to_string() } else { texts.join("; ") };
+        let rest = if texts.is_empty() { "no other operation was pending".to_string() } else { texts.join("; ") };
         let answer = culprit.output().map(|output| Answer { output: output.clone(), position: culprit.position });
         let call = Store.show_call(&culprit.ask, answer.as_ref());
-        let direct = if any { "is told of, and nobody leads there" } else { "cannot happen" };
+        let direct = if any { "was observed, but no write leads to it" } else { "cannot happen" };
         format!("at {shown}: `{call}` {direct}; {rest}")
     }
 
@@ -156,14 +156,14 @@ impl There<'_> {
         let call = format!("{} `{}`", op.id, op.ask);
         if let (Some(revision), Some(_)) = (op.position, op.output()) {
             return match revision {
-                _ if self.claims.get(&revision) != Some(&i) => format!("{call} answered that it changed nothing"),
-                _ if revision < next => format!("{call} happened, at revision {revision}"),
-                _ => format!("{call} tells of revision {revision}"),
+                _ if self.claims.get(&revision) != Some(&i) => format!("{call} reported no change"),
+                _ if revision < next => format!("{call} took effect at revision {revision}"),
+                _ => format!("{call} returned revision {revision}"),
             };
         }
         let call = format!("{call}?");
         if let Some((pinned, _)) = self.engine.as_ref().and_then(|engine| engine.pinned.iter().find(|(_, other)| **other == i)) {
-            return format!("{call} was seen to be revision {pinned}");
+            return format!("{call} was observed at revision {pinned}");
         }
         let mut after = store.clone();
         after.apply(&op.ask);
@@ -171,23 +171,23 @@ impl There<'_> {
             return format!("{call} changes nothing");
         }
         if let Some(claim) = self.claims.get(&next) {
-            return format!("{call} cannot be revision {next}, which is of {}", self.ops[*claim].id);
+            return format!("{call} cannot be revision {next}, which belongs to {}", self.ops[*claim].id);
         }
         if let Some(engine) = &self.engine {
             if engine.out_of_model.claims.contains_key(&next) {
-                return format!("{call} cannot be revision {next}, which is not one of these keys'");
+                return format!("{call} cannot be revision {next}, which changed other keys");
             }
             let first_seen = engine.seen_by.range(next..).next().map_or(usize::MAX, |(_, end)| *end);
             if op.invoked_at >= first_seen {
-                return format!("{call} was asked for when revision {next} had been told of");
+                return format!("{call} was invoked after revision {next} had been observed");
             }
             if !engine.may_write(i, next) {
-                return format!("{call} would be seen in what is read of its keys later");
+                return format!("{call} would be visible to later reads of its keys");
             }
             if let Err(wrong) = engine.hold_reads(next, &Possible::of(after)) {
                 return format!("after {call}, {}", engine.tell(wrong).witness.summary);
             }
         }
-        format!("after {call} it is revision {next}, and what is told cannot be either")
+        format!("{call} leads to revision {next}, which does not explain the response either")
     }
 }

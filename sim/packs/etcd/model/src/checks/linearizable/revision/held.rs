@@ -32,7 +32,7 @@ impl Engine<'_> {
         // Who saw it, or a later one?
         let told_of = self.ops.iter().enumerate().filter(|(_, op)| op.position.is_some_and(|r| r >= revision));
         let (seen, op) = told_of.min_by_key(|(_, op)| (op.position, op.ended_at)).expect("no more is replayed than was told");
-        let summary = format!("nobody can have written revision {revision}: no write of unknown outcome fits");
+        let summary = format!("no operation can have written revision {revision}: no write of unknown outcome fits");
         clash(self.ops, seen, "unexplained-revision", summary, (vec![told(op)], vec![op.id]), revision - 1)
     }
 
@@ -65,8 +65,8 @@ impl Engine<'_> {
     fn wrong(&self, kind: &'static str, culprit: usize, revision: u64, expected: &Output, until: u64) -> Contradiction {
         let op = &self.ops[culprit];
         // Values that nobody ever saw are one to the search.
-        let expected = expected.to_string().replace(UNSEEN, "a value that no answer shows");
-        let summary = format!("{}, and the store at revision {revision} answers `{expected}`", told(op));
+        let expected = expected.to_string().replace(UNSEEN, "a value that was never read");
+        let summary = format!("{}, but the correct result at revision {revision} is `{expected}`", told(op));
         let mut details = Vec::new();
         // Who last wrote what it is about, as far as that is known.
         let mut ids = BTreeSet::new();

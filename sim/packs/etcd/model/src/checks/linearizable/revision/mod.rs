@@ -115,7 +115,7 @@ pub(super) fn judge(ops: &[CompletedOp], out_of_model: &OutOfModel, go_on: Watch
 const BRIEF_OF: usize = 20_000;
 
 fn stopped(revision: u64) -> Refused {
-    Refused::Unknown(format!("it was stopped at revision {revision}: every answer before that has an order"))
+    Refused::Unknown(format!("the check was stopped at revision {revision}; every earlier response is linearizable"))
 }
 
 /// The operations in an order that explains every answer: each revision's write, and then those who saw it.
@@ -135,16 +135,18 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
     let op = &ops[culprit];
     let key = log.keys.text(why.key);
     let holds = if why.value == NONE { "absent".to_string() } else { log.values.text(why.value) };
-    let summary = format!("{}, and {key} cannot be {holds} at revision {revision}", told(op));
+    let summary = format!("{}, but {key} cannot be {holds} at revision {revision}", told(op));
     let wrote = |o: &&CompletedOp| {
         let claims = o.position == Some(since);
         claims && o.changes().iter().any(|c| c.key == key)
     };
     let last = ops.iter().find(wrote);
     let mut details: Vec<String> = last.map(|o| format!("revision {since}: {}", told(o))).into_iter().collect();
-    details.push(format!("it was otherwise at revision {since}, and no write of unknown outcome fits between that and {revision}"));
+    details.push(format!(
+        "it had another value at revision {since}, and no write of unknown outcome fits between that and revision {revision}"
+    ));
     if why.filled.as_ref().is_some_and(|filled| !filled.is_empty()) {
-        details.push("the store that is shown is of one way to fill what nobody claims".to_string());
+        details.push("the state shown assumes one possible order of the writes of unknown outcome".to_string());
     }
     let ids = last.map(|o| o.id).into_iter().chain([op.id]).collect();
     let kind = if matches!(op.ask, Op::Range { at: Some(_), .. }) { "wrong-past" } else { "wrong-answer" };
@@ -195,7 +197,7 @@ fn ended(op: &CompletedOp) -> SimTime {
 fn told(op: &CompletedOp) -> String {
     let answer = op.output().map_or("unknown outcome".to_string(), Output::to_string);
     let revision = op.position.map_or(String::new(), |r| format!(" at revision {r}"));
-    format!("{} {} by {} answered `{answer}`{revision}", op.id, op.ask, op.client)
+    format!("{} {} by {} returned `{answer}`{revision}", op.id, op.ask, op.client)
 }
 
 #[cfg(test)]

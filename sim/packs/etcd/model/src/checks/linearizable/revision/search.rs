@@ -80,7 +80,7 @@ impl<'o> Engine<'o> {
     pub(super) fn replay(&self, brief: bool, go_on: Watchdog<'_>) -> Result<Vec<Step>, Refused> {
         let last = self.seen_by.last_key_value().map_or(1, |(revision, _)| *revision);
         if last > STEPS_MAX {
-            return Err(Refused::Unknown(format!("revision {last} was told, and no more than {STEPS_MAX} are replayed")));
+            return Err(Refused::Unknown(format!("a response has revision {last}, but at most {STEPS_MAX} revisions are replayed")));
         }
         let claimed = |revision: u64| self.claims.contains_key(&revision) || self.out_of_model.claims.contains_key(&revision);
         let lookahead = Lookahead::new(self.ops, claimed, last);

@@ -221,12 +221,12 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
                 answered(5, get("a"), got("9"), 3, (5, 8)),
             ],
             OpId(5),
-            "revision 3: a = 1 (of revision 2)",
+            "revision 3: a = 1 (written at revision 2)",
             &[
                 "`get a: 9 at revision 3` cannot happen",
                 "op3 `put a = 3`? cannot be revision 4, which is of op4",
-                "op4 `put a = 4` tells of revision 4",
-                "another one that was open does not change a",
+                "op4 `put a = 4` returned revision 4",
+                "one other pending operation does not change a",
             ],
         ),
         (
@@ -239,21 +239,21 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
             ],
             OpId(3),
             "revision 2: no b",
-            &["is told of, and nobody leads there", "op4 `delete c`? changes nothing"],
+            &["was observed, but no write leads to it", "op4 `delete c`? changes nothing"],
         ),
         (
             // It would have to be seen.
             vec![first(), lost(2, put("a", "2"), 2), answered(3, get("a"), got("1"), 3, (3, 4))],
             OpId(3),
-            "revision 2: a = 1 (of revision 2)",
-            &["op2 `put a = 2`? would be seen in what is read of its keys later"],
+            "revision 2: a = 1 (written at revision 2)",
+            &["op2 `put a = 2`? would be visible to later reads of its keys"],
         ),
         (
             // The one that may have made that revision left something else: it ends before.
             vec![first(), lost(2, put("a", "2"), 2), answered(3, get("a"), got("9"), 3, (3, 4))],
             OpId(3),
-            "revision 2: a = 1 (of revision 2)",
-            &["after op2 `put a = 2`?, op3 get a by c3 answered `9` at revision 3, and the store at revision 3 answers `2`"],
+            "revision 2: a = 1 (written at revision 2)",
+            &["after op2 `put a = 2`?, op3 get a by c3 returned `9` at revision 3, but the correct result at revision 3 is `2`"],
         ),
         (
             // Two answers exclude each other.
@@ -298,7 +298,7 @@ fn a_store_is_told_with_the_end_that_is_its_own() {
     let held = if saw == "x" { "y" } else { "x" };
     assert_eq!(
         (&explanation.states, explanation.states_in_all),
-        (&vec![format!("revision 4: a = {held} (of revision 3)")], 2),
+        (&vec![format!("revision 4: a = {held} (written at revision 3)")], 2),
         "{clash:#?}"
     );
 }
