@@ -11,6 +11,10 @@ use tokio::sync::{mpsc, oneshot};
 /// The pause before a refused operation is tried at the next node.
 const RETRY: Duration = Duration::from_millis(25);
 
+/// Starts the reason of an [`Unanswered::Refused`] that was converted from a refused connection. Such an error covers only that
+/// connection, whereas [`Unanswered::refused`] is the client's statement about the whole operation.
+const NOT_CONNECTED: &str = "could not connect: ";
+
 /// Asks one node.
 pub trait Client: Send + 'static {
     /// What is asked.
@@ -76,9 +80,9 @@ fn never_connected(error: &(dyn std::error::Error + 'static)) -> bool {
 }
 
 impl From<std::io::Error> for Unanswered {
-    /// Unknown, but for a connection that was refused.
+    /// Unknown, except for a refused connection. That too is recorded as unknown if the same call had already sent data.
     fn from(error: std::io::Error) -> Unanswered {
-        if never_connected(&error) { Unanswered::refused(error) } else { Unanswered::unknown(error) }
+        if never_connected(&error) { Unanswered::Refused(format!("{NOT_CONNECTED}{error}")) } else { Unanswered::unknown(error) }
     }
 }
 
@@ -88,7 +92,7 @@ impl From<tonic::Status> for Unanswered {
     /// its author knows by which codes.
     fn from(status: tonic::Status) -> Unanswered {
         let why = format!("{:?}: {}", status.code(), status.message());
-        if never_connected(&status) { Unanswered::Refused(why) } else { Unanswered::Unknown(why) }
+        if never_connected(&status) { Unanswered::Refused(format!("{NOT_CONNECTED}{why}")) } else { Unanswered::Unknown(why) }
     }
 }
 
@@ -152,8 +156,15 @@ async fn persist<E: Env, C: Client>(
     let deadline = E::now() + patience;
     loop {
         told.at(*current);
+        let sends_before = told.sends();
         let unanswered = match timeout_at::<E, _>(deadline, clients[*current].call(op)).await {
             Ok(Ok(answer)) => return Outcome::Ok(squall_history::Answer { output: Told(answer), position: None }),
+            // Against a real cluster sends are not counted, so the call may have sent something.
+            Ok(Err(Unanswered::Refused(why)))
+                if why.starts_with(NOT_CONNECTED) && (sends_before.is_none() || told.sends() != sends_before) =>
+            {
+                Unanswered::Unknown(why)
+            }
             Ok(Err(unanswered)) => unanswered,
             Err(_) => Unanswered::unknown("no answer in time"),
         };

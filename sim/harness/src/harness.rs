@@ -6,6 +6,7 @@ use crate::{
     loads::Load,
     node::Node,
     operation::{Answer, Asked, Operation, Told},
+    shared_memory::check_isolated,
 };
 use squall_history::{CompletedOp, OpEnd, SeededStream as Draws, View};
 use squall_judge::{Checker, Verdict, by_model_of};
@@ -138,9 +139,9 @@ impl<O: Operation, A: Answer> Harness<O, A> {
     /// The promise `linearizable`: in some order, in which each operation stands between its invocation and its answer, every answer is as
     /// this model has it. Each [object](Operation::object) has a state of its own.
     pub fn model<M: Model<Input = O, Output = A> + Send + Sync + 'static>(self, model: M) -> Self {
-        let check = move |view: &View<'_>| {
+        let check = move |ops: &[&CompletedOp]| {
             let mut objects: BTreeMap<Option<String>, Vec<&CompletedOp>> = BTreeMap::new();
-            for op in view.ops() {
+            for &op in ops {
                 let object = op.ask.get::<Asked<O>>().and_then(|ask| ask.0.object());
                 objects.entry(object).or_default().push(op);
             }
@@ -174,7 +175,7 @@ impl<O: Operation, A: Answer> Harness<O, A> {
 
     /// A promise of your own: what it says of everything that was asked. It is asked at the end of a run only.
     pub fn check(self, name: &str, about: &str, check: impl Fn(&[CompletedOp<O, A>]) -> Verdict + Send + Sync + 'static) -> Self {
-        self.checker(name, about, false, move |view| {
+        self.checker(name, about, false, move |ops| {
             let typed = |op: &CompletedOp| {
                 let end = match &op.end {
                     OpEnd::Ok(at, output) => OpEnd::Ok(*at, output.get::<Told<A>>()?.0.clone()),
@@ -185,21 +186,27 @@ impl<O: Operation, A: Answer> Harness<O, A> {
                 let ask = op.ask.get::<Asked<O>>()?.0.clone();
                 Some(CompletedOp { id, client, ask, invoked, invoked_at, ended_at, end, position })
             };
-            match view.ops().iter().map(typed).collect::<Option<Vec<_>>>() {
+            match ops.iter().copied().map(typed).collect::<Option<Vec<_>>>() {
                 Some(ops) => check(&ops),
-                None => Verdict::Unknown("there are operations of another service in it".to_string()),
+                None => Verdict::Unknown("the history contains operations of another service".to_string()),
             }
         })
     }
 
-    fn checker(mut self, name: &str, about: &str, prefix: bool, check: impl Fn(&View<'_>) -> Verdict + Send + Sync + 'static) -> Self {
+    fn checker(
+        mut self,
+        name: &str,
+        about: &str,
+        prefix: bool,
+        check: impl Fn(&[&CompletedOp]) -> Verdict + Send + Sync + 'static,
+    ) -> Self {
         self.checkers.push(Checker {
             name: kept(name),
             about: kept(about),
             client_side: true,
             prefix,
             applies: &|view| view.asks().any(|ask| ask.get::<Asked<O>>().is_some()),
-            check: Box::leak(Box::new(check)),
+            check: Box::leak(Box::new(move |view: &View<'_>| check_isolated(view, &check))),
         });
         self
     }

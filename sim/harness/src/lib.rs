@@ -10,13 +10,16 @@
 //!
 //! It is the program that you start: each command of `squall` works with your service, as if it were one of those that we ship.
 
+mod canonical;
 mod client;
+mod final_ops;
 mod harness;
 mod kept;
 mod loads;
 mod node;
 mod operation;
 mod pack;
+mod shared_memory;
 
 pub use client::{Client, Unanswered};
 pub use harness::Harness;

@@ -14,11 +14,14 @@ use std::{collections::BTreeSet, sync::Arc};
 /// How many operations are drawn to find out which there are.
 const SAMPLES: u64 = 500;
 
+/// Generates one operation.
+pub(crate) type Draw<O> = Arc<dyn Fn(&mut Draws) -> O + Send + Sync>;
+
 /// A workload that was handed over.
 pub(crate) struct Load<O> {
     name: String,
     about: String,
-    draw: Arc<dyn Fn(&mut Draws) -> O + Send + Sync>,
+    pub(crate) draw: Draw<O>,
 }
 
 impl<O: Operation> Load<O> {

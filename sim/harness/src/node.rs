@@ -1,5 +1,6 @@
 //! What a service of one's own is told when it boots, and what it may tell.
 
+use crate::canonical::to_json;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use squall_history::{Observation, Role};
@@ -50,7 +51,7 @@ impl Node {
 
     /// Says what it is, for people who look at a run (`replay --until`): anything that serde writes. Said twice, it is written down once.
     pub fn shows(&self, state: &impl Serialize) {
-        let state = serde_json::to_value(state).unwrap_or_else(|e| format!("it cannot be written down: {e}").into());
+        let state = to_json(state).unwrap_or_else(|e| format!("the state cannot be serialized: {e}").into());
         let mut shown = self.0.shown.lock().expect("no panic under this lock");
         if shown.as_ref() != Some(&state) {
             *shown = Some(state.clone());
@@ -72,20 +73,24 @@ impl Node {
         on_machine(|| self.0.context.reporter.saw(Observation::Role { term, role, leader: None }));
     }
 
-    /// Says how its state can be read when the run is over: up to which change it has come, and what it holds. The replicas that have come
-    /// equally far must hold the same (`replicas-equal`), and all must come as far as the furthest (`liveness`). It must only read memory.
-    /// People see it at any moment of a run (`replay --until`).
+    /// Registers a function that returns the node's applied index and its state. At the end of a run, replicas with the same index must
+    /// have the same state (`replicas-equal`), and all must have the highest index (`liveness`). `replay --until` shows it at any time.
+    ///
+    /// The function must only read memory. Order is ignored in maps, hash sets and binary heaps, and matters in other sequences. If the
+    /// state fails to serialize, the run ends with an error.
     pub fn holds<S: Serialize>(&self, state: impl Fn() -> (u64, S) + Send + 'static) {
         let read = Arc::new(Mutex::new(state));
-        let state = read.clone();
+        let (state, node) = (read.clone(), self.0.context.id);
         self.0.context.on_look(move || {
             let (applied, state) = read.lock().expect("no panic under this lock")();
-            serde_json::json!({ "applied": applied, "state": serde_json::to_value(&state).unwrap_or_else(|e| e.to_string().into()) })
+            serde_json::json!({ "applied": applied, "state": to_json(&state).unwrap_or_else(|e| e.to_string().into()) })
         });
         let probe = move || {
             let (applied, state) = state.lock().expect("no panic under this lock")();
-            // Through a value: its maps are in order.
-            let text = serde_json::to_value(&state).map_or_else(|e| e.to_string(), |state| state.to_string());
+            let text = match to_json(&state) {
+                Ok(state) => state.to_string(),
+                Err(e) => panic!("the state that {node} passes to `Node::holds` cannot be serialized, so replicas cannot be compared: {e}"),
+            };
             let digest = Sha256::digest(text.as_bytes());
             vec![Observation::Final { applied, hash: u64::from_be_bytes(digest[..8].try_into().expect("eight bytes")) }]
         };

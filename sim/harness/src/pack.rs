@@ -2,24 +2,22 @@
 
 use crate::{
     client::{Handing, Lasting, Makes},
+    final_ops::FinalOps,
     harness::{Boot, Harness},
     kept::kept,
-    loads,
+    loads::{self, Draw},
     node::Node,
     operation::{Answer, Asked, Operation, Told},
 };
 use squall_env::Env;
-use squall_history::{ClientId, Dialect, EntryKind, Event, EventKind, NodeId, Observation, Op, Subject, Untyped};
+use squall_history::{ClientId, Dialect, EntryKind, Event, EventKind, NodeId, Observation, Subject, Untyped};
 use squall_host::named::{Place, PlaceKind, places};
 use squall_judge::Checker;
 use squall_run::{
     BoxFuture, Client as RunClient, ClientContext, Gives, Leftovers, NodeContext, Pack, RealContext, Schema, ServiceEvents, SimEnv,
 };
 use squall_scenario::{EventInfo, Failpoint, Named, workloads::WorkloadKind};
-use std::{collections::BTreeMap, process::ExitCode, sync::Arc};
-
-/// How many operations are asked once more in the end.
-const LOOKS_MAX: usize = 200;
+use std::{process::ExitCode, sync::Arc};
 
 /// A service of one's own.
 pub(crate) struct Own<O, A> {
@@ -30,6 +28,8 @@ pub(crate) struct Own<O, A> {
     boot: Box<Boot>,
     clients: Arc<dyn Makes<O, A>>,
     workloads: &'static [WorkloadKind],
+    /// The workloads' generators, from which write probes are drawn.
+    generators: Vec<Draw<O>>,
     checkers: &'static [Checker],
     bugs: Vec<Named>,
     failpoints: &'static [Failpoint],
@@ -44,6 +44,7 @@ impl<O: Operation, A: Answer> Own<O, A> {
         let clients = clients.expect("a harness needs a client: `.client(|addr| ..)`");
         let first = loads.first().expect("a harness needs a workload: `.workload(\"mixed\", \"..\", |draws| ..)`");
         let probe = probe.or_else(|| loads.iter().find_map(loads::Load::reads)).unwrap_or_else(|| first.any());
+        let generators = loads.iter().map(|load| load.draw.clone()).collect();
         let script = loads::lines(&probe);
         let workloads: Vec<WorkloadKind> = loads.into_iter().map(|load| load.kind(&probe)).chain([script]).collect();
         let of = |kind| places().into_iter().filter(move |place: &Place| place.kind == kind);
@@ -61,6 +62,7 @@ impl<O: Operation, A: Answer> Own<O, A> {
             boot,
             clients,
             workloads: workloads.leak(),
+            generators,
             checkers: checkers.leak(),
             bugs: of(PlaceKind::Bug).map(|place| Named { name: place.name, about: said(place) }).chain(bugs).collect(),
             failpoints: of(PlaceKind::Failpoint).map(failpoint).collect::<Vec<_>>().leak(),
@@ -142,7 +144,11 @@ impl<O: Operation, A: Answer> Pack for Own<O, A> {
     }
 
     fn leftovers(&self) -> Box<dyn Leftovers> {
-        Box::new(Looks::<O>(BTreeMap::new()))
+        Box::new(FinalOps::new(self.generators.clone()))
+    }
+
+    fn tracks_io(&self) -> bool {
+        true
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
@@ -179,21 +185,5 @@ impl ServiceEvents for Places {
     fn of(&mut self, what: &EntryKind, _client: Option<ClientId>) -> Option<Event> {
         let EntryKind::Node { saw: Observation::Reached { place }, .. } = what else { return None };
         self.0.iter().map(|info| info.event).find(|event| event.name() == place)
-    }
-}
-
-/// What shows what the operations of a run left behind, each once: by its words.
-struct Looks<O>(BTreeMap<String, O>);
-
-impl<O: Operation> Leftovers for Looks<O> {
-    fn asked(&mut self, op: &Op) {
-        let look = op.get::<Asked<O>>().and_then(|ask| ask.0.looked_at_by());
-        if let Some(look) = look.filter(|_| self.0.len() < LOOKS_MAX) {
-            self.0.entry(serde_json::to_string(&look).unwrap_or_default()).or_insert(look);
-        }
-    }
-
-    fn reads(&self) -> Vec<Op> {
-        self.0.values().cloned().map(Asked).map(Op::new).collect()
     }
 }

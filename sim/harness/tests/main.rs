@@ -3,3 +3,4 @@
 mod init;
 mod ledger;
 mod values;
+mod verdicts;
