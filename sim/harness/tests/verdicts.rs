@@ -210,8 +210,10 @@ fn a_stateless_service_passes_with_a_warning() {
             .service(|node| serve(node, Some))
             .asks(call)
             .workload("mixed", "echoes", |draws| Op::Put(0, draws.below(100) as u32))
-            .specification((), |_, op, response| response.is_none_or(|value| *op == Op::Put(0, *value)).then_some(()))
-            .probe(Op::Put(0, 0));
+            .specification((), |_, op, response| {
+                let sent = if let Op::Put(_, value) = op { *value } else { 0 };
+                response.is_none_or(|value| *value == sent).then_some(())
+            });
         let (verdict, events) = check(echo, "linearizable", body);
         assert_eq!(verdict, Verdict::Valid);
         assert!(events.contains(&event), "{events:?}");

@@ -129,6 +129,12 @@ impl Watcher for Recorder {
         books.gave_up_waker.take().into_iter().for_each(Waker::wake);
     }
 
+    fn disk_read(&self, _at: SimTime, host: HostId) {
+        if let Some(io) = &self.io {
+            io.disk_read(host);
+        }
+    }
+
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         self.tap.clone()
     }

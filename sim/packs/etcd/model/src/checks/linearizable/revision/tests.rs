@@ -224,7 +224,7 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
             "revision 3: a = 1 (written at revision 2)",
             &[
                 "`get a: 9 at revision 3` cannot happen",
-                "op3 `put a = 3`? cannot be revision 4, which is of op4",
+                "op3 `put a = 3`? cannot be revision 4, which belongs to op4",
                 "op4 `put a = 4` returned revision 4",
                 "one other pending operation does not change a",
             ],
