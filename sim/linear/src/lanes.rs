@@ -77,9 +77,10 @@ impl Lanes {
 
     /// Adds a lane. A name that is too long is cut, and nothing ends the line.
     pub fn lane(&mut self, name: &str, lane: &str, note: &str) {
-        let cut = name.chars().count() > self.names;
-        let name: String = if cut { name.chars().take(self.names.saturating_sub(1)).chain(['…']).collect() } else { name.to_string() };
-        let line = format!("  {name:names$}  {lane}  {note}", names = self.names).replace(char::is_control, " ");
+        let name = shortened(name, self.names);
+        // A width in a format string is limited to 16 bits.
+        let padding = " ".repeat(self.names.saturating_sub(name.chars().count()));
+        let line = format!("  {name}{padding}  {lane}  {note}").replace(char::is_control, " ");
         self.text.push_str(line.trim_end());
         self.text.push('\n');
     }
@@ -97,6 +98,15 @@ impl Lanes {
     }
 }
 
+/// Returns `text`, cut to `width` characters.
+fn shortened(text: &str, width: usize) -> String {
+    if text.chars().nth(width).is_some() { text.chars().take(width.saturating_sub(1)).chain(['…']).collect() } else { text.to_string() }
+}
+
+/// The most characters of a call's description, and of its process.
+const CALL_WIDTH: usize = 200;
+const PROCESS_WIDTH: usize = 40;
+
 /// No more calls are drawn: a line is as wide as there are places.
 const CALLS_MAX: usize = 60;
 
@@ -109,7 +119,10 @@ pub fn lanes(history: &RawHistory, ids: &[CallId], said: impl Fn(&RawCall) -> St
     let places: BTreeSet<usize> = calls.iter().flat_map(|(_, c)| [c.invoked, c.returned]).filter(|place| *place != NEVER).collect_tree();
     let step = (72 / places.len().max(1)).clamp(2, 6);
     let column = |place: usize| places.range(..place).count() * step;
-    let names: Vec<String> = calls.iter().map(|(id, call)| format!("{id}  {} by {}", said(call), call.process)).collect();
+    let name = |(id, call): &(CallId, &RawCall)| {
+        format!("{id}  {} by {}", shortened(&said(call), CALL_WIDTH), shortened(&call.process.to_string(), PROCESS_WIDTH))
+    };
+    let names: Vec<String> = calls.iter().map(name).collect();
     let longest = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
     let mut drawn = Lanes::new(longest, places.len() * step + 1);
     drawn.more(earlier, "before these");
@@ -144,6 +157,17 @@ mod tests {
         assert!(shown.starts_with("  ... and 40 more before these\n"), "{shown}");
         assert_eq!(shown.lines().count(), 61);
         assert!(shown.lines().all(|line| line.chars().count() < 300), "{shown}");
+    }
+
+    #[test]
+    fn a_wide_value_is_shortened_and_a_wide_column_is_allowed() {
+        let text = "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value 1}\n";
+        let (_, history) = formats::read(text, Default::default()).unwrap();
+        let shown = lanes(&history, &[CallId(1)], |_| "é\n".repeat(70_000));
+        assert!(shown.lines().count() == 1 && shown.chars().count() < 300 && shown.contains("… by 0  ├"), "{shown}");
+        let mut wide = Lanes::new(70_000, 1);
+        wide.lane("a", "x", "");
+        assert_eq!(wide.text().len(), 70_006);
     }
 
     #[test]
