@@ -25,7 +25,7 @@ pub struct Counterexample {
     pub open: Vec<CallId>,
     /// From each of these states, why none of the open calls leads on.
     pub why: Vec<String>,
-    /// A part of the history that has no order either.
+    /// A part of the history that has no order either. For a stale read it includes the missed write, even if the proof does not need it.
     pub minimal: Vec<CallId>,
     /// Whether each call of that part was tried in vain to be spared. Else the effort, or the watchdog, ended that.
     pub one_minimal: bool,
@@ -121,17 +121,19 @@ pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) ->
                 continue;
             }
             let output = if call.returned == NEVER { None } else { call.output.as_ref() };
-            let (after, doubt) =
-                (model.step(state, &call.input, output), if call.returned == NEVER { ", of unknown outcome," } else { "" });
+            let (after, doubt) = (model.step(state, &call.input, output), if call.returned == NEVER { " (outcome unknown)" } else { "" });
             // One that asks the very same is told of already.
             let same = call.input == last.input && after.is_none();
             let text = match after {
-                None => format!("`{}`{doubt} cannot happen", show(call)),
+                None => format!("`{}`{doubt} is impossible", show(call)),
                 Some(after) if after == *state => format!("`{}`{doubt} changes nothing", show(call)),
                 Some(after) => {
-                    let next =
-                        if model.step(&after, &last.input, last.output.as_ref()).is_none() { "it cannot either" } else { "it could" };
-                    format!("after `{}`{}, at {}, {next}", show(call), doubt.trim_end_matches(','), model.show_state(&after))
+                    let next = if model.step(&after, &last.input, last.output.as_ref()).is_none() {
+                        "it is still impossible"
+                    } else {
+                        "it would be possible"
+                    };
+                    format!("after `{}`{}, in state {}, {next}", show(call), doubt, model.show_state(&after))
                 }
             };
             if !others.contains(&text) && !same {
@@ -140,12 +142,16 @@ pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) ->
         }
         let others = match others.is_empty() {
             false => others.join("; "),
-            true if stuck.open.iter().any(is_taken) => "what else is open has happened".to_string(),
-            true => "nothing else is open".to_string(),
+            true if stuck.open.iter().any(is_taken) => "all other pending calls have taken effect".to_string(),
+            true => "no other call is pending".to_string(),
         };
         let more = if more > 0 { format!("; and up to {more} more") } else { String::new() };
-        let direct = if model.step(state, &last.input, last.output.as_ref()).is_some() { "may happen, in vain" } else { "cannot happen" };
-        why.push(format!("at {}: `{}` {direct}; {others}{more}", model.show_state(state), show(last)));
+        let direct = if model.step(state, &last.input, last.output.as_ref()).is_some() {
+            "is possible, but leads to no valid order"
+        } else {
+            "is impossible"
+        };
+        why.push(format!("in state {}: `{}` {direct}; {others}{more}", model.show_state(state), show(last)));
     }
     why
 }
@@ -188,8 +194,8 @@ mod tests {
             let told = |id, balance, invoked| Call { id: CallId(id), input: None, output: Some(balance), invoked, returned: invoked + 1 };
             let Decision::Stuck(stuck) = decide(&Account, &[paid.clone(), told(2, 10, 1)], false, &mut unlimited) else { panic!("10") };
             let why = why(&Account, &[paid, told(2, 10, 1)], &stuck).join("\n");
-            assert!(why.contains("at 0: ") && why.contains("at 5, it cannot either"), "{why}");
-            assert!(!why.contains("at 10"), "it was paid in once: {why}");
+            assert!(why.contains("in state 0: ") && why.contains("in state 5, it is still impossible"), "{why}");
+            assert!(!why.contains("state 10"), "it was paid in once: {why}");
         }
     }
 }

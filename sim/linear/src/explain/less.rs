@@ -157,18 +157,21 @@ impl<M: Model> Search<'_, '_, M> {
     /// was open there, or of unknown outcome, may have happened or not.
     pub(super) fn begun_later(&mut self, last: CallId) -> Vec<M::State> {
         let Some(before) = self.calls.iter().find(|call| call.id == last).map(|call| call.invoked) else { return vec![] };
-        let mut latest: VecDeque<(usize, Vec<M::State>)> = VecDeque::new();
+        // Places before the last write come first, so that the counterexample of a stale read can show that write.
+        let write = self.last_write_before(last).map_or(0, |write| self.calls[write].invoked);
+        let mut latest: [VecDeque<(usize, Vec<M::State>)>; 2] = Default::default();
         let (visits, watchdog) = (self.visits_left.min(self.visits / 2), &mut self.watchdog);
         let mut told = |place: usize, states: Vec<M::State>| {
             if states.len() <= STATES_MAX && place < before {
+                let (latest, most) = if place < write { (&mut latest[0], PLACES_MAX / 2) } else { (&mut latest[1], PLACES_MAX) };
                 latest.push_back((place, states));
-                if latest.len() > PLACES_MAX {
+                if latest.len() > most {
                     latest.pop_front();
                 }
             }
         };
         places(self.model, &self.states, &self.calls, &mut told, &mut |progress| progress.visits <= visits && watchdog(progress));
-        while let Some((place, states)) = latest.pop_back() {
+        for (place, states) in latest.into_iter().flat_map(|places| places.into_iter().rev()) {
             let rest = rest::<M>(&self.calls, place);
             let whole = std::mem::replace(&mut self.states, states);
             if self.is_stuck(&rest) {
@@ -178,6 +181,34 @@ impl<M: Model> Search<'_, '_, M> {
             self.states = whole;
         }
         vec![]
+    }
+
+    /// If `read` only observes, returns the index of the last call that changed the state and returned before `read` was invoked.
+    fn last_write_before(&self, read: CallId) -> Option<usize> {
+        let read = self.calls.iter().position(|call| call.id == read).filter(|read| self.observes(*read))?;
+        let writes = (0..self.calls.len()).filter(|i| self.calls[*i].returned < self.calls[read].invoked && !self.observes(*i));
+        writes.max_by_key(|i| self.calls[*i].returned)
+    }
+
+    /// Returns the write that a stale read missed, if `part` does not list it although it still has no order with it.
+    ///
+    /// That is the relaxed write that an earlier read observed or, if the read is alone after a later beginning, the last write before it.
+    pub(super) fn missed_write(&mut self, part: &Part, read: CallId, begins_later: bool) -> Option<usize> {
+        let index = self.calls.iter().position(|call| call.id == read).filter(|read| self.observes(*read))?;
+        let is_earlier = |i: &usize| self.calls[*i].returned < self.calls[index].invoked;
+        let Some(previous) = part.kept.iter().copied().filter(is_earlier).max_by_key(|i| self.calls[*i].returned) else {
+            let write = self.last_write_before(read).filter(|_| begins_later)?;
+            let mut with_write = part.clone();
+            with_write.relaxed.retain(|i| *i != write);
+            with_write.kept.push(write);
+            return self.has_no_order(&with_write).then_some(write);
+        };
+        let observation = (&self.calls[previous].input, self.seen(previous));
+        let is_observed = |i: &usize| {
+            self.calls[*i].invoked < self.calls[previous].returned
+                && self.model.goes_with((&self.calls[*i].input, self.seen(*i)), observation)
+        };
+        part.relaxed.iter().copied().filter(|i| self.observes(previous) && is_observed(i)).max()
     }
 
     /// A part that is 1-minimal, as far as the effort goes.
@@ -220,24 +251,28 @@ impl<M: Model> Search<'_, '_, M> {
             return Some((0..self.calls.len()).filter(|i| wanted.contains(&groups[*i])).collect());
         }
         let last = self.calls.iter().position(|c| c.id == last);
+        let depends = |j: usize, i: usize| self.model.goes_with((&self.calls[i].input, self.seen(i)), (&self.calls[j].input, self.seen(j)));
+        // The dependencies must be complete before anything is dropped: without its own, a needed call could fail for no real reason.
         let mut needed: BTreeSet<usize> = last.into_iter().collect_tree();
-        let mut kept: Vec<usize> = (from..self.calls.len()).chain(last.filter(|last| *last < from)).collect();
-        let mut gone: VecDeque<usize> = (0..from).rev().filter(|i| !self.observes(*i) && Some(*i) != last).collect();
-        while let Some(i) = gone.pop_front() {
-            let call = (&self.calls[i].input, self.seen(i));
-            let hits = |j: usize| j != i && self.model.goes_with(call, (&self.calls[j].input, self.seen(j)));
-            if needed.iter().any(|j| hits(*j)) {
-                if needed.len() == NEEDED_MAX {
-                    return None;
-                }
-                needed.insert(i);
-                kept.push(i);
-                continue;
+        let mut others: Vec<usize> = (0..self.calls.len()).filter(|i| !self.observes(*i) && Some(*i) != last).collect();
+        let mut unexamined: Vec<usize> = last.into_iter().collect();
+        while let Some(j) = unexamined.pop() {
+            let (dependencies, rest): (Vec<usize>, Vec<usize>) = others.into_iter().partition(|i| depends(j, *i));
+            others = rest;
+            needed.extend(&dependencies);
+            unexamined.extend(dependencies);
+            if needed.range(..from).nth(NEEDED_MAX).is_some() {
+                return None;
             }
-            let (out, rest): (Vec<usize>, Vec<usize>) = kept.into_iter().partition(|j| !needed.contains(j) && hits(*j));
+        }
+        let mut kept: Vec<usize> = (from..self.calls.len()).filter(|i| !needed.contains(i)).collect();
+        let mut gone: Vec<usize> = others.into_iter().filter(|i| *i < from).collect();
+        while let Some(i) = gone.pop() {
+            let (out, rest): (Vec<usize>, Vec<usize>) = kept.into_iter().partition(|j| depends(*j, i));
             kept = rest;
             gone.extend(out.into_iter().filter(|j| !self.observes(*j)));
         }
+        kept.extend(needed);
         kept.tiny_sort();
         Some(kept)
     }

@@ -86,7 +86,8 @@ pub(crate) fn explain_from<M: Model>(
         where_stuck_from(model, beginnings, calls, &mut may_go_on)
     };
     let told = plain.map_or(told, |plain| Counterexample::of(model, key, calls, &plain));
-    let MinimalCore { calls: minimal, one_minimal, relaxed, about, from, surviving } = small;
+    let MinimalCore { calls: minimal, one_minimal, relaxed, about, from, surviving, with_missed_write } = small;
+    let (minimal, relaxed) = with_missed_write.unwrap_or((minimal, relaxed));
     Counterexample { minimal, one_minimal, relaxed, about, from, surviving, ..told }
 }
 
@@ -99,6 +100,7 @@ pub fn minimal<M: Model>(model: &M, calls: &[CallOf<M>]) -> (Vec<CallId>, usize,
 }
 
 /// A part of a history that has no order either.
+#[derive(Default)]
 struct MinimalCore {
     calls: Vec<CallId>,
     one_minimal: bool,
@@ -106,6 +108,8 @@ struct MinimalCore {
     about: Vec<Value>,
     from: Vec<String>,
     surviving: Vec<Surviving>,
+    /// `calls` and `relaxed` with the write that a stale read missed, if `calls` lacks it.
+    with_missed_write: Option<(Vec<CallId>, usize)>,
 }
 
 fn part<M: Model>(
@@ -119,7 +123,7 @@ fn part<M: Model>(
     let find = |id: CallId| calls.iter().find(|c| c.id == id);
     let ends = [Some(stuck.call), stuck.ahead].into_iter().flatten().filter_map(find);
     let Some(last) = ends.max_by_key(|c| c.returned) else {
-        return MinimalCore { calls: vec![], one_minimal: false, relaxed: 0, about: vec![], from: vec![], surviving: vec![] };
+        return MinimalCore::default();
     };
     let (end, last) = (last.returned, last.id);
     let visits = visits_of(effort);
@@ -153,10 +157,17 @@ fn part<M: Model>(
     }
     let part = part.unwrap_or_else(|| search.small(last));
     let surviving = surviving(model, &search.states, &search.calls_of(&part), visits / 10);
+    let one_minimal = search.visits_left > 0;
+    let with_missed_write = search.missed_write(&part, last, !from.is_empty()).map(|write| {
+        let mut shown = [&part.kept[..], &[write]].concat();
+        shown.tiny_sort();
+        (shown.iter().map(|i| search.calls[*i].id).collect(), part.relaxed.iter().filter(|i| **i != write).count())
+    });
     MinimalCore {
+        with_missed_write,
         surviving,
         calls: part.kept.iter().map(|i| search.calls[*i].id).collect(),
-        one_minimal: search.visits_left > 0,
+        one_minimal,
         relaxed: part.relaxed.len(),
         about,
         from: from.iter().map(|state| model.show_state(state)).collect(),
@@ -181,4 +192,61 @@ pub(crate) fn keeps_an_order<M: Model>(model: &M, calls: &[CallOf<M>], relaxed: 
 /// Whether a part of a history has no order, without any bound: for tests of counterexamples.
 pub fn has_no_order<M: Model>(model: &M, calls: &[CallOf<M>]) -> bool {
     matches!(decide(model, calls, false, &mut unlimited), Decision::Stuck(_))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Register, RegisterAnswer as Answer, RegisterAsk as Ask};
+
+    type Step = (Ask<u64>, Answer<u64>);
+
+    fn write(value: u64) -> Step {
+        (Ask::Write(value), Answer::Written)
+    }
+
+    fn read(value: u64) -> Step {
+        (Ask::Read, Answer::Holds(value))
+    }
+
+    /// Returns the calls, one after the other, numbered from 0.
+    fn sequential(steps: impl IntoIterator<Item = Step>) -> Vec<CallOf<Register<u64>>> {
+        let call = |(i, (input, output)): (usize, Step)| Call {
+            id: CallId(i as u64),
+            input,
+            output: Some(output),
+            invoked: 2 * i,
+            returned: 2 * i + 1,
+        };
+        steps.into_iter().enumerate().map(call).collect()
+    }
+
+    fn shown(calls: &[CallOf<Register<u64>>]) -> Vec<u64> {
+        let Decision::Stuck(stuck) = decide(&Register(0), calls, false, &mut unlimited) else { panic!("the history is linearizable") };
+        explain(&Register(0), None, calls, &stuck, Effort::Bounded, &mut unlimited).minimal.iter().map(|id| id.0).collect()
+    }
+
+    #[test]
+    fn a_stale_read_in_a_long_history_shows_the_write_that_it_missed() {
+        for stale in [1_099, 3] {
+            let calls = sequential((1..=1_100).map(write).chain([read(1_100), read(stale)]));
+            let shown = shown(&calls);
+            assert!(shown.contains(&1_099) && shown.contains(&1_101), "read of {stale}: {shown:?}");
+        }
+    }
+
+    #[test]
+    fn a_stale_read_of_a_swapped_value_shows_the_write_that_it_missed() {
+        // The write that the swap depends on is outside the first window, and the swap is inside.
+        let before = [write(1)].into_iter().chain((0..20).map(|_| read(1)));
+        let calls = sequential(before.chain([(Ask::Cas { from: 1, to: 2 }, Answer::Swapped(true)), write(3), read(2)]));
+        assert!(shown(&calls).ends_with(&[22, 23]), "{:?}", shown(&calls));
+    }
+
+    #[test]
+    fn a_write_that_only_an_earlier_read_proves_is_shown() {
+        let mut calls = sequential([write(1), read(1), read(0)]);
+        (calls[0].output, calls[0].returned) = (None, NEVER);
+        assert_eq!(shown(&calls), [0, 1, 2]);
+    }
 }

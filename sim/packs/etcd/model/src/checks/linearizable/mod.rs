@@ -12,6 +12,7 @@ mod kv;
 mod log;
 mod lookahead;
 mod minimal;
+mod missed_write;
 mod quick;
 mod read;
 mod revision;
@@ -96,6 +97,7 @@ fn told(clash: Contradiction, ops: &[CompletedOp], out_of_model: &OutOfModel) ->
         witness.surviving = surviving.into_iter().collect();
         witness.ops.dedup();
     }
+    missed_write::add(&mut witness, ops, clash.culprit);
     witness
 }
 
