@@ -12,6 +12,7 @@
 mod cause;
 mod dialogue;
 mod hpack;
+mod http1;
 mod http2;
 mod message;
 mod packets;

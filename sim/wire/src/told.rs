@@ -1,6 +1,6 @@
 //! What is told of a message or a line of a log, for people.
 
-use crate::{End, Message, Schema, What, protobuf};
+use crate::{End, Message, Schema, What, http1, protobuf};
 use squall_history::{Party, SimTime};
 use std::fmt;
 
@@ -52,6 +52,9 @@ pub struct Told {
 /// How many bytes of a protocol that is not known are shown.
 const BYTES_SHOWN: usize = 64;
 
+/// The number of characters shown of a payload that looks like JSON.
+const TEXT_SHOWN: usize = 300;
+
 impl Told {
     /// A message between these two: the one that connected, and the one that accepted.
     pub fn message(message: &Message, [client, server]: [Party; 2], schema: Option<&Schema>) -> Told {
@@ -71,7 +74,11 @@ impl Told {
             What::Http(line) => (method, format!("{answers}{line}")),
             What::GivenUp(8) => (method, "is given up".to_string()),
             What::GivenUp(code) => (method, format!("is given up: HTTP/2's error {code}")),
-            What::Bytes(bytes) => ("", printable(bytes)),
+            What::Bytes(bytes) => match http1::parse(bytes) {
+                Some((line, body)) if body.is_empty() => ("HTTP/1", format!("{answers}{line}")),
+                Some((line, body)) => ("HTTP/1", format!("{answers}{line} {}", printable(&body))),
+                None => ("", printable(bytes)),
+            },
             What::Connects => ("", "connects".to_string()),
             What::Closed(None) => ("", "closes the connection".to_string()),
             What::Closed(Some(why)) => ("", format!("has no connection: {why}")),
@@ -83,6 +90,11 @@ impl Told {
 
 /// The beginning of bytes, as far as they are letters.
 fn printable(bytes: &[u8]) -> String {
+    let is_text = |text: &&str| !text.is_empty() && !text.trim_end().contains(char::is_control);
+    if let Some(text) = std::str::from_utf8(bytes).ok().filter(is_text).filter(|text| text.starts_with(['{', '['])) {
+        let more = if text.chars().nth(TEXT_SHOWN).is_some() { format!(" ... {} bytes", bytes.len()) } else { String::new() };
+        return text.trim_end().chars().take(TEXT_SHOWN).chain(more.chars()).collect();
+    }
     let more = if bytes.len() > BYTES_SHOWN { format!(" ... {} bytes", bytes.len()) } else { String::new() };
     format!("\"{}\"{more}", bytes[..bytes.len().min(BYTES_SHOWN)].escape_ascii())
 }
@@ -126,5 +138,7 @@ mod tests {
         let refused = told(End::Server, What::Status(14, "no leader".to_string()));
         assert_eq!((refused.from, refused.text.as_str()), (ends[1], "= UNAVAILABLE: no leader"));
         assert_eq!(told(End::Client, What::Bytes(b"PING\r\n".into())).text, r#""PING\r\n""#);
+        let response = told(End::Server, What::Bytes(b"HTTP/1.1 409 Conflict\r\ncontent-length: 7\r\n\r\n{\"a\":1}".into()));
+        assert_eq!((response.about.as_str(), response.text.as_str()), ("HTTP/1", r#"= 409 Conflict {"a":1}"#));
     }
 }
