@@ -143,6 +143,18 @@ pub fn run_traced(plan: &Plan, pack: Arc<dyn Pack>, from: SimTime, to: SimTime) 
     Ok((run, trace.take(schema.as_ref())))
 }
 
+/// Like [`run_traced`], but stops the run at `to`.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_traced_until(plan: &Plan, pack: Arc<dyn Pack>, from: SimTime, to: SimTime) -> Result<(Run, Vec<Told>), RunError> {
+    let config = config(plan, &*pack)?;
+    let (trace, schema) = (Arc::new(Trace::new(from, to, config.nodes)), pack.schema());
+    let onlooker = Onlooker { tap: Some(trace.clone()), until: Some(to), ..Default::default() };
+    let (run, _) = run_seen(config, plan, pack, Otherwise::default(), onlooker)?;
+    Ok((run, trace.take(schema.as_ref())))
+}
+
 /// The same run, and a capture of all that went over its network.
 ///
 /// # Errors

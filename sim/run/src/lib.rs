@@ -40,7 +40,9 @@ mod trace;
 mod whom;
 mod write_recovery;
 
-pub use director::{Inside, Run, RunError, run, run_by_phases, run_captured, run_otherwise, run_to, run_traced, run_while};
+pub use director::{
+    Inside, Run, RunError, run, run_by_phases, run_captured, run_otherwise, run_to, run_traced, run_traced_until, run_while,
+};
 pub use driver::Driver;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 pub use otherwise::Otherwise;

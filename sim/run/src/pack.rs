@@ -94,6 +94,12 @@ pub trait Pack: Send + Sync {
         |_| vec![]
     }
 
+    /// States in one plain sentence the rule that a violation breaks, for reports. `kind` is the kind of the checker's witness.
+    /// With `None`, reports use the checker's description.
+    fn rule(&self, _checker: &str, _kind: &str) -> Option<&'static str> {
+        None
+    }
+
     /// A model of its own, of everything that its clients ask.
     fn model(&self) -> Option<&'static OwnModel> {
         None

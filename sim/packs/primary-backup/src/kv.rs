@@ -149,6 +149,10 @@ impl Pack for PrimaryBackupKv {
         model::DIALECT
     }
 
+    fn rule(&self, checker: &str, kind: &str) -> Option<&'static str> {
+        model::rule(checker, kind)
+    }
+
     fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
         |view| model::ops::View::of(view, |view| model::checks::linearizable::raw(view.ops()))
     }

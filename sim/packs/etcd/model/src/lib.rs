@@ -7,10 +7,12 @@ pub mod checks;
 mod events;
 pub mod ops;
 mod owners;
+mod rules;
 pub mod workloads;
 
 pub use events::{Derived, HOLDER, ServiceEvents};
 pub use owners::owners;
+pub use rules::rule;
 
 use squall_history::Dialect;
 use squall_scenario::EventInfo;
