@@ -29,6 +29,12 @@ with sync_playwright() as playwright:
     page, wrong = opened(browser)
     rows, count = page.locator("#ops tr"), page.locator("#count")
     expect(rows.first).to_be_visible()
+    # The page opens at the violation, with the chart on the first screen.
+    assert float(page.locator("#clock").text_content().split()[0]) > 0, "the clock stands at the violation"
+    expect(page.locator("#chart")).to_be_in_viewport()
+    opening = count.text_content()
+    page.get_by_role("button", name="Whole run").click()
+    expect(count).not_to_have_text(opening)
     whole = count.text_content()
     canvas = lambda: page.locator("#chart").evaluate("canvas => canvas.toDataURL()")
     first = canvas()
@@ -39,18 +45,18 @@ with sync_playwright() as playwright:
     assert jumped != first, "nothing moved"
     assert float(page.locator("#clock").text_content().split()[0]) > 0, "the clock stands at the violation"
 
-    page.get_by_role("button", name="The whole run").click()
+    page.get_by_role("button", name="Whole run").click()
     expect(count).to_have_text(whole)
     page.get_by_role("button", name="Zoom in").click()
     expect(count).not_to_have_text(whole)
-    page.get_by_role("button", name="The whole run").click()
+    page.get_by_role("button", name="Whole run").click()
 
     page.locator("#filter").fill("c1 get")
     expect(count).not_to_have_text(whole)
     cells = rows.evaluate_all("rows => rows.map(row => [...row.cells].map(cell => cell.textContent))")
     assert cells and all(cell[2] == "c1" and "get" in cell[3] + cell[5] for cell in cells), cells
     rows.first.get_by_role("button").click()
-    expect(page.locator("#chosen")).to_contain_text("c1 asked n")
+    expect(page.locator("#chosen")).to_contain_text("c1 sent to n")
 
     page.locator("#slider").fill("1000")
     expect(page.locator("#states")).to_contain_text("n1 ")

@@ -1,11 +1,14 @@
 //! Report directories: `reports/runs/<time>/<scenario>/<seed>/`, written whole or not at all. `reports/latest` leads to the newest: beside
 //! `runs`, so that `reports/runs/*` has each once.
 
+mod rules;
+
 use crate::{failure::Failure, session::Judged};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use squall_history::write_jsonl;
-use squall_report::{Format, REGISTRY, RunReport, kept_files};
+use squall_report::{CommandLine, FailureSummary, Format, REGISTRY, RunReport, kept_files_with, run_page, trace_excerpt};
+use squall_run::Run;
 use squall_scenario::Plan;
 use std::{
     fs, io,
@@ -62,6 +65,15 @@ fn page() -> String {
     PAGE.replace("{{formats}}\n", &formats)
 }
 
+/// The file of a saved failure that holds its [`FailureSummary`].
+pub(crate) const SUMMARY: &str = "failure.json";
+
+/// The file of a saved failure that holds its story as text.
+pub(crate) const STORY: &str = "story.txt";
+
+/// A run that took more CPU-seconds is not repeated for its logs and messages, because that counts towards a sweep's limits.
+const TRACED_CPU_MAX_S: f64 = 10.0;
+
 /// Where they are, below the directory of reports.
 const RUNS: &str = "runs";
 
@@ -85,7 +97,7 @@ pub(crate) fn new_directory(reports: &Path) -> Result<PathBuf, Failure> {
             Err(e) => return Err(Failure::io(&dir)(e)),
         }
     }
-    Err(Failure::Usage(format!("{} is full of reports of this second", reports.display())))
+    Err(Failure::Usage(format!("{} already has too many reports from this second", reports.display())))
 }
 
 /// `latest` leads to the newest directory; where links cannot be made, there is none.
@@ -107,7 +119,7 @@ pub(crate) fn place(dir: &Path, plan: &Plan) -> PathBuf {
 
 /// How to run it again.
 pub(crate) fn replay_command(dir: &Path) -> String {
-    squall_report::command(&format!("replay {}", dir.display()))
+    CommandLine::replay(dir).to_string()
 }
 
 fn run_json(plan: &Plan, judged: &Judged) -> Value {
@@ -136,11 +148,41 @@ pub(crate) fn machine() -> &'static str {
     NAME.get_or_init(|| told().map_or("unknown".to_string(), |name| name.trim().to_string()))
 }
 
+fn summarize(judged: &Judged) -> FailureSummary {
+    FailureSummary::of(&judged.report, &judged.run.history, &|checker, kind| rules::rule(&*judged.pack, checker, kind))
+}
+
+/// Returns the report with the log lines and messages around the violation. Unless the run was traced, this repeats it up to there.
+fn with_trace(plan: &Plan, judged: &Judged, summary: &FailureSummary) -> RunReport {
+    let mut report = judged.report.clone();
+    let Some((from, to)) = summary.trace_window().filter(|_| report.told.is_empty() && report.cpu_s <= TRACED_CPU_MAX_S) else {
+        return report;
+    };
+    // The messages of a run that went differently would mislead.
+    let is_same = |again: &Run| again.history.iter().zip(&judged.run.history).take_while(|(_, ours)| ours.t < to).all(|(a, b)| a == b);
+    if let Ok((again, trace)) = squall_run::run_traced_until(plan, judged.pack.clone(), from, to)
+        && is_same(&again)
+    {
+        report.told = trace_excerpt(trace);
+    }
+    report
+}
+
+/// Writes a run in this format. A page also gets the violated rules, and the log lines and messages around the violation.
+pub(crate) fn render(format: &Format, plan: &Plan, judged: &Judged) -> Result<String, Failure> {
+    if format.name != Format::HTML.name {
+        return Ok(format.run(&judged.report, &judged.run.history)?);
+    }
+    let summary = summarize(judged);
+    Ok(run_page(&with_trace(plan, judged, &summary), &judged.run.history, &summary))
+}
+
 /// Writes everything about a run into `dir`, atomically: what was there is replaced.
 pub(crate) fn keep(plan: &Plan, source: Option<&str>, judged: &Judged, dir: &Path) -> Result<(), Failure> {
-    let fresh = dir.with_extension("partial");
-    // Whoever reads it there wants to run it again.
-    let report = RunReport { replay: Some(replay_command(dir)), columns: None, ..judged.report.clone() };
+    // Processes that share a sweep may save the same run at the same time.
+    let fresh = dir.with_extension(format!("partial-{}-{}", machine().replace(['.', '/'], "-"), std::process::id()));
+    let summary = summarize(judged);
+    let report = RunReport { replay: Some(replay_command(dir)), columns: None, ..with_trace(plan, judged, &summary) };
     let write = || -> io::Result<()> {
         if fresh.exists() {
             fs::remove_dir_all(&fresh)?;
@@ -154,17 +196,26 @@ pub(crate) fn keep(plan: &Plan, source: Option<&str>, judged: &Judged, dir: &Pat
         write_jsonl(&judged.run.history, &mut file)?;
         io::Write::flush(&mut file)?;
         fs::write(fresh.join("run.json"), pretty(&run_json(plan, judged)))?;
-        for (name, text) in kept_files(&report, &judged.run.history) {
+        if !summary.is_empty() {
+            fs::write(fresh.join(SUMMARY), summary.to_json())?;
+            fs::write(fresh.join(STORY), summary.story())?;
+        }
+        for (name, text) in kept_files_with(&report, &judged.run.history, &summary) {
             let path = fresh.join(name);
             path.parent().map_or(Ok(()), fs::create_dir_all)?;
             fs::write(path, text)?;
         }
-        if dir.exists() {
-            fs::remove_dir_all(dir)?;
-        }
-        fs::rename(&fresh, dir)
+        replace(&fresh, dir)
     };
-    write().map_err(Failure::io(dir))
+    write().inspect_err(|_| _ = fs::remove_dir_all(&fresh)).map_err(Failure::io(dir))
+}
+
+/// Moves `fresh` to `dir`. If another process saves the run there in the meantime, its copy stays.
+fn replace(fresh: &Path, dir: &Path) -> io::Result<()> {
+    let is_race =
+        |e: &io::Error| matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists);
+    fs::remove_dir_all(dir).or_else(|e| if is_race(&e) { Ok(()) } else { Err(e) })?;
+    fs::rename(fresh, dir).or_else(|e| if is_race(&e) && dir.join("plan.yaml").exists() { fs::remove_dir_all(fresh) } else { Err(e) })
 }
 
 fn pretty(value: &Value) -> String {
@@ -191,7 +242,7 @@ pub(crate) fn differs(dir: &Path) -> Result<Option<String>, Failure> {
     let commit = run["commit"].as_str().unwrap_or("unknown");
     Ok((!other.is_empty()).then(|| {
         format!(
-            "this run was made by other code ({} differ; commit {commit}, this is {}): it may go another way",
+            "this run was saved by other code ({} differ; commit {commit}, this is {}), so it may run differently",
             other.join(" and "),
             code().commit
         )

@@ -1,12 +1,13 @@
 //! One plan, run and judged once.
 
 use crate::{Systems, failure::Failure};
-use squall_history::{Entry, EntryKind, History, ReadError, SimTime, View, read_jsonl};
+use squall_history::{Entry, EntryKind, Event, History, ReadError, SimTime, View, read_jsonl};
 use squall_judge::{Checker, Verdict, Witness, check_all, judge, unexplained, violations_so_far};
 use squall_report::{Judging, RunReport};
 use squall_run::{ContinueFn, Otherwise, Pack, Run, service};
 use squall_scenario::{Expect, Plan, Scenario, Vocabulary};
 use std::{
+    collections::BTreeSet,
     fs,
     io::BufReader,
     path::Path,
@@ -19,7 +20,7 @@ impl Systems {
     pub(crate) fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Failure> {
         self.0.iter().find(|s| s.name() == name).cloned().ok_or_else(|| {
             let names: Vec<&str> = self.0.iter().map(|s| s.name()).collect();
-            Failure::Usage(format!("there is no system `{name}`; there are {}", names.join(", ")))
+            Failure::Usage(format!("there is no system `{name}`; the systems are: {}", names.join(", ")))
         })
     }
 
@@ -93,6 +94,7 @@ pub(crate) fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<Lo
 pub(crate) struct Judged {
     pub(crate) run: Run,
     pub(crate) report: RunReport,
+    pub(crate) pack: Arc<dyn Pack>,
 }
 
 /// The violation at which a run is stopped.
@@ -175,7 +177,7 @@ fn run_and_judge(plan: &Plan, otherwise: Otherwise, stop_at: Option<StopAt>, sys
     let own = pack.checkers();
     let (monitor, go_on) = stop_at.map(|stop_at| Monitor::start(stop_at, own)).unzip();
     let run = squall_run::run_otherwise(plan, pack.clone(), otherwise, go_on)?;
-    Ok(judged(plan, run, monitor.map_or(Duration::ZERO, Monitor::end), &*pack))
+    Ok(judged(plan, run, monitor.map_or(Duration::ZERO, Monitor::end), pack))
 }
 
 /// Whether a plan's run breaks this checker's promise with this kind of witness, and the CPU-seconds that it took to know: nothing else is
@@ -192,7 +194,8 @@ pub(crate) fn breaks(plan: &Plan, (checker, kind): (&str, &str), systems: &Syste
     let run = squall_run::run_by_phases(plan, pack.clone(), Box::new(until_then))?;
     let judging = squall_run::cpu_clock();
     let judged = || unexplained(|| check_all(&View::new(&run.history), &only, own));
-    let verdicts = std::panic::catch_unwind(std::panic::AssertUnwindSafe(judged)).unwrap_or_default();
+    let verdicts = std::panic::catch_unwind(std::panic::AssertUnwindSafe(judged))
+        .map_err(|_| Failure::Run(squall_run::RunError::Harness(format!("the checker `{checker}` panicked"))))?;
     let is_broken = verdicts.iter().any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == kind));
     Ok((is_broken, (run.cpu + judging.elapsed() + monitor.end()).as_secs_f64()))
 }
@@ -201,13 +204,13 @@ pub(crate) fn breaks(plan: &Plan, (checker, kind): (&str, &str), systems: &Syste
 pub(crate) fn run_traced(plan: &Plan, (from, to): (SimTime, SimTime), systems: &Systems) -> Result<Judged, Failure> {
     let pack = systems.get(&plan.system)?;
     let (run, told) = squall_run::run_traced(plan, pack.clone(), from, to)?;
-    let mut judged = judged(plan, run, Duration::ZERO, &*pack);
+    let mut judged = judged(plan, run, Duration::ZERO, pack);
     judged.report.told = told;
     Ok(judged)
 }
 
 /// What is thought of a run; somebody has thought about it for so long already.
-fn judged(plan: &Plan, run: Run, looked_on: Duration, pack: &dyn Pack) -> Judged {
+fn judged(plan: &Plan, run: Run, looked_on: Duration, pack: Arc<dyn Pack>) -> Judged {
     let judging = squall_run::cpu_clock();
     let seed = plan.seed.clone().unwrap_or_default();
     let judged_by =
@@ -219,13 +222,32 @@ fn judged(plan: &Plan, run: Run, looked_on: Duration, pack: &dyn Pack) -> Judged
     if run.stopped {
         judged.is_stopped();
     }
+    // The history records this event only once, however many writes there were.
+    if let Some(count) = judged.facts.events.get_mut(&Event::WriteAcknowledged) {
+        *count = acknowledged_writes(&run.history);
+    }
     let mut report = RunReport::of(&judged_by, judged, &run.digest);
     (report.owners, report.calls) = (pack.owners(), pack.calls());
     let checking = judging.elapsed() + looked_on;
     report.checking_s = checking.as_secs_f64();
     report.cpu_s = (run.cpu + checking).as_secs_f64();
     report.rss_mb = peak_rss_mb();
-    Judged { run, report }
+    Judged { run, report, pack }
+}
+
+/// Counts the writes that succeeded.
+fn acknowledged_writes(history: &[Entry]) -> u64 {
+    let (mut pending, mut count) = (BTreeSet::new(), 0);
+    for entry in history {
+        if let EntryKind::Invoke { op, ask, .. } = &entry.what
+            && ask.may_write()
+        {
+            pending.insert(*op);
+        } else if let EntryKind::Ok { op, .. } = &entry.what {
+            count += u64::from(pending.remove(op));
+        }
+    }
+    count
 }
 
 /// The process' peak resident memory in MiB; 0 where the system does not say.

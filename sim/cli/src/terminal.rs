@@ -22,9 +22,9 @@ fn painted(text: &str) -> String {
     let style = |word: &str| {
         let style = Style::new().force_styling(true).bold();
         match word {
-            "INVALID" | "invalid" => Some(style.red()),
+            "INVALID" | "invalid" | "FAIL" => Some(style.red()),
             "UNKNOWN" | "unknown" => Some(style.yellow()),
-            "VALID" => Some(style.green()),
+            "VALID" | "PASS" => Some(style.green()),
             _ => None,
         }
     };

@@ -106,7 +106,7 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
     ends(&squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]), 0);
     let kept = "reports/latest/first/3";
     let shown = ends(&squall(dir.path(), &["replay", kept, "--until", "1.5s"]), 0);
-    for expect in ["at 1.500000s", "leader", "log ends", "faults in force:", "open operations:", "on the wire:", " keys k"] {
+    for expect in ["at 1.500000s", "leader", "log ends", "active faults:", "open operations:", "on the wire:", " keys k"] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
     assert_eq!(
@@ -149,7 +149,7 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
     fs::write(&run, text_of.replace(&source, &"0".repeat(64))).unwrap();
     let out = squall(dir.path(), &["replay", kept]);
     ends(&out, 0);
-    assert!(text(&out.stderr).contains("this run was made by other code (sources differ"), "{}", text(&out.stderr));
+    assert!(text(&out.stderr).contains("this run was saved by other code (sources differ"), "{}", text(&out.stderr));
 }
 
 #[test]
@@ -167,14 +167,11 @@ fn a_report_directory_tells_the_whole_story() {
         assert!(!run[key].is_null(), "{key}: {run}");
     }
     let timeline = read("timeline.txt");
-    for expect in ["n1 ", "c5 ", "partition-1 ", "pause-1 ", "kill-1 ", "leads term", "L leads"] {
+    for expect in ["n1 ", "c5 ", "partition-1 ", "pause-1 ", "kill-1 ", "leads term", "L leader"] {
         assert!(timeline.contains(expect), "missing {expect:?}:\n{timeline}");
     }
     let log = read("nodes/n1.log");
-    assert!(
-        log.contains("starts for the 1. time, on an empty disk") && log.contains("appends") && log.contains("[partition-1] cut"),
-        "{log}"
-    );
+    assert!(log.contains("first boot, empty disk") && log.contains("appends") && log.contains("[partition-1] cut"), "{log}");
     for file in ["history.jsonl", "report.txt"] {
         assert!(!read(file).is_empty());
     }
@@ -216,10 +213,12 @@ fn a_failure_is_explained_by_experiment() {
     ends(&squall(dir.path(), &["run", "two.yaml"]), 1);
     let shown = ends(&squall(dir.path(), &["explain", "reports/latest/two/0", "--budget", "60"]), 0);
     let line = |begins: &str| shown.lines().find(|line| line.starts_with(begins)).unwrap_or_else(|| panic!("no {begins:?}:\n{shown}"));
+    assert!(shown.starts_with("Plan: reports/latest/two/0/plan.yaml (the original plan"), "{shown}");
+    assert!(shown.find("partition-1, at") < shown.find("pause-1, at"), "the needed fault comes first: {shown}");
     assert!(line("partition-1, at 500ms").ends_with("enough by itself"), "{shown}");
-    assert!(line("pause-1, at 100ms").ends_with("plays no part"), "{shown}");
-    assert!(line("Faults hit 1 host and ").contains("spare: "), "{shown}");
-    assert!(shown.contains("it fails whatever is drawn"), "{shown}");
+    assert!(line("pause-1, at 100ms").ends_with("not needed"), "{shown}");
+    assert!(line("Faults hit 1 host and ").contains("the failure needs the fault on"), "{shown}");
+    assert!(shown.contains("Timing does not seem to matter"), "{shown}");
     let out = squall(dir.path(), &["explain", &scenario("tutorial/02-partition.yaml")]);
     assert!(text(&out.stderr).contains("is a scenario, not a plan"), "{}", text(&out.stderr));
 }
@@ -265,7 +264,7 @@ fn the_harm_is_done_when_the_answer_comes_not_when_it_is_asked_for() {
         "workloads: [ election: { clients: 6, think: 20ms..200ms, ttl: 1, seed: 8700534048885592636 } ]",
         "duration: 500ms",
     ]);
-    let (fails, certain, harm) = (at("fails at "), at("\nFrom "), at("The harm is done between "));
+    let (fails, certain, harm) = (at("fails at "), at("\nFrom "), at("The damage occurs between "));
     assert!(certain < 0.5 && harm > 1.0 && harm < fails, "certain from {certain} s on, done at {harm} s, seen at {fails} s");
 }
 

@@ -287,7 +287,7 @@ fn a_fault_that_finds_nobody_is_said() {
     let report = squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
     assert_eq!(report.facts.missed.iter().map(|fault| fault.id.as_str()).collect::<Vec<_>>(), ["too-early"]);
     let text = squall_report::Format::TEXT.run(&report, &history).unwrap();
-    assert!(text.contains("1 fired; these did nothing: too-early"), "{text}");
+    assert!(text.contains("1 fired; without effect: too-early"), "{text}");
 }
 
 /// How many operations were asked between two moments, in seconds.

@@ -67,10 +67,10 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                 // Nothing is wrong.
                 ("github", _) => &[],
                 ("markdown", Kind::Check) => &["| linearizable | valid |"],
-                ("markdown", _) => &["## squall", "none failed"],
+                ("markdown", _) => &["## squall", " 0 failed"],
                 ("verdicts", Kind::Run) => &["\"tickets\": {"],
                 ("timeline", Kind::Run) => &["  n1 ", "  c1 ", "leaders:"],
-                ("nodes", Kind::Run) => &["n1\n", "n3\n", "starts for the 1. time"],
+                ("nodes", Kind::Run) => &["n1\n", "n3\n", "first boot"],
                 // A format that was added since: its own tests say more.
                 _ => &["\n"],
             };
@@ -194,7 +194,7 @@ fn on_a_runner_nothing_is_annotated_twice() {
     };
     assert_eq!((annotated("text"), annotated("json"), annotated("github")), ([1, 0], [0, 1], [1, 0]));
     let summary = fs::read_to_string(dir.path().join("summary.md")).unwrap();
-    assert_eq!(summary.matches("## squall\n").count(), 3, "{summary}");
+    assert_eq!(summary.matches("## squall: FAIL\n").count(), 3, "{summary}");
     assert!(summary.contains("| tickets/"), "{summary}");
 }
 

@@ -48,7 +48,7 @@ fn a_correct_service_is_valid_and_the_same_twice() {
     let sweep = run(dir.path(), &["sweep", "faults.yaml", "--count", "6", "--recheck", "100%", "--reports", "reports"]);
     let text = said(&sweep);
     assert_eq!(sweep.status.code(), Some(0), "{text}");
-    assert!(text.contains("6 runs") && text.contains("none failed"), "{text}");
+    assert!(text.contains("6 passed, 0 failed"), "{text}");
     let one = said(&run(dir.path(), &["run", "faults.yaml", "--seed", "1", "--reports", "reports"]));
     for line in ["linearizable", "liveness", "no-panic"] {
         assert!(one.contains(line), "{line}: {one}");

@@ -1,6 +1,15 @@
 //! A run as lanes over time, for whatever draws them: a page, a trace.
 
-use crate::{RunReport, bands::bands, node_log::tell, plain::one_line, states::changes, trace::in_short};
+use crate::{
+    RunReport,
+    bands::bands,
+    impact::{Impact, ImpactKind, describe as describe_effect, impacts},
+    node_log::describe,
+    plain::one_line,
+    states::changes,
+    suspects::{involved_nodes, suspects},
+    trace::in_short,
+};
 use serde::Serialize;
 use squall_collections::TinySort;
 use squall_history::{ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, SimTime, View, asked_nodes};
@@ -29,6 +38,10 @@ pub(crate) struct Chart {
     pub(crate) ops: Vec<Row>,
     /// Name, what it did, from when to when.
     pub(crate) faults: Vec<(String, String, u64, u64)>,
+    /// The effects of faults on nodes and clients: the target, the kind, the fault, a description, the start and the end.
+    pub(crate) impacts: Vec<(String, ImpactKind, String, String, u64, u64)>,
+    /// For each entry of `broken`, the time window that shows the violation and its likeliest trigger.
+    pub(crate) windows: Vec<(u64, u64)>,
     /// What was owned, by whom, from when to when.
     pub(crate) owners: Vec<(String, String, u64, u64)>,
     /// What nodes did (0: what was done to them), in order: when, who, what. What each does many times a second is told only shortly before a
@@ -109,8 +122,8 @@ fn told(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
     let broken = broken(report);
     let is_near = |at: SimTime| broken.iter().any(|(_, witness)| at <= witness.at && witness.at.since(at) <= IN_FULL);
     let line = |entry: &Entry| match &entry.what {
-        EntryKind::Node { node, saw } if !is_routine(saw) || is_near(entry.t) => Some((node.0, tell(saw))),
-        EntryKind::Effect(effect) => Some((0, format!("[{}] {effect}", effect.fault.id))),
+        EntryKind::Node { node, saw } if !is_routine(saw) || is_near(entry.t) => Some((node.0, describe(saw))),
+        EntryKind::Effect(effect) => Some((0, format!("[{}] {}", effect.fault.id, describe_effect(effect)))),
         _ => None,
     };
     let (mut lines, mut others) = (vec![], 0);
@@ -122,7 +135,7 @@ fn told(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
             lines.push((
                 micros(entry.t),
                 0,
-                "(from here on, what was not shortly before a violation is only in the nodes' logs)".to_string(),
+                "(later events are only in the nodes' logs, unless they shortly precede a violation)".to_string(),
             ));
         }
     }
@@ -180,6 +193,22 @@ fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)
     all.map(|own| (text(&own.what), text(&own.owner), micros(own.from), micros(own.to))).collect()
 }
 
+/// How far the window of a violation reaches back to include the start of a fault that has ended.
+const TRIGGER_REACH: Duration = Duration::from_secs(30);
+
+fn window(history: &[Entry], ops: &[CompletedOp], impacts: &[Impact<'_>], witness: &Witness) -> (u64, u64) {
+    let completed = ops.iter().filter(|op| op.end != OpEnd::Open && witness.ops.contains(&op.id));
+    let mut from = completed.map(|op| op.invoked).min().unwrap_or(witness.at - Duration::from_secs(2)).min(witness.at);
+    // An active fault is visible in any window, and widening it would make the operations too narrow to see.
+    let trigger = suspects(impacts, witness.at, &involved_nodes(history, witness)).into_iter().next();
+    if let Some(trigger) = trigger.filter(|trigger| trigger.to_ns.is_some() && witness.at.since(SimTime(trigger.from_ns)) <= TRIGGER_REACH)
+    {
+        from = from.min(SimTime(trigger.from_ns));
+    }
+    let margin = (witness.at.since(from) / 5).max(Duration::from_millis(10));
+    (micros(from - margin), micros(witness.at + margin))
+}
+
 /// What there is to draw of a run.
 pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     let last = history.last().map_or(SimTime(1), |entry| entry.t);
@@ -193,7 +222,15 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     let view = View::new(history);
     let ops = view.ops();
     let places = |witness: &Witness| (0..ops.len()).filter(|at| witness.ops.contains(&ops[*at].id)).collect();
+    let impacts = impacts(history);
+    let on_lanes = |impact: &Impact<'_>| -> Vec<_> {
+        let (fault, text) = (one_line(&impact.fault().id, TEXT_MAX), one_line(&describe_effect(impact.effect), TEXT_MAX));
+        let (from, to) = (micros(impact.from), micros(impact.to.unwrap_or(last)));
+        impact.targets.iter().map(|target| (target.to_string(), impact.kind, fault.clone(), text.clone(), from, to)).collect()
+    };
     Chart {
+        impacts: impacts.iter().flat_map(on_lanes).collect(),
+        windows: broken(report).into_iter().map(|(_, witness)| window(history, ops, &impacts, witness)).collect(),
         last: micros(last).max(1),
         nodes,
         progress: progress(history),

@@ -1,11 +1,18 @@
 //! Reports: view models, and a writer for each format. A report never runs anything.
 
 mod bands;
+mod cause;
 mod chart;
 mod check;
 mod context;
+mod diagnosis;
+mod excerpt;
+mod failure;
+mod headline;
+mod impact;
 mod model;
 mod moment;
+mod narrative;
 mod nights;
 mod node_log;
 mod picture;
@@ -17,13 +24,18 @@ mod recovery;
 mod reproduce;
 mod states;
 mod story;
+mod suspects;
 mod sweep;
 mod tally;
+#[cfg(test)]
+mod testing;
 mod trace;
 mod writers;
 
 pub use check::{ByModel, CheckReport, JudgedBy};
 pub use context::SweepContext;
+pub use excerpt::trace_excerpt;
+pub use failure::FailureSummary;
 pub use model::{Judging, RunReport};
 pub use moment::Moment;
 pub use nights::{Finding, Found, Known, Night, NightHistory, NightLine, Ran, Status, findings, sorted};
@@ -36,4 +48,4 @@ pub use sweep::{Broken, Group, Selected, Small, Sweep};
 pub use tally::{Added, Promise};
 pub use trace::trace;
 pub use writers::nights;
-pub use writers::{CannotWrite, Format, Kind, REGISTRY, Runs, kept_files};
+pub use writers::{CannotWrite, Format, Kind, REGISTRY, Runs, kept_files, kept_files_with, run_page};

@@ -141,13 +141,13 @@ impl std::fmt::Display for Moment<'_> {
         for (node, files) in self.inside.iter().flat_map(|(holdings, _)| &holdings.not_durable) {
             let named = files
                 .iter()
-                .map(|(name, bytes)| if *bytes == 0 { format!("{name} (its name)") } else { format!("{name} ({bytes} bytes)") });
-            line!(out, "not durable on {node}: {}", named.collect::<Vec<_>>().join(", "));
+                .map(|(name, bytes)| if *bytes == 0 { format!("{name} (directory entry)") } else { format!("{name} ({bytes} bytes)") });
+            line!(out, "not durable on {node}: {}", flat(&named.collect::<Vec<_>>().join(", ")));
         }
         let none = |is_empty| if is_empty { "none" } else { "" };
         let faults = bands(self.history, self.at, self.at);
-        line!(out, "faults in force: {}", none(faults.is_empty()));
-        faults.iter().for_each(|(fault, text, from, _)| line!(out, "  {fault}: {} (since {from})", flat(text)));
+        line!(out, "active faults: {}", none(faults.is_empty()));
+        faults.iter().for_each(|(fault, text, from, _)| line!(out, "  {}: {} (since {from})", flat(fault), flat(text)));
         let open = self.open();
         line!(out, "open operations: {}", none(open.is_empty()));
         open.iter().for_each(|(op, (client, ask, since))| line!(out, "  {op} {client} {}, since {since}", flat(ask)));
@@ -155,7 +155,7 @@ impl std::fmt::Display for Moment<'_> {
             line!(out, "on the wire: {}", none(told.is_empty()));
             let earlier = told.len().saturating_sub(WIRE_MAX);
             if earlier > 0 {
-                line!(out, "  {earlier} that were sent earlier, and");
+                line!(out, "  ({earlier} earlier messages omitted)");
             }
             told[earlier..].iter().for_each(|told| line!(out, "  {}, sent at {}", in_short(told).replace("never arrives: ", ""), told.at));
         }
@@ -200,10 +200,10 @@ fn holdings(services: &BTreeMap<NodeId, Value>, out: &mut String) {
     let Some((most, _)) = alike.first().cloned() else { return };
     for (i, (lines, nodes)) in alike.iter().enumerate() {
         let (who, verb) = (nodes.join(", "), if nodes.len() == 1 { "holds" } else { "hold" });
-        line!(out, "{who} {verb}{}", if i == 0 { ":" } else { " the same, but for:" });
+        line!(out, "{who} {verb}{}", if i == 0 { ":" } else { " the same, except:" });
         let differs = |(place, text): &(&String, &String)| i == 0 || most.get(*place) != Some(*text);
         lines.iter().filter(differs).for_each(|(place, text)| line!(out, " {}: {}", flat(place), flat(text)));
-        most.keys().filter(|place| !lines.contains_key(*place)).for_each(|place| line!(out, " {}: not there", flat(place)));
+        most.keys().filter(|place| !lines.contains_key(*place)).for_each(|place| line!(out, " {}: absent", flat(place)));
     }
     out.push('\n');
 }
@@ -259,7 +259,7 @@ mod tests {
         let mut out = String::new();
         holdings(&services.into_iter().map(|(id, holds)| (NodeId(id), holds)).collect(), &mut out);
         let expected = "n2, n3 hold:\n  applied: 7\n  keys a: value new, version 3\n  keys b: value x\u{fffd}, version 1\n  waits: c1, c2\n\
-                        n1 holds the same, but for:\n  keys a: value old, version 3\n  keys b: not there\n\n";
+                        n1 holds the same, except:\n  keys a: value old, version 3\n  keys b: absent\n\n";
         assert_eq!(out, expected);
     }
 }

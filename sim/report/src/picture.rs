@@ -67,7 +67,7 @@ fn nodes(history: &[Entry], at: SimTime, widths: Widths) -> String {
     }
     draw_bands(&mut lanes, history, (first, last), BANDS_MAX, widths.notes.min(26));
     let drawn = lanes.text();
-    format!("{drawn}\n  L leads   C stands for election   · runs   x is down\n\n{}\n", crate::moment::node_table(history, at))
+    format!("{drawn}\n  L leader   C candidate   · running   x down\n\n{}\n", crate::moment::node_table(history, at))
 }
 
 fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<String> {

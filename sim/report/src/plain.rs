@@ -26,8 +26,9 @@ pub(crate) fn xml(text: &str) -> String {
 /// Breaks the lines that are wider than a terminal at spaces; what goes on stands further in. How to run something again stays whole, to be
 /// copied.
 pub fn fit(text: &str, columns: usize) -> String {
+    let program = crate::command("");
     let fit = |line: &str| {
-        if line.chars().count() <= columns || line.starts_with("replay ") {
+        if line.chars().count() <= columns || line.starts_with("replay ") || line.trim_start().starts_with(&program) {
             return line.to_string();
         }
         let begins = line.len() - line.trim_start().len();
@@ -44,6 +45,11 @@ pub fn fit(text: &str, columns: usize) -> String {
         )
     };
     text.split_inclusive('\n').map(|line| fit(line.trim_end_matches('\n')) + if line.ends_with('\n') { "\n" } else { "" }).collect()
+}
+
+/// Returns a number with its noun, such as `1 run` or `2 runs`.
+pub(crate) fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 /// A text on one line, cut to this many characters.

@@ -1,6 +1,6 @@
 //! One run in a few numbers: what a sweep keeps of each seed, and what `--json` prints.
 
-use crate::RunReport;
+use crate::{RunReport, cause};
 use serde::{Deserialize, Serialize};
 use squall_collections::CollectTree;
 use squall_history::{Latency, OpCounts, Recovery};
@@ -100,7 +100,8 @@ pub struct Record {
     /// Why, of each checker that did not say `valid`.
     #[serde(default)]
     pub reasons: BTreeMap<String, String>,
-    /// What makes two failures the same bug: the most telling checker, and its kind of witness.
+    /// Groups failures that probably have one cause: `CHECKER/KIND`, followed by `/CAUSE` for a panic, a fatal error or a crash.
+    /// An undecided run has `unknown/CHECKER`.
     #[serde(default)]
     pub fingerprint: Option<String>,
     /// Every promise that was broken, by its kind of witness, and when that was certain, in virtual seconds.
@@ -223,7 +224,7 @@ fn rounded(x: f64) -> f64 {
 /// The most telling checker first: what breaks inside is nearer to the cause than what clients see of it.
 const TELLING: &[&str] = &["raft", "replicas-equal", "linearizable", "durable", "no-panic", "liveness", "available", "prompt"];
 
-/// `liveness/not-served`.
+/// Returns the checker and the kind of the main violation, such as `liveness/not-served`. [`Record::fingerprint`] may add a cause.
 pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     // What other services promise stands where what clients see does.
     let rank = |name: &str| TELLING.iter().position(|t| *t == name).unwrap_or(3);
@@ -263,7 +264,7 @@ impl Record {
             canary,
             checkers: r.verdicts.iter().map(|(name, v)| ((*name).to_string(), v.word().to_string())).collect_tree(),
             reasons: r.verdicts.iter().filter_map(|(name, v)| Some(((*name).to_string(), reason(v)?))).collect_tree(),
-            fingerprint: fingerprint(&r.verdicts),
+            fingerprint: cause::extend(fingerprint(&r.verdicts), &r.verdicts),
             broken: r.verdicts.iter().filter_map(|(name, v)| broken(name, v)).collect_tree(),
             sometimes: r.sometimes.iter().map(|e| (e.name().to_string(), r.facts.events.get(e).copied().unwrap_or(0))).collect_tree(),
             events: r.facts.events.iter().map(|(e, n)| (e.name().to_string(), *n)).collect_tree(),
@@ -339,6 +340,7 @@ impl Record {
 
     /// The record of a run that came to no verdict.
     pub fn of_no_run(scenario: &str, seed: &str, verdict: Ending, why: String) -> Record {
+        let cause = if verdict == Ending::Crashed { format!("/{}", cause::of_crash(&why)) } else { String::new() };
         Record {
             format: FORMAT,
             scenario: scenario.to_string(),
@@ -348,7 +350,7 @@ impl Record {
             canary: None,
             checkers: BTreeMap::new(),
             reasons: BTreeMap::from([("harness".to_string(), why)]),
-            fingerprint: Some(format!("harness/{}", verdict.word())),
+            fingerprint: Some(format!("harness/{}{cause}", verdict.word())),
             broken: BTreeMap::new(),
             sometimes: BTreeMap::new(),
             events: BTreeMap::new(),
@@ -371,6 +373,11 @@ impl Record {
         }
     }
 
+    /// Returns the fingerprint, or the verdict for an older record that has none.
+    pub(crate) fn group(&self) -> &str {
+        self.fingerprint.as_deref().unwrap_or(self.verdict.word())
+    }
+
     /// What it means to the sweep.
     pub fn meaning(&self) -> Meaning {
         Meaning::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
@@ -378,8 +385,7 @@ impl Record {
 
     /// Why, as the checker says that the fingerprint names.
     pub fn main_reason(&self) -> &str {
-        let checker = self.fingerprint.as_ref().and_then(|f| f.split('/').next());
-        let reason = checker.and_then(|checker| self.reasons.get(checker)).or_else(|| self.reasons.values().next());
+        let reason = self.group().split('/').take(2).find_map(|checker| self.reasons.get(checker)).or_else(|| self.reasons.values().next());
         reason.map_or("", String::as_str)
     }
 

@@ -1,4 +1,4 @@
-//! A small run, told: what clients asked and heard, message by message, and what happened to nodes meanwhile.
+//! Lists the client traffic of a small run, and what happened to the nodes meanwhile.
 
 use crate::{plain::one_line, trace};
 use squall_collections::{Lookup, TinySort};
@@ -14,17 +14,17 @@ fn line(entry: &Entry, asked: &mut Lookup<OpId, String>) -> Option<(String, Stri
     Some(match &entry.what {
         EntryKind::Invoke { client, op, ask } => {
             asked.insert(*op, client.to_string());
-            (client.to_string(), format!("ASKS {ask}"))
+            (client.to_string(), format!("invoke {ask}"))
         }
-        EntryKind::Ok { op, output, .. } => (asked.get(op)?.clone(), format!("HAS ITS ANSWER {output}")),
-        EntryKind::Fail { op, why, .. } => (asked.get(op)?.clone(), format!("IS REFUSED {why}")),
-        EntryKind::Info { op, why } => (asked.get(op)?.clone(), format!("DOES NOT KNOW {why}")),
+        EntryKind::Ok { op, output, .. } => (asked.get(op)?.clone(), format!("ok {output}")),
+        EntryKind::Fail { op, why, .. } => (asked.get(op)?.clone(), format!("fail ({why})")),
+        EntryKind::Info { op, why } => (asked.get(op)?.clone(), format!("unknown ({why})")),
         EntryKind::Effect(effect) if effect.change != EffectChange::Nothing => (effect.fault.id.clone(), effect.to_string()),
         EntryKind::Node { node: who, saw } => match saw {
             Observation::Stopped => return node(who, "is down"),
-            Observation::Booted { incarnation, .. } if *incarnation > 1 => return node(who, "is up again"),
-            Observation::Lost { .. } => return node(who, "has lost what was not synced"),
-            Observation::Refused { why } => (who.to_string(), format!("refuses to go on: {why}")),
+            Observation::Booted { incarnation, .. } if *incarnation > 1 => return node(who, "restarts"),
+            Observation::Lost { .. } => return node(who, "loses unsynced data"),
+            Observation::Refused { why } => (who.to_string(), format!("exits with an error: {why}")),
             Observation::Panicked { message } => (who.to_string(), format!("panicked: {message}")),
             _ => return None,
         },
@@ -32,7 +32,7 @@ fn line(entry: &Entry, asked: &mut Lookup<OpId, String>) -> Option<(String, Stri
     })
 }
 
-/// A line for each thing that clients asked and heard, each message from and to them, and each thing that happened to a node.
+/// Lists all client operations and messages, faults and restarts. [`FailureSummary::story`](crate::FailureSummary::story) is much shorter.
 pub fn story(history: &[Entry], told: &[Told]) -> String {
     let mut asked = Lookup::default();
     let mut lines: Vec<(SimTime, String)> = vec![];
@@ -77,6 +77,6 @@ mod tests {
         let told = [sent(1, client, To::Host(node)), sent(2, node, To::Disk), sent(5, client, To::Host(node))];
         let said = story(&history, &told);
         let words: Vec<&str> = said.lines().map(|line| line.split_whitespace().nth(2).unwrap()).collect();
-        assert_eq!(words, ["ASKS", ">", "is", ">", "HAS"], "{said}");
+        assert_eq!(words, ["invoke", ">", "is", ">", "ok"], "{said}");
     }
 }

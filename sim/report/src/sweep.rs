@@ -1,6 +1,6 @@
 //! Many runs: counted, and grouped by what is probably one bug.
 
-use crate::{Added, Ending, Meaning, Promise, Record, RunReport, tally::Tally};
+use crate::{Added, Ending, FailureSummary, Meaning, Promise, Record, RunReport, tally::Tally};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_collections::{CollectTree, TinySort};
@@ -36,6 +36,10 @@ pub struct Sweep {
     tallies: BTreeMap<String, Tally>,
     /// Why it ended before its end, if it did.
     pub cut_short: Option<String>,
+    /// Whether the text report includes the coverage counts and the recovery times.
+    pub show_coverage: bool,
+    /// The summaries of saved failures, by directory. That of a shrunk run is under its own directory, `DIR/small`.
+    pub failure_summaries: BTreeMap<String, FailureSummary>,
     /// How many runs were made twice.
     pub rechecked: u64,
     /// Of failures that were shrunk, by where they were kept: the smallest plan, and what happened in its run.
@@ -174,6 +178,12 @@ impl Sweep {
         self.selected.iter().filter(|s| s.canary.is_some() && !self.is_caught(&s.scenario))
     }
 
+    /// Returns the checker and the first failing run of each canary that was caught.
+    pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
+        let first = |scenario: &str| self.tally(scenario).telling().find(|record| record.meaning() == Meaning::Caught);
+        self.selected.iter().filter_map(|selected| Some((selected.canary.as_deref()?, first(&selected.scenario)?))).collect()
+    }
+
     /// Whether a canary's checker has found it.
     pub fn is_caught(&self, scenario: &str) -> bool {
         self.tally(scenario).telling().any(|r| r.meaning() == Meaning::Caught)
@@ -278,8 +288,7 @@ impl Sweep {
     pub fn groups(&self) -> Vec<Group<'_>> {
         let mut groups: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
         for record in self.failures() {
-            let fingerprint = record.fingerprint.clone().unwrap_or_else(|| record.verdict.word().to_string());
-            groups.entry(fingerprint).or_default().push(record);
+            groups.entry(record.group().to_string()).or_default().push(record);
         }
         let mut groups: Vec<Group<'_>> = groups
             .into_iter()
@@ -311,47 +320,12 @@ impl Sweep {
         all
     }
 
-    /// How to run a seed of a scenario wherever its file is.
-    pub(crate) fn anywhere(&self, record: &Record) -> Option<String> {
-        let (file, is_plan) = &self.selected.iter().find(|s| s.scenario == record.scenario)?.file;
-        let seed = if *is_plan { String::new() } else { format!(" --seed {}", record.seed) };
-        (!file.is_empty()).then(|| format!("run {file}{seed}"))
-    }
-
     /// The worst that happened.
     pub fn worst(&self) -> Option<Ending> {
         let mute = (!self.mute_canaries().is_empty()).then_some(Ending::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(Ending::Unknown);
         self.failures().iter().map(|r| r.verdict).max().max(mute).max(undecided)
     }
-
-    /// One sentence.
-    pub fn summary(&self) -> String {
-        let (n, failed) = (self.runs(), self.failures().len());
-        // A canary is to fail: its runs say nothing of how seldom others do.
-        let sound = self.tallies().map(|tally| tally.sound as usize).sum::<usize>();
-        let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + 0.0;
-        let mut text = format!("{n} runs in {cpu:.1} CPU-seconds, {} made twice; ", self.rechecked);
-        // The rule of three (Hanley and Lippman-Hand 1983).
-        match (failed, sound) {
-            (0, 0) if n == 0 => text.push_str("nothing was run"),
-            (0, 0) => text.push_str("none failed"),
-            (0, sound) => {
-                let of = if sound == n { "none failed".to_string() } else { format!("none of {sound} failed") };
-                text.push_str(&format!("{of}: under {} % of seeds do (95 % bound)", percent((300.0 / sound as f64).min(100.0))));
-            }
-            (failed, _) => text.push_str(&format!("{failed} failed")),
-        }
-        if let Some(why) = &self.cut_short {
-            text.push_str(&format!("; cut short: {why}"));
-        }
-        text
-    }
-}
-
-/// With two digits that say something.
-fn percent(x: f64) -> String {
-    if x < 0.1 { format!("{x:.4}") } else { format!("{x:.2}") }
 }
 
 #[cfg(test)]

@@ -51,9 +51,9 @@ fn failures_are_grouped_and_the_cheapest_is_shown() {
     records.push(record("s", "8", Ending::Valid, ""));
     let sweep = sweep(records);
     let text = written("text", &sweep);
-    assert!(text.contains("raft/election-safety: 3 runs, the cheapest is s seed 1 (1.00 CPU-s)"), "{text}");
+    assert!(text.contains("raft/election-safety: 3 runs, such as s seed 1"), "{text}");
     assert!(text.contains("squall replay reports/s/1") && text.contains("harness/timed-out: 1 run"), "{text}");
-    assert!(text.contains("5 runs in 6.0 CPU-seconds") && text.contains("4 failed"), "{text}");
+    assert!(text.ends_with("\nFAIL  1 passed, 4 failed (6.0 CPU-s).\n"), "{text}");
     assert_eq!(sweep.worst(), Some(Ending::TimedOut));
     assert_eq!(json(&sweep)["failures"].as_array().unwrap().len(), 4);
     assert!(text.lines().all(|l| l.chars().count() <= 100), "{text}");
@@ -73,12 +73,15 @@ fn nothing_failed_gives_the_bound_and_says_what_never_happened() {
     };
     let quiet = of(300);
     let text = written("text", &quiet);
-    assert!(text.contains("none failed: under 1.00 % of seeds do (95 % bound)"), "{text}");
-    assert!(text.contains("`leader-changed` never happened"), "{text}");
+    assert!(text.contains("PASS  300 passed, 0 failed (0.0 CPU-s). Failure rate below 1.0 % at 95 % confidence."), "{text}");
+    assert!(text.contains("`leader-changed` is listed under `sometimes` but never happened"), "{text}");
     assert_eq!(quiet.worst(), None);
     let quiet = of(19);
     assert!(quiet.vacuous().is_empty(), "19 seeds say nothing");
-    assert!(written("text", &quiet).contains("s: `leader-changed` did not happen in 19 runs (judged over 20 or more)"), "and that is told");
+    assert!(
+        written("text", &quiet).contains("s: `leader-changed` did not happen in 19 runs (`sometimes` is checked from 20 runs on)"),
+        "and that is told"
+    );
     let mut quiet = of(0);
     quiet.selected = of(1).selected;
     assert!(!written("wide", &quiet).contains("-0"), "{}", written("wide", &quiet));
@@ -95,10 +98,10 @@ fn a_promise_is_held_broken_or_never_reached() {
     assert!(all.says_enough());
     all.selected[0].checkers = vec!["raft".into(), "lease".into()];
     assert_eq!((all.unjudged(), all.says_enough()), (vec![("s", "lease", 20)], false));
-    assert!(written("text", &all).contains("s: `lease` had nothing to judge in any of 20 runs"), "{}", written("text", &all));
+    assert!(written("text", &all).contains("s: `lease` had nothing to check in 20 runs"), "{}", written("text", &all));
     assert_eq!(json(&all)["promises"]["raft"], serde_json::json!({ "held": 18, "broken": 1, "undecided": 1 }));
     let page = written("html", &all);
-    assert!(page.contains("<td>lease<strong> was never reached</strong></td><td>0</td>"), "{page}");
+    assert!(page.contains("<td>lease<strong> had nothing to check</strong></td><td>0</td>"), "{page}");
 }
 
 #[test]
@@ -109,7 +112,7 @@ fn a_fault_that_never_found_anybody_is_named() {
     records[2].faults = BTreeMap::from([("kill".to_string(), 1)]);
     let one = sweep(records.clone());
     assert_eq!(one.idle_faults(), BTreeSet::from([("s", "cut-off")]), "another use of it, in another run, did something");
-    assert!(written("text", &one).contains("s: the fault cut-off never did anything"), "{}", written("text", &one));
+    assert!(written("text", &one).contains("s: the fault `cut-off` never had an effect"), "{}", written("text", &one));
     records[1].scenario = "other".into();
     records[1].missed = vec!["kill".into()];
     assert_eq!(sweep(records).idle_faults(), BTreeSet::from([("s", "cut-off"), ("other", "kill")]), "each scenario by itself");
@@ -127,21 +130,21 @@ fn a_canary_must_fail_by_its_checker() {
     };
     let canary = of(&records, 10);
     assert_eq!((canary.mute_canaries().len(), canary.worst()), (0, Some(Ending::Unknown)), "it was not given all its seeds");
-    assert!(written("text", &canary).contains("given 2 of its 10 seeds: undecided"));
+    assert!(written("text", &canary).contains("only 2 of its 10 seeds ran"));
     let canary = of(&records, 2);
     assert_eq!((canary.failures().len(), canary.mute_canaries().len(), canary.worst()), (0, 1, Some(Ending::Invalid)));
-    assert!(written("text", &canary).contains("a canary that did not fail by `raft` in 2 seeds"));
+    assert!(written("text", &canary).contains("FAIL  c: canary not caught: `raft`"));
     records[1].canary = caught(true);
     let canary = of(&records, 2);
     assert_eq!((canary.mute_canaries().len(), canary.worst()), (0, None));
-    assert!(canary.summary().ends_with("none failed"), "no bound by canaries: {}", canary.summary());
+    assert!(canary.summary().ends_with("0 failed (0.0 CPU-s)."), "no bound by canaries: {}", canary.summary());
     assert!(written("text", &canary).contains("1 of 1 canaries caught"));
     records.push(Record { canary: caught(false), ..record("c", "2", Ending::Crashed, "boom") });
     let canary = of(&records, 2);
     assert_eq!((canary.failures().len(), canary.worst()), (1, Some(Ending::Crashed)), "a crash finds nothing");
     records[2] = record("s", "0", Ending::Valid, "");
     let canary = of(&records, 2);
-    assert!(canary.summary().contains("none of 1 failed: under 100.00 %"), "{}", canary.summary());
+    assert!(!canary.summary().contains('%'), "{}", canary.summary());
 }
 
 #[test]
@@ -156,7 +159,7 @@ fn what_follows_from_something_else_is_told_from_it() {
     let told = |kind, after| Broken { kind, runs: 3, after };
     assert_eq!(sweep.broken(), [told(read, Some((log, 2))), told(log, None)]);
     let text = written("text", &sweep);
-    assert!(text.contains("linearizable/stale-read was broken in 3 runs, in 2 of them after raft/log-matching\n"), "{text}");
+    assert!(text.contains("also:   linearizable/stale-read (3 runs), raft/log-matching (3 runs)\n"), "{text}");
     assert!(text.contains("squall run scenarios/s.yaml --seed 1\n"), "it runs where nothing was kept: {text}");
     assert!(written("github", &sweep).starts_with("::error file=scenarios/s.yaml,line=1,title=raft"), "{}", written("github", &sweep));
 }
@@ -192,7 +195,7 @@ fn a_seed_counts_once_however_often_it_comes() {
     // The same seed and another run: something is not as deterministic as it is to be.
     assert_eq!((first.add(run("11", "e")), last.worst()), (Added::Differs, None));
     assert_eq!(first.worst(), Some(Ending::NonDeterministic));
-    assert!(first.failures()[0].main_reason().contains("gave two runs, d and e"));
+    assert!(first.failures()[0].main_reason().contains("two different runs, d and e"));
 }
 
 #[test]
@@ -222,6 +225,7 @@ fn hostile_strings_stay_text_in_every_form() {
 
     let text = written("wide", &sweep);
     assert!(!text.contains('\u{1b}') && !text.contains('\0'), "{text:?}");
+    assert!(text.lines().all(|line| !line.trim_start().starts_with("::")), "{text}");
 
     let annotations = written("github", &sweep);
     assert_eq!(annotations.lines().count(), 1, "one command is one line: {annotations}");
@@ -273,13 +277,15 @@ fn what_fired_is_counted_and_what_never_did_is_named() {
         sweep.selected[0].faults = vec!["kill".into(), "wipe".into(), "torn".into()];
         sweep
     };
-    let sweep = of(&records);
+    let mut sweep = of(&records);
+    assert!(!written("text", &sweep).contains("kill") && written("text", &sweep).contains("never fired"), "only gaps are shown by default");
+    sweep.show_coverage = true;
     assert_eq!(sweep.unfired_faults().iter().map(|(_, fault)| *fault).collect::<Vec<_>>(), ["wipe", "torn"]);
     let text = written("text", &sweep);
     let kills = records.len().div_ceil(2);
-    assert!(text.contains(&format!("faults, and in how many runs:\n  kill {kills}\n")), "{text}");
-    assert!(text.contains(&format!("events, and in how many runs:\n  leader-changed {}\n", records.len())), "{text}");
-    assert!(text.contains("the fault wipe never fired"), "{text}");
+    assert!(text.contains(&format!("faults (number of runs):\n  kill {kills}\n")), "{text}");
+    assert!(text.contains(&format!("events (number of runs):\n  leader-changed {}\n", records.len())), "{text}");
+    assert!(text.contains("the fault `wipe` never fired"), "{text}");
     // Too few runs say nothing.
     assert!(of(&records[..10]).unfired_faults().is_empty());
 }
@@ -294,9 +300,9 @@ fn what_was_asked_often_and_never_answered_is_named() {
     let one = sweep(records.clone());
     assert_eq!((one.unanswered(), one.says_enough()), (vec![("s", "work", 24)], false));
     let text = written("text", &one);
-    assert!(text.contains("s: none of 24 `work` operations was answered"), "{text}");
+    assert!(text.contains("s: none of 24 `work` operations succeeded"), "{text}");
     assert_eq!(json(&one)["unanswered"][0]["verb"], "work");
-    assert!(written("github", &one).contains("::warning title=s::none of 24 work operations"));
+    assert!(written("github", &one).contains("::warning title=s::none of 24 `work` operations"));
     // A canary has other things to say.
     let mut canary = sweep(records.clone());
     canary.selected[0].canary = Some("raft".into());
@@ -305,4 +311,50 @@ fn what_was_asked_often_and_never_answered_is_named() {
     records[3].kinds.insert("work".into(), ops(1, 0, 0));
     let one = sweep(records);
     assert!(one.unanswered().is_empty() && one.says_enough());
+}
+
+#[test]
+fn a_failure_has_its_full_reason_and_an_unbroken_command() {
+    let reason = format!("{}the end", "a long reason ".repeat(40));
+    let kept = format!("my reports/{}s/1", "deep/".repeat(30));
+    let sweep = sweep(vec![Record { kept: Some(kept.clone()), ..record("s", "1", Ending::Invalid, &reason) }]);
+    for format in ["text", "markdown", "github", "html"] {
+        let text = written(format, &sweep);
+        assert!(text.contains(&reason) && text.contains(&format!("squall replay '{kept}'")), "{format}: {text}");
+        assert!(!text.contains("1 runs"), "{format}: {text}");
+    }
+    assert!(crate::fit(&written("text", &sweep), 60).contains(&format!("\n  squall replay '{kept}'\n")));
+}
+
+#[test]
+fn the_failure_rate_is_rounded_up_and_needs_enough_runs() {
+    let summary = |runs: u32| sweep((0..runs).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect()).summary();
+    assert_eq!(summary(1), "1 passed, 0 failed (0.0 CPU-s).");
+    for (runs, bound) in [(10, "below 30 %"), (35, "below 8.6 %"), (700, "below 0.43 %")] {
+        assert!(summary(runs).contains(bound), "{}", summary(runs));
+    }
+}
+
+#[test]
+fn a_fault_that_only_failing_runs_have_is_named() {
+    let run = |seed: u32| {
+        let mut record = record("s", &seed.to_string(), if seed < 4 { Ending::Invalid } else { Ending::Valid }, "x");
+        record.faults.insert("pause".into(), 1);
+        record.faults.extend((seed < 5).then(|| ("wipe".to_string(), 1)));
+        record
+    };
+    let text = written("text", &sweep((0..12).map(run).collect()));
+    assert!(
+        text.contains("`wipe` fired in 4 of 4 runs with this failure, and in 1 of 8 passing runs") && !text.contains("pause"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_warning_is_shown_although_the_sweep_passes() {
+    let mut sweep = sweep(vec![Record { events: [("no-peer-messages".to_string(), 1)].into(), ..record("s", "1", Ending::Valid, "") }]);
+    sweep.context.strict = true;
+    for format in ["text", "markdown", "github", "html"] {
+        assert!(sweep.passed() && written(format, &sweep).contains("in 1 run, the nodes exchanged no messages"), "{format}");
+    }
 }

@@ -134,7 +134,7 @@ impl Tally {
     }
 
     fn differs(&mut self, seed: Seed, other: &Record) -> Added {
-        let why = format!("the same seed gave two runs, {} and {}", self.runs[&seed].digest, other.digest);
+        let why = format!("the same seed produced two different runs, {} and {}", self.runs[&seed].digest, other.digest);
         let record =
             Record { canary: other.canary.clone(), ..Record::of_no_run(&other.scenario, &other.seed, Ending::NonDeterministic, why) };
         if let Some(brief) = self.runs.get_mut(&seed) {

@@ -24,7 +24,7 @@ pub(crate) fn in_short(told: &Told) -> String {
 
 /// ```text
 ///   2.104213s c1 > n2       2.3 ms KV/Put         key "a" value "3"
-///   2.106520s n1 > n3        never KV/Copy        from 17 value "3"  (nothing got through)
+///   2.106520s n1 > n3        never KV/Copy        from 17 value "3"  (lost)
 ///   2.108101s n2 > disk     1.9 ms sync           wal/3
 ///   2.300000s n3             log   INFO           starts an election
 /// ```
@@ -44,11 +44,11 @@ fn lines(all: &[&Told]) -> String {
         };
         let again = match (told.held_up, told.arrived) {
             (false, _) => "",
-            (true, None) => "  (nothing got through)",
-            (true, Some(_)) => "  (sent again: nothing got through at first)",
+            (true, None) => "  (lost)",
+            (true, Some(_)) => "  (retransmitted)",
         };
         let (at, whom, text) = (told.at.to_string(), whom(told), flat(&told.text));
-        let line = format!("{at:>12} {whom:<10} {took:>9} {:<width$} {text}{again}", told.about);
+        let line = format!("{at:>12} {whom:<10} {took:>9} {:<width$} {text}{again}", flat(&told.about));
         writeln!(out, "{}", line.trim_end()).expect("a String takes whatever is written");
     }
     out

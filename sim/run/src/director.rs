@@ -136,22 +136,18 @@ pub fn run_by_phases(plan: &Plan, pack: Arc<dyn Pack>, go_on: ContinueFn) -> Res
 /// # Errors
 /// As [`run`].
 pub fn run_traced(plan: &Plan, pack: Arc<dyn Pack>, from: SimTime, to: SimTime) -> Result<(Run, Vec<Told>), RunError> {
-    let config = config(plan, &*pack)?;
-    let trace = Arc::new(Trace::new(from, to, config.nodes));
-    let schema = pack.schema();
-    let (run, _) = run_seen(config, plan, pack, Otherwise::default(), Onlooker { tap: Some(trace.clone()), ..Default::default() })?;
-    Ok((run, trace.take(schema.as_ref())))
+    traced(plan, pack, (from, to), None)
 }
 
-/// Like [`run_traced`], but stops the run at `to`.
-///
-/// # Errors
-/// As [`run`].
+/// Like [`run_traced`], with the same errors, but stops the run at `to`.
 pub fn run_traced_until(plan: &Plan, pack: Arc<dyn Pack>, from: SimTime, to: SimTime) -> Result<(Run, Vec<Told>), RunError> {
+    traced(plan, pack, (from, to), Some(to))
+}
+
+fn traced(plan: &Plan, pack: Arc<dyn Pack>, (from, to): (SimTime, SimTime), until: Option<SimTime>) -> Result<(Run, Vec<Told>), RunError> {
     let config = config(plan, &*pack)?;
     let (trace, schema) = (Arc::new(Trace::new(from, to, config.nodes)), pack.schema());
-    let onlooker = Onlooker { tap: Some(trace.clone()), until: Some(to), ..Default::default() };
-    let (run, _) = run_seen(config, plan, pack, Otherwise::default(), onlooker)?;
+    let (run, _) = run_seen(config, plan, pack, Otherwise::default(), Onlooker { tap: Some(trace.clone()), until, ..Default::default() })?;
     Ok((run, trace.take(schema.as_ref())))
 }
 

@@ -1,8 +1,9 @@
-//! `squall explain`: what a failure needs, by experiment. Its plan is run otherwise, one difference at a time, in several worlds.
+//! `squall explain`: finds what a failure needs by rerunning its plan with one change at a time, under several timing seeds.
 
+mod faults;
 mod lab;
 
-use self::lab::{Lab, Narrowed, Tally, WORLDS, narrowed};
+use self::lab::{Lab, Narrowed, TRIALS_FOR_CLAIM, narrowed};
 use crate::{
     Exit, Systems,
     bundle::Given,
@@ -13,21 +14,19 @@ use crate::{
 };
 use squall_history::{CompletedOp, EffectChange, EffectResult, EntryKind, OpEnd, Party, SimTime, View};
 use squall_judge::every;
+use squall_report::CommandLine;
 use squall_run::{Otherwise, Spared, To, led_to};
-use squall_scenario::{
-    Plan, format_duration,
-    shrink::{cut_off, with_faults},
-};
+use squall_scenario::{Plan, shrink::cut_off};
 use std::{collections::BTreeSet, path::PathBuf, sync::atomic::Ordering, time::Duration};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// A report directory (its plan.min.yaml, or else its plan.yaml), or a plan
     plan: PathBuf,
-    /// CPU-seconds that it may take
-    #[arg(long, default_value_t = 120, value_parser = clap::value_parser!(u64).range(1..))]
-    budget: u64,
-    /// How many runs are made side by side
+    /// How much CPU time it may take; a bare number is seconds
+    #[arg(long, value_name = "TIME", default_value = "120s", value_parser = squall_input::units::budget)]
+    budget: Duration,
+    /// How many runs execute in parallel
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
 }
@@ -54,34 +53,43 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         jobs: args.jobs as usize,
         runs: 1,
         spent: judged.report.cpu_s,
-        budget: args.budget as f64,
+        budget: args.budget.as_secs_f64(),
         share: 0.7,
         interrupted,
         progress: Progress::new(),
     };
+    let is_shrunk = path.file_name().is_some_and(|file| file == "plan.min.yaml");
+    // `replay` takes the original plan from an exported file.
+    let is_in_archive = name != path.display().to_string();
+    let which = match (is_shrunk, given.path.is_dir()) {
+        (true, _) if is_in_archive => " (its shrunk plan, plan.min.yaml)",
+        (true, _) => " (the shrunk plan)",
+        (false, true) => " (the original plan: this run has not been shrunk)",
+        (false, false) => "",
+    };
+    println!("Plan: {}{which}", flat(&name));
     println!("{} fails at {at}: {}", wanted.checker, summary(&judged, &wanted));
     answer(&mut lab, &plan, &judged)?;
     let (worlds, tally) = lab.worlds(&plan);
-    println!("\nThe same plan in other worlds: {tally} fail in the same way.");
-    if worlds.len() < WORLDS / 2 {
-        println!(
-            "That is luck, so little can be said of its faults. `{} shrink` looks for a plan that fails more often.",
-            squall_report::program()
-        );
+    match (tally.of, worlds.len() < TRIALS_FOR_CLAIM) {
+        (0, _) => println!("\nNo other timing seed was tried."),
+        (_, true) => println!("\nIt reproduces with {tally} other timing seeds, too rarely to rank the faults reliably."),
+        (_, false) => println!("\nIt reproduces with {tally} other timing seeds."),
     }
-    faults(&mut lab, &plan, &worlds);
+    faults::print(&mut lab, &plan, &worlds);
     hit(&mut lab, &plan, &worlds, &judged);
     // What is left is enough to find the moment.
     lab.share = 1.0;
     let certain = certain_from(&mut lab, &plan, at);
     let closed = match (interrupted.load(Ordering::Relaxed), lab.is_closed()) {
-        (true, _) => " (interrupted: this is what was found so far)",
-        (false, true) => " (the budget is spent: --budget gives more)",
+        (true, _) => " (interrupted: the results are partial)",
+        (false, true) => " (the budget is spent: raise --budget for more)",
         (false, false) => "",
     };
-    println!("\n{} runs, {:.1} CPU-seconds{closed}", lab.runs, lab.spent);
+    println!("\n{} run{}, {:.1} CPU-seconds{closed}", lab.runs, if lab.runs == 1 { "" } else { "s" }, lab.spent);
     if let Some((from, to)) = certain {
-        println!("{} replay {name} --trace {from}..{to}   # what was said then", squall_report::program());
+        let (note, plan) = if is_shrunk && is_in_archive { (", unpack the file and run", "plan.min.yaml") } else { ("", name.as_str()) };
+        println!("To see the messages of that interval{note}:\n  {}", CommandLine::replay(plan).option("--trace", format!("{from}..{to}")));
     }
     Ok(if interrupted.load(Ordering::Relaxed) { Exit::Interrupted } else { Exit::Ok })
 }
@@ -108,51 +116,14 @@ fn answer(lab: &mut Lab<'_>, plan: &Plan, judged: &Judged) -> Result<(), Failure
     let told = &traced.report.told;
     let chain = led_to(told, Party::Client(op.client), at);
     let Some(first) = chain.first() else { return Ok(()) };
-    println!("\n{} asked `{}` and was answered `{}`. What led to that:", op.client, flat(&op.ask.to_string()), flat(&answer));
+    println!("\n{} sent `{}` and received `{}`. These messages led to the response:", op.client, flat(&op.ask.to_string()), flat(&answer));
     show(&squall_report::trace(chain.iter().map(|i| &told[*i])));
     let waited = chain.iter().any(|i| matches!((told[*i].from, told[*i].to), (Party::Node(_), To::Host(Party::Node(_)) | To::Disk)));
     // Only a chain that goes back to the question says so.
     if !waited && told[*first].from == Party::Client(op.client) {
-        println!("That answer waited for no other node, and for no disk.");
+        println!("The response did not wait for another node or for a disk.");
     }
     Ok(())
-}
-
-/// Each fault left out, and each alone.
-fn faults(lab: &mut Lab<'_>, plan: &Plan, worlds: &[u64]) {
-    let count = plan.planned_faults().len();
-    if count == 0 {
-        println!("\nIt needs no fault.");
-        return;
-    }
-    let named = |i: usize| {
-        let fault = &plan.planned_faults()[i];
-        let when = match &fault.start {
-            squall_scenario::Start::At(at) => format!("at {}", format_duration(*at)),
-            squall_scenario::Start::On(wait) => format!("on {}", wait.event.name()),
-        };
-        format!("{}, {when}", fault.id)
-    };
-    let width = (0..count).map(|i| named(i).chars().count()).max().unwrap_or(0).max("Fault".len());
-    println!("\n{:<width$}  without it  it alone", "Fault");
-    for i in 0..count {
-        let mut tried = |keep: &dyn Fn(usize) -> bool| {
-            // Where other faults need it, it cannot be left out by itself.
-            let changed = with_faults(plan, keep);
-            let in_world = |world: &u64| Some((changed.as_ref()?.with_world_seed(*world), Otherwise::default()));
-            lab.tally(&worlds.iter().filter_map(in_world).collect::<Vec<_>>())
-        };
-        let without = tried(&|other| other != i);
-        let alone = if count == 1 { Tally { failed: worlds.len(), of: worlds.len() } } else { tried(&|other| other == i) };
-        let role = match (without, alone) {
-            (_, alone) if alone.always() => "enough by itself",
-            (without, _) if without.never() => "needed",
-            (without, alone) if without.always() && alone.never() => "plays no part",
-            (Tally { of: 0, .. }, _) => "",
-            _ => "makes it likelier",
-        };
-        println!("{:<width$}  {without:<10}  {alone:<8}  {role}", named(i));
-    }
 }
 
 /// Whom faults hit in the run, and what becomes of it if they spare one of these.
@@ -183,8 +154,13 @@ fn hit(lab: &mut Lab<'_>, plan: &Plan, worlds: &[u64], judged: &Judged) {
         .collect();
     if !all.is_empty() {
         let named: Vec<String> = matters.iter().map(ToString::to_string).collect();
-        let named = if named.is_empty() { "nobody by itself".to_string() } else { named.join(", ") };
-        println!("\nFaults hit {} in this run. It does not fail if they spare: {named}.", count(&all));
+        let needed = match &named[..] {
+            _ if lab.is_closed() => "the budget ran out before all of them were tested".to_string(),
+            [] => "no single one of them is needed".to_string(),
+            [one] => format!("the failure needs the fault on {one}"),
+            all => format!("the failure needs the fault on all of {}", all.join(", ")),
+        };
+        println!("\nFaults hit {}. With this timing seed, {needed}.", count(&all));
     }
 }
 
@@ -208,24 +184,24 @@ fn certain_from(lab: &mut Lab<'_>, plan: &Plan, at: SimTime) -> Option<(SimTime,
         let changed = cut_off(plan, from.since(SimTime(0)).max(Duration::from_millis(1)));
         changed.map(|changed| (changed, Otherwise::default())).into_iter().collect::<Vec<_>>()
     };
-    println!("\nIf the plan ends at this moment, and everything heals: whether it fails all the same");
+    println!("\nEnding the plan early and healing everything (one run each, with this timing seed):");
     let seen = narrowed(lab, (SimTime(0), end), true, &healed);
     let harm = match seen {
         Narrowed::Never => {
-            println!("What comes later is needed to see it.");
+            println!("The failure is not visible without the later part of the plan.");
             None
         }
         // What is as early as that is no moment of its own.
         Narrowed::Always | Narrowed::Between(SimTime(0), _) => {
-            println!("It fails even if the plan ends at once: what every run does is enough.");
+            println!("It fails even if the plan ends at once: startup and the final reads are enough.");
             done_by_answers(lab, plan, (SimTime(0), SimTime(0)), at)
         }
         Narrowed::Between(open, certain) => {
-            println!("From {certain} on it is certain to fail.");
+            println!("From {certain} on, ending the plan no longer prevents the failure in this run.");
             done_by_answers(lab, plan, (open, certain), at)
         }
         Narrowed::Open(open, certain) => {
-            println!("It becomes certain between {open} and {certain}: there was no time to say when.");
+            println!("Ending the plan stops helping between {open} and {certain}; the budget ran out before that was narrowed down.");
             None
         }
     };
@@ -237,12 +213,14 @@ fn certain_from(lab: &mut Lab<'_>, plan: &Plan, at: SimTime) -> Option<(SimTime,
         (1..=DRAWN_ANEW).map(|i| (plan.clone(), otherwise(i))).collect::<Vec<_>>()
     };
     if !lab.is_closed() {
-        println!("\nIf all latencies, disks and timeouts are drawn anew from this moment on: in how many runs it fails then");
+        println!("\nRe-randomizing latencies, disks and timeouts from a given time on (runs that fail):");
         match narrowed(lab, (SimTime(0), at), false, &drawn_anew) {
             Narrowed::Never => {}
-            Narrowed::Always => println!("The plan alone decides: it fails whatever is drawn."),
-            Narrowed::Between(_, fixed) => println!("Luck plays no part any more from {fixed} on."),
-            Narrowed::Open(open, fixed) => println!("Luck plays no part any more from some moment between {open} and {fixed} on."),
+            Narrowed::Always => println!("Timing does not seem to matter: all {DRAWN_ANEW} re-randomized runs fail."),
+            Narrowed::Between(_, fixed) => {
+                println!("Timing stops mattering at {fixed}: all {DRAWN_ANEW} runs re-randomized from then on fail.")
+            }
+            Narrowed::Open(open, fixed) => println!("Timing stops mattering between {open} and {fixed}."),
         }
     }
     harm
@@ -258,7 +236,7 @@ fn done_by_answers(lab: &mut Lab<'_>, plan: &Plan, certain: (SimTime, SimTime), 
     // To a checker that looks at nodes, clients that are gone may look like clients that nobody serves.
     let own = lab.systems.get(&plan.system).ok()?.checkers();
     let later = if every(own).any(|checker| checker.name == lab.wanted.checker && checker.client_side) {
-        println!("\nIf all clients leave at this moment, too, whatever they wait for");
+        println!("\nAlso stopping all clients at that time (one run each):");
         narrowed(lab, (certain.1, at + AFTER), true, &left)
     } else {
         Narrowed::Always
@@ -267,7 +245,7 @@ fn done_by_answers(lab: &mut Lab<'_>, plan: &Plan, certain: (SimTime, SimTime), 
         Narrowed::Always => certain,
         Narrowed::Between(open, done) => (open, done),
         Narrowed::Open(open, done) => {
-            println!("The harm is done between {open} and {done}: there was no time to say when.");
+            println!("The damage occurs between {open} and {done}; the budget ran out before that was narrowed down.");
             return None;
         }
         Narrowed::Never => return None,
@@ -276,6 +254,6 @@ fn done_by_answers(lab: &mut Lab<'_>, plan: &Plan, certain: (SimTime, SimTime), 
     if done == SimTime(0) {
         return None;
     }
-    println!("The harm is done between {open} and {done}.");
+    println!("The damage occurs between {open} and {done}.");
     Some((open, done))
 }

@@ -116,7 +116,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             terminal::show(&squall_report::trace(chain.iter().map(|i| &told[*i])));
             return Ok(Exit::Ok);
         }
-        let page = format.shows_messages.then(|| format.run(&judged.report, &judged.run.history)).transpose()?;
+        let page = format.shows_messages.then(|| crate::artifacts::render(format, &plan, &judged)).transpose()?;
         match page {
             Some(page) => print!("{page}"),
             None => terminal::show(&squall_report::trace(&judged.report.told)),

@@ -151,7 +151,7 @@ pub(crate) fn finish_one(
     }
     let keeping = output.keep || (judged.report.verdict() != Judgement::Valid && judged.report.replay.is_none());
     judged.report.columns = columns();
-    let text = output.format().run(&judged.report, &judged.run.history)?;
+    let text = crate::artifacts::render(output.format(), plan, &judged)?;
     if output.format().for_people {
         show(&text)
     } else {

@@ -18,7 +18,7 @@ use runner::Runner;
 pub(crate) use runner::in_parallel;
 use squall_history::{SimTime, stream};
 use squall_judge::{Verdict, Witness};
-use squall_report::{fingerprint, story};
+use squall_report::fingerprint;
 use squall_scenario::{
     Expect, Plan,
     shrink::{Oracle, Weight, shrink},
@@ -63,9 +63,6 @@ const FRESH: u64 = 20;
 
 /// Beside a plan that was shrunk: the run of the smallest one.
 pub(crate) const SMALL: &str = "small";
-
-/// What happened in it, a line each.
-pub(crate) const STORY: &str = "story.txt";
 
 /// Of its last so many seconds all messages are shown.
 const MESSAGES: Duration = Duration::from_secs(10);
@@ -189,8 +186,6 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
         let judged = run_traced(&small, (from, SimTime(u64::MAX)), systems)?;
         let dir = path.with_file_name(SMALL);
         keep(&small, None, &judged, &dir)?;
-        let told = story(&judged.run.history, &judged.report.told);
-        fs::write(dir.join(STORY), told).map_err(Failure::io(&dir))?;
     }
     errors.report(&out.with_extension("error.yaml"))?;
     Ok(if was_interrupted { Exit::Interrupted } else { Exit::Ok })

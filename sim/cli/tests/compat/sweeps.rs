@@ -11,6 +11,13 @@ fn verdicts(sweep: &Value) -> Value {
     scenarios.map(|one| (one["scenario"].as_str().unwrap(), one["verdicts"].clone())).collect()
 }
 
+/// Returns the groups of failures with only the keys that the releases had.
+fn released_fingerprints(sweep: &Value) -> Value {
+    let released =
+        |g: &Value| json!({ "fingerprint": g["fingerprint"], "count": g["count"], "scenario": g["scenario"], "seed": g["seed"] });
+    sweep["fingerprints"].as_array().unwrap().iter().map(released).collect()
+}
+
 #[test]
 fn sweeps_and_shards_of_6ceb66f_merge() {
     let dir = stored(NEW);
@@ -20,7 +27,10 @@ fn sweeps_and_shards_of_6ceb66f_merge() {
         let expected = json!({ "stored": { "valid": 2 }, "failing": { "valid": 1, "invalid": 1 }, "00-broken-store": { "invalid": 1 } });
         assert_eq!(verdicts(&merged), expected, "{parts}");
         assert_eq!((&merged["records_digest"], &merged["cut_short"]), (&recorded["digest"], &Value::Null), "{parts}");
-        assert_eq!(merged["fingerprints"], json!([{ "fingerprint": "tickets/no-order", "count": 1, "scenario": "failing", "seed": "1" }]));
+        assert_eq!(
+            released_fingerprints(&merged),
+            json!([{ "fingerprint": "tickets/no-order", "count": 1, "scenario": "failing", "seed": "1" }])
+        );
         let saved = merged["failures"][0]["kept"].as_str().unwrap();
         assert_eq!(read(&dir, &format!("{saved}/plan.yaml")), read(&dir, "sweep/failing/1/plan.yaml"));
     }
@@ -96,7 +106,10 @@ fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
     for parts in ["shard-1 shard-2", "reports/latest"] {
         let merged = json(&dir, &format!("merge {parts}"), 1);
         assert_eq!(json!([merged["runs"], merged["cut_short"], merged["mute_canaries"]]), json!([6, null, ["mute"]]), "{parts}");
-        assert_eq!(merged["fingerprints"], json!([{ "fingerprint": "durable/lost", "count": 1, "scenario": "stored", "seed": "0" }]));
+        assert_eq!(
+            released_fingerprints(&merged),
+            json!([{ "fingerprint": "durable/lost", "count": 1, "scenario": "stored", "seed": "0" }])
+        );
     }
     stdout(&dir, "night add shard-1", 0);
     let night = &documents(&read(&dir, "nights.jsonl"))[0]["night"];

@@ -38,10 +38,10 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
         for (at, (from, state, term)) in changes.iter().enumerate() {
             let to = changes.get(at + 1).map_or(chart.last, |(next, ..)| *next);
             let what = match state {
-                'L' => "leads",
-                'C' => "stands for election",
+                'L' => "leader",
+                'C' => "candidate",
                 'x' => continue,
-                _ => "runs",
+                _ => "running",
             };
             let name = term.map_or(what.to_string(), |term| format!("{what}, term {term}"));
             events.push(lasts(NODES, track, &name, (*from, to - from), json!({})));
@@ -78,7 +78,7 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
         events.push(named(MESSAGES, None, "messages"));
     }
     for (at, _) in &chart.broken {
-        events.push(json!({ "ph": "i", "s": "g", "pid": NODES, "tid": 0, "name": "a promise was broken", "ts": at }));
+        events.push(json!({ "ph": "i", "s": "g", "pid": NODES, "tid": 0, "name": "violation", "ts": at }));
     }
     json!({ "displayTimeUnit": "ms", "traceEvents": events }).to_string() + "\n"
 }

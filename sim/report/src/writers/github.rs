@@ -2,8 +2,8 @@
 
 use super::{Format, Runs, WritesCheck};
 use crate::{
-    CheckReport, Sweep,
-    plain::{one_line, printable},
+    CheckReport, JudgedBy, Sweep,
+    plain::{count, one_line, printable},
 };
 use squall_judge::Judgement;
 
@@ -18,6 +18,9 @@ pub(super) const FORMAT: Format = Format {
 /// GitHub shows ten annotations of a kind a step.
 const ANNOTATIONS_MAX: usize = 10;
 
+/// The most characters of a reason.
+const REASON_MAX: usize = 2_000;
+
 /// The data of a workflow command: nothing in it may end the line.
 fn data(text: &str) -> String {
     printable(text).replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
@@ -28,40 +31,27 @@ fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
-/// One annotation for each group of failures, and for each canary that did not fail.
+/// Returns an error for each group of failures and each other problem, and a warning for each coverage gap.
 fn sweep(sweep: &Sweep) -> String {
-    let mut out = String::new();
-    let mut left = ANNOTATIONS_MAX;
-    for group in sweep.groups() {
-        if left == 0 {
-            break;
-        }
-        left -= 1;
+    let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;
-        let why: Vec<String> = r.reasons.iter().map(|(name, why)| format!("{name}: {}", one_line(why, 400))).collect();
-        let replay = r.kept.as_ref().map_or(String::new(), |kept| format!("\n{} replay {kept}", crate::program()));
-        let replay = replay + &sweep.anywhere(r).map_or(String::new(), |anywhere| format!("\n{}", crate::command(&anywhere)));
-        let title = format!("{} ({} runs, {} seed {})", group.fingerprint, group.count, r.scenario, r.seed);
+        let reasons = r.reasons.iter().map(|(name, why)| format!("{name}: {}", one_line(why, REASON_MAX)));
+        let lines: Vec<String> = reasons.chain(sweep.commands(r).iter().map(ToString::to_string)).collect();
+        let title = format!("{} ({}, {} seed {})", group.fingerprint, count(group.count, "run"), r.scenario, r.seed);
         let file = sweep.selected.iter().find(|s| s.scenario == r.scenario).map_or("", |s| s.file.0.as_str());
-        // On the scenario, where that is a file of the repository.
+        // Annotate the scenario if it is a file of the repository.
         let file = if file.is_empty() || file.starts_with('/') { String::new() } else { format!("file={},line=1,", property(file)) };
-        out.push_str(&format!("::error {file}title={}::{}\n", property(&title), data(&format!("{}{replay}", why.join("\n")))));
-    }
-    for s in sweep.mute_canaries().into_iter().take(left) {
-        out.push_str(&format!("::error title={}::this canary did not fail\n", property(&s.scenario)));
-    }
-    for (scenario, verb, asked) in sweep.unanswered().into_iter().take(ANNOTATIONS_MAX) {
-        let why = format!("none of {asked} {verb} operations was answered");
-        out.push_str(&format!("::warning title={}::{}\n", property(scenario), data(&why)));
-    }
-    for (scenario, checker, _) in sweep.unjudged().into_iter().take(ANNOTATIONS_MAX) {
-        let text = format!("{checker} had nothing to judge in any run");
-        out.push_str(&format!("::warning title={}::{}\n", property(scenario), data(&text)));
-    }
-    for (scenario, event) in sweep.vacuous().into_iter().take(ANNOTATIONS_MAX) {
-        out.push_str(&format!("::warning title={}::{}\n", property(scenario), data(&format!("{event} never happened"))));
-    }
-    out
+        format!("::error {file}title={}::{}\n", property(&title), data(&lines.join("\n")))
+    });
+    let problems = sweep.problems().into_iter().map(|problem| {
+        let command = problem.command.map_or(String::new(), |command| format!("\n{command}"));
+        let title = problem.scenario.unwrap_or_else(|| "squall".to_string());
+        format!("::error title={}::{}\n", property(&title), data(&(problem.message + &command)))
+    });
+    let gaps = if sweep.context.strict { vec![] } else { sweep.gap_messages() };
+    let warnings = sweep.warnings().into_iter().map(|warning| ("squall", warning)).chain(gaps);
+    let warnings = warnings.map(|(title, text)| format!("::warning title={}::{}\n", property(title), data(&text)));
+    failures.chain(problems).take(ANNOTATIONS_MAX).chain(warnings.take(ANNOTATIONS_MAX)).collect()
 }
 
 /// One annotation for each judge that has found something, or could not decide.
@@ -75,5 +65,9 @@ fn check(check: &CheckReport<'_>) -> String {
         let (file, title) = (property(&check.file), property(&finding.fingerprint()));
         Some(format!("::{command} file={file},title={title}::{}\n", data(&one_line(&finding.why, 400))))
     });
-    told.take(ANNOTATIONS_MAX).collect()
+    let remarks = if let JudgedBy::Model(by) = &check.by { &by.judged.remarks[..] } else { &[] };
+    let notes = remarks
+        .iter()
+        .map(|remark| format!("::notice file={},title=note::{}\n", property(&check.file), data(&one_line(&remark.to_string(), 400))));
+    told.take(ANNOTATIONS_MAX).chain(notes.take(ANNOTATIONS_MAX)).collect()
 }

@@ -76,11 +76,16 @@ fn sweep(sweep: &Sweep) -> String {
     let groups: Vec<Value> = sweep
         .groups()
         .iter()
-        .map(|g| json!({ "fingerprint": g.fingerprint, "count": g.count, "scenario": g.cheapest.scenario, "seed": g.cheapest.seed }))
+        .map(|g| {
+            let commands: Vec<String> = sweep.commands(g.cheapest).iter().map(ToString::to_string).collect();
+            let (scenario, seed) = (&g.cheapest.scenario, &g.cheapest.seed);
+            json!({ "fingerprint": g.fingerprint, "count": g.count, "scenario": scenario, "seed": seed, "commands": commands })
+        })
         .collect();
     let vacuous: Vec<Value> = sweep.vacuous().into_iter().map(|(s, e)| json!({ "scenario": s, "event": e })).collect();
     let all = json!({
         "format": 1,
+        "passed": sweep.passed(),
         "runs": sweep.runs(),
         "records_digest": sweep.records_digest(),
         "rechecked": sweep.rechecked,

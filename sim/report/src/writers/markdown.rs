@@ -2,7 +2,7 @@
 
 use super::{Format, Runs, WritesCheck};
 use crate::{
-    CheckReport, Sweep,
+    CheckReport, JudgedBy, Sweep,
     plain::{one_line, printable},
 };
 
@@ -17,9 +17,12 @@ pub(super) const FORMAT: Format = Format {
 /// A job's summary may have 1 MiB.
 const SUMMARY_MAX: usize = 256 << 10;
 
-/// Text in a cell of a Markdown table: no markup, no HTML, no new cell.
+/// The most characters of a reason.
+const REASON_MAX: usize = 2_000;
+
+/// Shortens and escapes text for a cell of a table.
 fn cell(text: &str) -> String {
-    let flat = one_line(&printable(text), 300);
+    let flat = one_line(&printable(text), REASON_MAX);
     let mut out = String::with_capacity(flat.len());
     for c in flat.chars() {
         match c {
@@ -36,37 +39,48 @@ fn cell(text: &str) -> String {
     out
 }
 
-/// The job summary. Its size is bounded; what does not fit is counted.
+/// Returns the job summary. Failures beyond its size limit are only counted.
 fn sweep(sweep: &Sweep) -> String {
-    let mut out = format!("## squall\n\n{}\n\n", cell(&sweep.summary()));
+    let mut out = format!("## squall: {}\n\n{}\n\n", if sweep.passed() { "PASS" } else { "FAIL" }, cell(&sweep.summary()));
     let groups = sweep.groups();
     if !groups.is_empty() {
-        out.push_str("| bug | runs | scenario | seed | why | replay |\n| --- | --- | --- | --- | --- | --- |\n");
+        out.push_str("| failure | runs | scenario | seed | reason |\n| --- | --- | --- | --- | --- |\n");
     }
+    // Commands are in an indented code block, where no character needs an escape.
+    let mut commands = String::new();
     for (i, group) in groups.iter().enumerate() {
         let r = group.cheapest;
-        let why = r.main_reason();
-        let replay = r.kept.as_deref().map_or(String::new(), |kept| crate::command(&format!("replay {kept}")));
-        let cells = [&group.fingerprint, &group.count.to_string(), &r.scenario, &r.seed, why, &replay].map(cell);
+        let cells = [&group.fingerprint, &group.count.to_string(), &r.scenario, &r.seed, r.main_reason()].map(cell);
         let row = format!("| {} |\n", cells.join(" | "));
-        if out.len() + row.len() > SUMMARY_MAX {
+        if out.len() + commands.len() + row.len() > SUMMARY_MAX {
             out.push_str(&format!("\nand {} more\n", groups.len() - i));
             break;
         }
         out.push_str(&row);
+        commands.extend(sweep.commands(r).iter().map(|command| format!("    {command}\n")));
     }
-    for s in sweep.mute_canaries() {
-        out.push_str(&format!("\n* {}: a canary that did not fail\n", cell(&s.scenario)));
+    for problem in sweep.problems() {
+        let scenario = problem.scenario.map_or(String::new(), |scenario| format!("{scenario}: "));
+        out.push_str(&format!("\n* {}{}\n", cell(&scenario), cell(&problem.message)));
+        commands.extend(problem.command.map(|command| format!("    {command}\n")));
+    }
+    out.extend(sweep.warnings().iter().map(|warning| format!("\nWarning: {}\n", cell(warning))));
+    if !commands.is_empty() {
+        out.push_str(&format!("\nTo reproduce:\n\n{commands}"));
     }
     out
 }
 
-/// A check: a row for each judge.
+/// Returns a row for each checker, followed by the notes.
 fn check(check: &CheckReport<'_>) -> String {
-    let mut out = format!("## squall\n\n{}: {}\n\n| judge | verdict | why |\n| --- | --- | --- |\n", cell(&check.file), check.judgement());
+    let mut out =
+        format!("## squall\n\n{}: {}\n\n| checker | verdict | reason |\n| --- | --- | --- |\n", cell(&check.file), check.judgement());
     for finding in check.findings() {
         let cells = [&finding.judge, finding.judgement.word(), &finding.why].map(cell);
         out.push_str(&format!("| {} |\n", cells.join(" | ")));
+    }
+    if let JudgedBy::Model(by) = &check.by {
+        out.extend(by.judged.remarks.iter().map(|remark| format!("\nNote: {}\n", cell(&remark.to_string()))));
     }
     out
 }

@@ -15,12 +15,12 @@ mod timeline;
 mod verdicts;
 mod wide;
 
-pub use html::nights;
+pub use html::{nights, run_page};
 
 #[cfg(test)]
 mod tests;
 
-use crate::{CheckReport, Record, RunReport, Sweep};
+use crate::{CheckReport, FailureSummary, Record, RunReport, Sweep};
 use squall_collections::CollectTree;
 use squall_history::{Entry, NodeId};
 use std::{collections::BTreeSet, fmt};
@@ -133,7 +133,7 @@ pub struct CannotWrite {
 impl fmt::Display for CannotWrite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let able: Vec<&str> = Format::all_for(self.kind).map(|format| format.name).collect();
-        write!(f, "the format `{}` does not write {}; these do: {}", self.name, self.kind, able.join(", "))
+        write!(f, "the format `{}` cannot write {}; use one of: {}", self.name, self.kind, able.join(", "))
     }
 }
 
@@ -228,11 +228,19 @@ impl Format {
     }
 }
 
-/// The reports that stand in the directory of a run that is kept: the name of each file, and what is in it.
+/// Returns the name and content of each report in a saved run's directory.
 pub fn kept_files(report: &RunReport, history: &[Entry]) -> Vec<(String, String)> {
+    kept_files_with(report, history, &FailureSummary::of(report, history, &|_, _| None))
+}
+
+/// Like [`kept_files`], but the page states the rules that `summary` knows.
+pub fn kept_files_with(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> Vec<(String, String)> {
     let mut files = Vec::new();
     for format in REGISTRY {
         match (format.kept, format.run) {
+            (Kept::As(file, _), _) if format.name == Format::HTML.name => {
+                files.push((file.to_string(), run_page(report, history, summary)))
+            }
             (Kept::As(file, _), Some(write)) => files.push((file.to_string(), write(report, history))),
             (Kept::EachNode(write, _), _) => {
                 files.extend(nodes_of(report, history).into_iter().map(|id| (format!("nodes/{id}.log"), write(history, id))));

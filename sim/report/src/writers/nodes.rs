@@ -7,8 +7,8 @@ use squall_history::Entry;
 pub(super) const FORMAT: Format = Format {
     for_people: true,
     run: Some(write),
-    kept: Kept::EachNode(node_log, "what one node did and what was done to it, in virtual time"),
-    ..Format::new("nodes", "what each node did and what was done to it, in virtual time")
+    kept: Kept::EachNode(node_log, "one node's events and the faults that hit it"),
+    ..Format::new("nodes", "each node's events and the faults that hit it")
 };
 
 fn write(report: &RunReport, history: &[Entry]) -> String {

@@ -33,7 +33,7 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
     for (at, sends, i) in events {
         let told = &report.told[i];
         let (host, what) = match told.to {
-            To::Host(to) if !sends => (to.to_string(), format!("has {} {} from {}", told.about, told.text, told.from)),
+            To::Host(to) if !sends => (to.to_string(), format!("receives {} {} from {}", told.about, told.text, told.from)),
             _ => (told.from.to_string(), in_short(told)),
         };
         let clock = clocks.entry(host.clone()).or_default();

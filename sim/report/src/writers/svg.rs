@@ -13,7 +13,7 @@ use squall_judge::{Verdict, Witness};
 use squall_linear::Lanes;
 
 pub(super) const FORMAT: Format =
-    Format { run: Some(write), ..Format::new("svg", "a picture of the whole run: nodes, clients, faults, and where a promise was broken") };
+    Format { run: Some(write), ..Format::new("svg", "a picture of the whole run: nodes, clients, faults, and violations") };
 
 /// How wide the names are, and a column of time; how high a lane is, and what stands above the first one. In the picture's own units.
 const NAMES: usize = 170;
@@ -28,15 +28,15 @@ const FAULTS_MAX: usize = 40;
 
 /// What a lane's signs look like: colour, height, and what they mean. They differ in height, too, for those who see no colours.
 const SIGNS: [(char, &str, usize, &str); 9] = [
-    ('L', "#009e73", 12, "leads"),
-    ('C', "#e6c200", 8, "stands for election"),
-    ('·', "#b8c4ce", 4, "runs"),
-    ('x', "#444444", 1, "is down"),
-    ('█', "#0072b2", 10, "answered"),
-    ('?', "#e69f00", 14, "of unknown outcome"),
-    ('!', "#888888", 6, "refused"),
-    ('─', "#9ecae1", 2, "waits"),
-    ('▓', "#cc79a7", 10, "a fault"),
+    ('L', "#009e73", 12, "leader"),
+    ('C', "#e6c200", 8, "candidate"),
+    ('·', "#b8c4ce", 4, "running"),
+    ('x', "#444444", 1, "down"),
+    ('█', "#0072b2", 10, "ok"),
+    ('?', "#e69f00", 14, "unknown"),
+    ('!', "#888888", 6, "failed"),
+    ('─', "#9ecae1", 2, "pending"),
+    ('▓', "#cc79a7", 10, "fault"),
 ];
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
@@ -103,7 +103,7 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
                 rect x=(6 + at * 105) y=(lowest + 12 + (LANE - height) / 2) width="10" height=(height) fill=(colour) {}
                 text x=(20 + at * 105) y=(lowest + 24) fill="#444444" { (what) }
             }
-            @if !broken.is_empty() { text x="6" y=(lowest + 40) fill="#c4420a" { "The line in red: a promise was broken." } }
+            @if !broken.is_empty() { text x="6" y=(lowest + 40) fill="#c4420a" { "A red line marks a violation." } }
             @if more > 0 { text x=(width - 10) y=(lowest + 40) fill="#444444" text-anchor="end" { "and " (more) " more faults" } }
         }
     }

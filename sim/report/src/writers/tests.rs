@@ -115,11 +115,11 @@ fn names_are_words_and_each_format_writes_what_it_says() {
 fn a_format_that_cannot_says_which_can() {
     let wide = Format::named("wide").unwrap();
     let said = wide.run(&report(Verdict::Valid), &[]).unwrap_err().to_string();
-    assert!(said.starts_with("the format `wide` does not write a run; these do: text, json, junit, "), "{said}");
+    assert!(said.starts_with("the format `wide` cannot write a run; use one of: text, json, junit, "), "{said}");
     assert!(!said.contains("wide,"), "{said}");
     assert_eq!(wide.can_write(Kind::Run).unwrap_err().to_string(), said);
     let said = Format::named("timeline").unwrap().sweep(&sweep("")).unwrap_err().to_string();
-    assert!(said.contains("`timeline` does not write a sweep; these do: text, wide, json"), "{said}");
+    assert!(said.contains("`timeline` cannot write a sweep; use one of: text, wide, json"), "{said}");
 }
 
 #[test]
@@ -173,11 +173,11 @@ fn what_is_kept_of_a_run_are_the_formats_that_say_so() {
     assert_eq!((&verdict["fingerprint"], &verdict["format"]), (&"raft/election-safety".into(), &1.into()));
     assert_eq!(verdict["checkers"]["raft"]["ops"], serde_json::json!([3]));
     // The third one joined.
-    assert!(file("nodes/n1.log").contains("is leader of term 4") && file("nodes/n3.log").contains("is gone"), "{files:?}");
+    assert!(file("nodes/n1.log").contains("is leader of term 4") && file("nodes/n3.log").contains("is down"), "{files:?}");
     assert_eq!((file("nodes/n2.log").as_str(), files.iter().filter(|(name, _)| name.starts_with("nodes/")).count()), ("", 3));
     assert!(file("report.txt").starts_with("INVALID  s (seed 7") && file("timeline.txt").contains("n1 leads term 4"), "{files:?}");
     let nodes = Format::named("nodes").unwrap().run(&report(Verdict::Valid), &history()).unwrap();
-    assert!(nodes.starts_with("n1\n") && nodes.contains("\nn3\n") && nodes.contains("is gone"), "{nodes}");
+    assert!(nodes.starts_with("n1\n") && nodes.contains("\nn3\n") && nodes.contains("is down"), "{nodes}");
 }
 
 #[test]
@@ -223,7 +223,7 @@ fn a_trace_has_a_track_for_each_node() {
     let trace = Format::named("chrome-trace").unwrap().run(&report(violation("two leaders")), &history()).unwrap();
     let trace: serde_json::Value = serde_json::from_str(&trace).unwrap();
     let events = trace["traceEvents"].as_array().unwrap();
-    let leads = events.iter().find(|event| event["name"] == "leads, term 4").expect("n1 leads");
+    let leads = events.iter().find(|event| event["name"] == "leader, term 4").expect("n1 leads");
     // From 1 to 9 microseconds: to the end of the run.
     assert_eq!((&leads["ph"], &leads["tid"], &leads["ts"], &leads["dur"]), (&"X".into(), &1.into(), &1.into(), &8.into()));
     assert!(events.iter().any(|event| event["ph"] == "i" && event["ts"] == 5), "{trace}");

@@ -1,7 +1,7 @@
 //! `verdicts`: what each checker found, whole, as JSON in many lines.
 
 use super::{Format, Kept, json::verdict_json};
-use crate::{RunReport, fingerprint};
+use crate::{RunReport, cause, fingerprint};
 use serde_json::{Map, Value, json};
 use squall_collections::CollectTree;
 use squall_history::Entry;
@@ -19,7 +19,7 @@ const VERSION: u64 = 1;
 fn write(report: &RunReport, _: &[Entry]) -> String {
     let told = |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(verdict));
     let checkers: Map<String, Value> = report.verdicts.iter().map(told).collect_tree();
-    let fingerprint = fingerprint(&report.verdicts);
+    let fingerprint = cause::extend(fingerprint(&report.verdicts), &report.verdicts);
     let all = json!({
         "format": VERSION,
         "verdict": report.verdict().word(),

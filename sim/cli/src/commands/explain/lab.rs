@@ -16,7 +16,10 @@ use std::{
 };
 
 /// In how many worlds each difference is tried: those in which the plan fails as it is.
-pub(super) const WORLDS: usize = 8;
+const WORLDS: usize = 8;
+
+/// A conclusion from fewer runs is reported as uncertain.
+pub(super) const TRIALS_FOR_CLAIM: usize = 4;
 
 /// How many are looked through for them.
 const LOOKED_AT: u64 = 24;
@@ -151,7 +154,10 @@ pub(super) fn narrowed(
     let tried = |lab: &mut Lab<'_>, from: SimTime| {
         let trials = trials(from);
         let tally = if from == SimTime(0) { lab.tally(&trials) } else { lab.until_one_does_not(&trials) };
-        println!("  {from}  {tally}");
+        match (trials.len(), tally.of) {
+            (1, 1) => println!("  {from}  {}", if tally.always() { "fails" } else { "does not fail" }),
+            _ => println!("  {from}  {tally}"),
+        }
         (tally, tally.of > 0 && (!tally.always() || tally.of == trials.len()))
     };
     if is_last_tried && !matches!(tried(lab, certain), (tally, true) if tally.always()) {

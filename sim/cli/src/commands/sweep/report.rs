@@ -1,9 +1,17 @@
 //! What a sweep prints, writes and shrinks once its runs are over, and its exit code.
 
 use super::running::Stop;
-use crate::{Exit, Systems, commands::shrink, failure::Failure, format::FormatOf, terminal::show};
-use squall_report::{Ending, Format, Kind, Small, Sweep};
+use crate::{
+    Exit, Systems,
+    artifacts::{STORY, SUMMARY},
+    commands::shrink,
+    failure::Failure,
+    format::FormatOf,
+    terminal::show,
+};
+use squall_report::{Ending, FailureSummary, Format, Kind, Small, Sweep};
 use std::{
+    borrow::Cow,
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
@@ -13,7 +21,7 @@ use std::{
     },
 };
 
-/// How a sweep is told of.
+/// The output options of `sweep` and `merge`.
 #[derive(clap::Args)]
 pub(crate) struct Output {
     /// What to print (`squall list formats`)
@@ -31,16 +39,36 @@ pub(crate) struct Output {
     /// Print GitHub annotations, too, and append to the job's summary (as on a GitHub runner)
     #[arg(long)]
     github: bool,
-    /// What never happened, although a scenario says sometimes, checkers that it names and that had nothing to judge, faults that never
-    /// fired, and kinds of operations that were never answered, are exit code 4
+    /// Also print in how many runs each fault and event occurred, and the recovery times
+    #[arg(long)]
+    coverage: bool,
+    /// Exit with 4 on a coverage gap: a `sometimes` event that never happened, a named checker with nothing to check, a fault that never
+    /// fired, or a kind of operation that never succeeded
     #[arg(long)]
     pub(crate) strict: bool,
+}
+
+/// Returns the sweep with the summaries of its example failures and their shrunk runs. Older saved runs have none.
+fn with_summaries(sweep: &Sweep) -> Cow<'_, Sweep> {
+    let mut loaded = Cow::Borrowed(sweep);
+    let examples = sweep.groups().into_iter().filter_map(|group| group.cheapest.kept.clone());
+    for dir in
+        examples.flat_map(|kept| [format!("{kept}/{}", shrink::SMALL), kept]).filter(|dir| !sweep.failure_summaries.contains_key(dir))
+    {
+        let path = Path::new(&dir).join(SUMMARY);
+        match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
+            Ok(Ok(summary)) => _ = loaded.to_mut().failure_summaries.insert(dir, summary),
+            Ok(Err(why)) => eprintln!("warning: ignoring {path:?}: {why}"),
+            Err(_) => {}
+        }
+    }
+    loaded
 }
 
 /// Writes the page of a sweep into its directory.
 pub(super) fn write_page(sweep: &Sweep, dir: &Path) -> Result<(), Failure> {
     let page = dir.join("report.html");
-    fs::write(&page, Format::HTML.sweep(sweep)?).map_err(Failure::io(&page))
+    fs::write(&page, Format::HTML.sweep(&with_summaries(sweep))?).map_err(Failure::io(&page))
 }
 
 /// Prints the report, and writes it where else it is asked for.
@@ -50,14 +78,21 @@ pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Fai
         (true, _) => Format::WIDE,
         _ => args.format,
     };
+    let mut sweep = with_summaries(sweep);
+    if args.coverage {
+        sweep.to_mut().show_coverage = true;
+    }
+    let sweep = &*sweep;
     let text = format.sweep(sweep)?;
     if format.for_people {
-        show(&text)
+        // The result stays in the last line.
+        let (body, result) = text.trim_end().rsplit_once('\n').unwrap_or(("", text.trim_end()));
+        let dir = dir.display().to_string().replace(char::is_control, "\u{fffd}");
+        show(&format!("{body}\n"));
+        println!("page: {dir}/report.html\nrecords: {dir}");
+        show(&format!("{result}\n"));
     } else {
         print!("{text}")
-    }
-    if format.for_people {
-        println!("records: {}", dir.display());
     }
     write_page(sweep, dir)?;
     if let Some(path) = &args.junit {
@@ -91,7 +126,7 @@ pub(crate) fn small(sweep: &Sweep) -> BTreeMap<String, Small> {
     let read = |kept: &String| {
         let dir = Path::new(kept);
         let plan = fs::read_to_string(dir.join("plan.min.yaml")).ok()?;
-        let story = fs::read_to_string(dir.join(shrink::SMALL).join(shrink::STORY)).ok()?;
+        let story = fs::read_to_string(dir.join(shrink::SMALL).join(STORY)).ok()?;
         Some((kept.clone(), Small { plan, story }))
     };
     sweep.groups().iter().filter_map(|group| read(group.cheapest.kept.as_ref()?)).collect()

@@ -33,14 +33,14 @@ pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
         @for (at, left) in witness.surviving.iter().take(DRAWN_MAX).enumerate() {
             figure {
                 figcaption {
-                    "An order that explains every answer but the last one leaves " code { (one_line(&left.leaves, 80)) }
-                    @if witness.surviving.len() > 1 { " (" (at + 1) " of " (witness.surviving.len()) " that may be left)" }
-                    ": from there the last one cannot be."
+                    "An order that explains every response but the last leaves " code { (one_line(&left.leaves, 80)) }
+                    @if witness.surviving.len() > 1 { " (" (at + 1) " of " (witness.surviving.len()) " possible states)" }
+                    ", where the last response is impossible."
                 }
                 div class="wide" tabindex="0" role="region" aria-label=(format!("Order {}", at + 1)) { (picture(&ops, left)) }
             }
         }
-        @if more > 0 { p class="detail" { "and " (more) " more orders: verdict.json has them" } }
+        @if more > 0 { p class="detail" { "and " (more) " more orders in verdict.json" } }
     }
 }
 
@@ -89,7 +89,7 @@ fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
 fn said(op: &CompletedOp) -> String {
     match &op.end {
         OpEnd::Ok(_, output) => format!("{} → {output}", op.ask),
-        OpEnd::Fail(_) => format!("{}: refused", op.ask),
+        OpEnd::Fail(_) => format!("{}: failed", op.ask),
         OpEnd::Open => format!("{}: ?", op.ask),
     }
 }

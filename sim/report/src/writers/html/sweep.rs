@@ -1,9 +1,13 @@
-//! A sweep on a page: what failed, every run of every scenario, what happened in how many of them, how long things took.
+//! The page of a sweep: the result and the failures first, then every run and the coverage.
 
-use super::{day, page};
+use super::{
+    day,
+    failure::{ending, failure, link},
+    page,
+};
 use crate::{
     Ending, Group, Meaning, Promise, Sweep,
-    plain::printable,
+    plain::{count, flat, one_line},
     recovery::distributions,
     tally::{Brief, Tally},
 };
@@ -29,18 +33,11 @@ fn look(run: &Brief) -> (&'static str, usize) {
     }
 }
 
-/// The page of a run that was kept, from that of its sweep: `SCENARIO/SEED/report.html`.
-fn link(kept: Option<&str>) -> Option<String> {
-    let mut parts = kept?.rsplit('/');
-    let (seed, scenario) = (parts.next()?, parts.next()?);
-    Some(format!("{scenario}/{seed}/report.html"))
-}
-
 fn run(at: usize, seed: &str, run: &Brief) -> Markup {
     let (class, height) = look(run);
     let (x, y) = (at % IN_A_LINE * RUN, at / IN_A_LINE * (RUN + 2) + RUN - height);
     html! {
-        rect class=(class) x=(x) y=(y) width=(RUN - 1) height=(height) { title { "seed " (printable(seed)) ": " (run.verdict.word()) } }
+        rect class=(class) x=(x) y=(y) width=(RUN - 1) height=(height) { title { "seed " (flat(seed)) ": " (run.verdict.word()) } }
     }
 }
 
@@ -52,16 +49,16 @@ fn runs(tally: &Tally) -> Markup {
     let others = tally.len() - drawn.len();
     html! {
         @if !drawn.is_empty() {
-            svg viewBox=(format!("0 0 {wide} {high}")) width=(wide) height=(high) role="group" aria-label=(format!("{} runs", drawn.len())) {
+            svg viewBox=(format!("0 0 {wide} {high}")) width=(wide) height=(high) role="group" aria-label=(count(drawn.len() as u64, "run")) {
                 @for (at, (seed, brief)) in drawn.iter().enumerate() {
-                    @match link(brief.kept.as_deref()) {
+                    @match link(brief.kept.as_deref().filter(|_| brief.verdict != Ending::NonDeterministic), "report.html") {
                         Some(link) => a href=(link) { (run(at, seed, brief)) },
                         None => (run(at, seed, brief)),
                     }
                 }
             }
         }
-        @if others > 0 { p { (others) " more are not drawn" } }
+        @if others > 0 { p { (others) " more runs are not drawn" } }
     }
 }
 
@@ -71,46 +68,49 @@ fn bar(length: f64, longest: f64) -> Markup {
     html! { svg width=(BAR) height="10" aria-hidden="true" { rect class="bar" width=(width) height="10" {} } }
 }
 
-fn failures(sweep: &Sweep) -> Markup {
+/// The most failures that the index lists, so that the first failure stays on the first screen.
+const INDEX_MAX: usize = 5;
+
+/// Lists the failures, with links to their sections.
+fn index(sweep: &Sweep, groups: &[Group<'_>]) -> Markup {
     html! {
-        table {
-            thead { tr { th { "what failed" } th { "runs" } th { "for example" } th { "why" } } }
-            tbody {
-                @for group in sweep.groups() {
-                    @let record = group.cheapest;
-                    @let example = format!("{} {}", printable(&record.scenario), printable(&record.seed));
-                    tr {
-                        td { code { (printable(&group.fingerprint)) } }
-                        td { (group.count) }
-                        td { @if let Some(link) = link(record.kept.as_deref()) { a href=(link) { (example) } } @else { (example) } }
-                        td { (printable(record.main_reason())) }
-                    }
-                }
+        table class="index" { tbody { @for (position, group) in groups.iter().enumerate().take(INDEX_MAX) {
+            @let violation = sweep.diagnosis(group).violation;
+            tr {
+                td class="when" { (count(group.count, "run")) }
+                td class="when" { a href=(format!("#failure-{}", position + 1)) { code { (one_line(&group.fingerprint, 60)) } } }
+                td { (one_line(violation.map_or(ending(group.cheapest), |v| v.rule.as_ref().unwrap_or(&v.summary)), 120)) }
             }
+        } } }
+        @if groups.len() > INDEX_MAX { p class="note" { "and " (groups.len() - INDEX_MAX) " more below" } }
+    }
+}
+
+/// Lists why the sweep fails, apart from failed runs.
+fn problems(sweep: &Sweep) -> Markup {
+    html! {
+        @for problem in sweep.problems() {
+            p { strong { @if let Some(scenario) = &problem.scenario { (flat(scenario)) ": " } (flat(&problem.message)) } }
+            @if let Some(command) = &problem.command { p class="command" { code { (command) } } }
         }
     }
 }
 
-/// Of what happened in a small run no more lines are shown: the last ones.
-const LINES_MAX: usize = 80;
-
-/// The smallest run that fails in the same way: most often it says what is wrong.
-fn small(sweep: &Sweep) -> Markup {
-    let shrunk = |group: &Group<'_>| {
-        let kept = group.cheapest.kept.clone()?;
-        Some((group.fingerprint.clone(), sweep.small.get(&kept)?.clone(), link(Some(&kept))?.replace("report.html", "small/report.html")))
-    };
+/// Lists the canaries that failed as expected.
+fn canaries(sweep: &Sweep) -> Markup {
+    let caught = sweep.caught_canaries();
     html! {
-        @for (fingerprint, small, link) in sweep.groups().iter().filter_map(shrunk) {
-            @let lines: Vec<&str> = small.story.lines().collect();
-            @let before = lines.len().saturating_sub(LINES_MAX);
+        @if !caught.is_empty() {
             section {
-                h2 { "All that it takes: " code { (printable(&fingerprint)) } }
-                p { "What happens in " a href=(link) { "the smallest run that fails so" } ", whose page has every message:" }
-                @if before > 0 { p class="detail" { (before) " lines come before these" } }
-                pre tabindex="0" { (printable(&lines[before..].join("\n"))) }
-                p { "Its plan:" }
-                pre tabindex="0" { (printable(&small.plan)) }
+                h2 { "Canaries caught" }
+                table { tbody { @for (checker, record) in caught {
+                    @let name = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
+                    tr {
+                        td class="when" { @if let Some(link) = link(record.kept.as_deref(), "report.html") { a href=(link) { (name) } } @else { (name) } }
+                        td class="when" { code { (flat(checker)) } }
+                        td { (one_line(record.reasons.get(checker).map_or("", String::as_str), 300)) }
+                    }
+                } } }
             }
         }
     }
@@ -127,12 +127,12 @@ fn scenarios(sweep: &Sweep) -> Markup {
     let slowest = sweep.tallies().map(|tally| tally.p99_us as f64 / 1e3 / tally.len().max(1) as f64).fold(0.0, f64::max);
     html! {
         table {
-            thead { tr { th { "scenario" } th { "runs" } th { "CPU" } th { "answers: median, 99th percentile" } th { "each run" } } }
+            thead { tr { th { "scenario" } th { "runs" } th { "CPU" } th { "latency: median, 99th percentile" } th { "each run" } } }
             tbody {
                 @for selected in &sweep.selected {
                     @let tally = sweep.tally(&selected.scenario);
                     tr {
-                        td { (printable(&selected.scenario)) @if let Some(checker) = &selected.canary { " (must fail by " (checker) ")" } }
+                        td { (flat(&selected.scenario)) @if let Some(checker) = &selected.canary { " (canary for " (checker) ")" } }
                         td { (tally.len()) }
                         td class="when" { (format!("{:.1} s", tally.cpu_s())) }
                         td class="when" { (answers(tally, slowest)) }
@@ -147,10 +147,10 @@ fn scenarios(sweep: &Sweep) -> Markup {
 fn promises(sweep: &Sweep) -> Markup {
     html! {
         table {
-            thead { tr { th { "promise" } th { "held" } th { "broken" } th { "undecided" } } }
+            thead { tr { th { "checker" } th { "valid" } th { "invalid" } th { "unknown" } } }
             tbody { @for (name, promise) in sweep.promises() {
                 tr {
-                    td { (printable(name)) @if promise == Promise::default() { strong { " was never reached" } } }
+                    td { (flat(name)) @if promise == Promise::default() { strong { " had nothing to check" } } }
                     @for runs in [promise.held, promise.broken, promise.undecided] { td { (runs) } }
                 }
             } }
@@ -158,35 +158,47 @@ fn promises(sweep: &Sweep) -> Markup {
     }
 }
 
-/// All of a sweep.
+/// Returns the page.
 pub(super) fn write(sweep: &Sweep) -> String {
     let recoveries = distributions(sweep.tallies().map(|tally| &tally.times));
     let longest = recoveries.iter().map(|(_, [.., most])| *most).fold(0.0, f64::max);
-    let all = sweep.runs();
+    let (all, groups, gaps) = (sweep.runs(), sweep.groups(), sweep.coverage_gaps());
     let (at, commit) = sweep.made();
+    let (word, class) = if sweep.passed() { ("PASSED", "valid") } else { ("FAILED", "invalid") };
+    let result = match sweep.failures().len() {
+        0 => count(all as u64, "run"),
+        failed => format!("{failed} of {}, {}", count(all as u64, "run"), count(groups.len() as u64, "distinct failure")),
+    };
     let body = html! {
         header {
-            h1 { "Sweep" }
-            p { (printable(&sweep.summary())) }
-            @if at > 0 { p { "Begun on " (day(at)) ", at commit " code { (printable(&commit)) } } }
+            h1 { span class=(class) { (word) } " " (result) }
+            p class="note" {
+                (flat(&sweep.summary()))
+                @if at > 0 { " Started " (day(at)) " at commit " code { (flat(&commit)) } "." }
+            }
         }
         main {
-            @if !sweep.groups().is_empty() { section { h2 { "Failures" } div class="wide" tabindex="0" role="region" aria-label="Failures" { (failures(sweep)) } } }
-            (small(sweep))
-            @for mute in sweep.mute_canaries() { p { strong { (printable(&mute.scenario)) ": a canary that did not fail" } } }
+            @if groups.len() > 1 { (index(sweep, &groups)) }
+            @for (position, group) in groups.iter().enumerate() { (failure(sweep, position, group)) }
+            (problems(sweep))
+            @for warning in sweep.warnings() { p { b { "Warning: " } (warning) } }
+            @if !gaps.is_empty() {
+                section { h2 { "Coverage gaps" } @for (scenario, gap) in &gaps { p { (flat(scenario)) ": " (flat(gap)) } } }
+            }
+            (canaries(sweep))
             section {
                 h2 { "Runs" }
-                p { "High and red: failed. Half as high: a planted bug was caught. Low: as it should be. Each says its seed." }
+                p { "One mark per run. Tall: failed. Medium: a canary was caught. Short: passed. Point at a mark to see its seed." }
                 div class="wide" tabindex="0" role="region" aria-label="Runs" { (scenarios(sweep)) }
             }
             section {
-                h2 { "Promises, and in how many runs" }
-                div class="wide" tabindex="0" role="region" aria-label="Promises" { (promises(sweep)) }
+                h2 { "Runs by checker and verdict" }
+                div class="wide" tabindex="0" role="region" aria-label="Checkers" { (promises(sweep)) }
             }
             section {
-                h2 { "How clusters recover" }
+                h2 { "Recovery" }
                 table {
-                    thead { tr { th { "seconds" } th { "times" } th { "median" } th { "90th percentile" } th { "longest" } th { "90th percentile, drawn" } } }
+                    thead { tr { th { "seconds" } th { "samples" } th { "median" } th { "90th percentile" } th { "longest" } th { "90th percentile as a bar" } } }
                     tbody { @for (what, [times, half, most, longest_time]) in &recoveries {
                         tr {
                             td { (what) }
@@ -199,13 +211,13 @@ pub(super) fn write(sweep: &Sweep) -> String {
             }
             @for (kind, counts) in sweep.coverage() {
                 section {
-                    h2 { "In how many runs: " (kind) }
+                    h2 { "Coverage: runs by " (kind.trim_end_matches('s')) }
                     table { tbody { @for (name, runs) in counts {
-                        tr { td { (printable(name)) } td { (runs) } td { (bar(runs as f64, all as f64)) } }
+                        tr { td { (flat(name)) } td { (runs) } td { (bar(runs as f64, all as f64)) } }
                     } } }
                 }
             }
         }
     };
-    page("Squall: a sweep", "'none'", &body)
+    page(&format!("{word}: {result}"), "'none'", &body)
 }

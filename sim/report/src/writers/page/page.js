@@ -1,17 +1,20 @@
 "use strict";
-// Draws the run that stands in the element `data`. All text goes into the page as text, never as markup.
+// Draws the run in the element `data`. Text is always inserted as text, never as markup.
 (() => {
   const $ = (id) => document.getElementById(id);
-  const { last, nodes, progress, ops: rows, faults, owners, told, broken, events, messages: heard } = JSON.parse($("data").textContent);
+  const { last, nodes, progress, ops: rows, faults, impacts, windows, owners, told, broken, events, messages: heard } = JSON.parse($("data").textContent);
   const messages = heard.map(([from, to, at, arrived, because, what]) => ({ from, to, at, arrived, because, what }));
   const all = [...told, ...messages.map(({ from, at, what }) => [at, from[0] === "n" ? +from.slice(1) : 0, what])].sort(([a], [b]) => a - b);
   const ops = rows.map(([client, ask, from, took, how, answer, node]) => ({ client, ask, from, to: from + took, how, answer, node }));
   const canvas = $("chart"), pen = canvas.getContext("2d");
   const ENDS = ["ok", "refused", "unknown"], STATES = { L: "leads", C: "stands", "·": "runs", x: "down" };
-  const WORDS = { leads: "leads", stands: "stands for election", runs: "runs", down: "is down", ok: "answered", refused: "refused",
-    unknown: "of unknown outcome", owned: "has an owner", fault: "a fault", event: "an event", broken: "a promise was broken" };
-  const HEIGHTS = { leads: 12, stands: 8, runs: 4, down: 1, ok: 10, refused: 5, unknown: 13, owned: 14, fault: 10, event: 12, broken: 14 };
-  const LANE = 18, TOP = 22, SHOWN = 200, ARROWS = 1000;
+  const WORDS = { leads: "leader", stands: "candidate", runs: "running", down: "down", paused: "paused", partitioned: "partitioned",
+    fault: "other fault", ok: "ok", refused: "failed", unknown: "unknown", owned: "owned", event: "event", broken: "violation" };
+  const HEIGHTS = { leads: 14, stands: 8, runs: 4, ok: 10, refused: 5, unknown: 13, owned: 14, fault: 10, event: 12, broken: 14 };
+  // These states cover a whole lane, each with its own pattern, so that they differ without colour too.
+  const COVERS = ["partitioned", "paused", "down"];
+  // A node's lane has its state in the upper part, and a strip for other faults below.
+  const LANE = 18, STATE = 30, STRIP = 16, TOP = 22, SHOWN = 200, ARROWS = 200;
   const guilty = new Set(broken.flatMap(([, places]) => places.map((place) => ops[place])));
   const view = { from: 0, to: last, at: 0, chosen: null, led: new Set(), wanted: "" };
 
@@ -36,8 +39,17 @@
     ...[...clients].sort(([a], [b]) => a - b).map(([id, asked]) => ({ name: "c" + id, asked })),
     ...packed(owners.sort((a, b) => a[2] - b[2]), ([what]) => what, "owned", 8).sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })),
     ...packed(faults, ([id]) => id.replace(/-\d+$/, ""), "hits", Infinity),
-    ...Object.entries(events).map(([name, happened]) => ({ name, happened })),
+    // Only the first acknowledged write is recorded as an event.
+    ...Object.entries(events).map(([name, happened]) => ({ name: name === "write-acknowledged" ? "first acknowledged write" : name, happened })),
   ];
+  let bottom = TOP;
+  for (const [index, lane] of lanes.entries()) {
+    lane.impacts = lane.changes || lane.asked ? impacts.filter(([target]) => target === lane.name) : [];
+    const hasStrip = lane.changes && lane.impacts.some(([, kind]) => !COVERS.includes(kind));
+    Object.assign(lane, { shaded: index % 2 === 1, top: bottom, main: lane.changes ? STATE : LANE });
+    lane.height = lane.main + (hasStrip ? STRIP : 0);
+    bottom += lane.height;
+  }
 
   const seconds = (t) => (t / 1e6).toFixed(view.to - view.from < 2e5 ? 6 : 3) + " s";
   const took = (from, to) => (to - from < 1e6 ? ((to - from) / 1e3).toFixed(1) + " ms" : ((to - from) / 1e6).toFixed(2) + " s");
@@ -48,28 +60,58 @@
   const has = (op, word) => (/^c\d+$/.test(word) ? word === "c" + op.client : /^n\d+$/.test(word) ? word === by(op) : said(op).includes(word));
   const matches = (op) => !view.wanted || view.wanted.split(/\s+/).every((word) => has(op, word));
 
-  let colours = {};
+  let colours = {}, fills = {};
   const learnColours = () => {
     const style = getComputedStyle(document.documentElement);
-    colours = Object.fromEntries([...Object.keys(WORDS), "text", "soft", "line", "band"].map((name) => [name, style.getPropertyValue("--" + name)]));
+    colours = Object.fromEntries([...Object.keys(WORDS), "page", "text", "soft", "line", "band"].map((name) => [name, style.getPropertyValue("--" + name)]));
+    const pattern = (colour, path) => {
+      const tile = Object.assign(document.createElement("canvas"), { width: 10, height: 10 }), brush = tile.getContext("2d");
+      Object.assign(brush, { fillStyle: colour, strokeStyle: colour, lineWidth: 2, globalAlpha: 0.15 });
+      brush.fillRect(0, 0, 10, 10);
+      brush.globalAlpha = 0.8;
+      brush.stroke(new Path2D(path));
+      return pen.createPattern(tile, "repeat");
+    };
+    fills = { ...colours, paused: pattern(colours.paused, "M2 0V10M7 0V10"), partitioned: pattern(colours.partitioned, "M0 10L10 0M-5 5L5-5M5 15L15 5") };
   };
 
   const names = () => Math.min(170, canvas.clientWidth / 4);
   const x = (t) => names() + ((t - view.from) / (view.to - view.from)) * (canvas.clientWidth - names() - 4);
   const when = (px) => view.from + ((px - names()) / (canvas.clientWidth - names() - 4)) * (view.to - view.from);
 
-  const mark = (lane, what, from, to) => {
+  // Returns the visible part of a span as [left, width] in pixels, or null.
+  const visible = (from, to) => {
     const left = Math.max(x(from), names()), right = Math.min(x(to), canvas.clientWidth);
-    if (right < left) return;
-    pen.fillStyle = colours[what];
-    pen.fillRect(left, TOP + lane * LANE + (LANE - HEIGHTS[what]) / 2, Math.max(right - left, 1.5), HEIGHTS[what]);
+    return right < left ? null : [left, Math.max(right - left, 1.5)];
+  };
+
+  const mark = (lane, what, from, to) => {
+    const span = visible(from, to), height = COVERS.includes(what) ? lane.main - 2 : HEIGHTS[what];
+    if (!span) return;
+    pen.fillStyle = fills[what];
+    pen.fillRect(span[0], lane.top + (lane.main - height) / 2, span[1], height);
+  };
+
+  // Writes text on its own background, shortened to fit `room`. Returns the width that it used.
+  const label = (text, left, middle, room, colour, background) => {
+    let shown = text;
+    for (let length = Math.min(text.length, room / 4); pen.measureText(shown).width + 6 > room; length -= 2) {
+      if (length < 6) return 0;
+      shown = text.slice(0, length) + "…";
+    }
+    const width = pen.measureText(shown).width + 6;
+    pen.fillStyle = background;
+    pen.fillRect(left, middle - 7, width, 14);
+    pen.fillStyle = colour;
+    pen.fillText(shown, left + 3, middle + 4);
+    return width;
   };
 
   const line = (t, colour, width, lane) => {
     if (t < view.from || t > view.to) return;
     pen.fillStyle = colour;
-    if (lane === undefined) pen.fillRect(x(t) - width / 2, TOP - 4, width, lanes.length * LANE + 4);
-    else pen.fillRect(x(t) - width / 2, TOP + lane * LANE + 3, width, LANE - 6);
+    if (lane === undefined) pen.fillRect(x(t) - width / 2, TOP - 4, width, bottom - TOP + 4);
+    else pen.fillRect(x(t) - width / 2, lane.top + 3, width, lane.main - 6);
   };
 
   const drawAxis = () => {
@@ -77,62 +119,100 @@
     const step = Math.max([1, 2, 5, 10].map((n) => n * power).find((n) => n >= rough), 1);
     for (let t = Math.ceil(view.from / step) * step; t <= view.to; t += step) {
       pen.fillStyle = colours.line;
-      pen.fillRect(x(t), TOP - 4, 1, lanes.length * LANE + 4);
+      pen.fillRect(x(t), TOP - 4, 1, bottom - TOP + 4);
       pen.fillStyle = colours.soft;
       if (x(t) < canvas.clientWidth - 50) pen.fillText(+(t / 1e6).toFixed(6) + " s", x(t) + 3, 12);
     }
   };
 
-  const drawLane = ({ name, changes, asked, owned, hits, happened }, lane) => {
-    if (lane % 2) {
-      pen.fillStyle = colours.band;
-      pen.fillRect(0, TOP + lane * LANE, canvas.clientWidth, LANE);
+  // Draws a node's states, and the faults that hit a node or a client.
+  const drawStates = (lane) => {
+    const states = (lane.changes || []).map(([t, state, term], i) => [STATES[state], term, t, lane.changes[i + 1]?.[0] ?? last]);
+    const covers = lane.impacts.filter(([, kind]) => COVERS.includes(kind)), labels = [];
+    const cover = (kind, text, from, to) => {
+      mark(lane, kind, from, to);
+      labels.push([kind, text, from, to]);
+    };
+    for (const [, kind, , text, from, to] of covers) if (kind === "partitioned") cover(kind, "partitioned: " + text, from, to);
+    for (const [state, term, from, to] of states.filter(([state]) => state !== "down")) {
+      mark(lane, state, from, to);
+      if (state === "leads") labels.unshift([state, "leader, term " + term, from, to]);
     }
+    for (const [, kind, , , from, to] of covers) if (kind === "paused" || (kind === "down" && !lane.changes)) cover(kind, kind, from, to);
+    for (const [, , from, to] of states.filter(([state]) => state === "down")) {
+      const cause = covers.findLast(([, kind, , , since, until]) => kind === "down" && since <= from && from < until);
+      cover("down", cause ? "down: " + cause[3] : "down", from, to);
+    }
+    // Labels go from left to right, each after the previous one.
+    let free = 0;
+    for (const [kind, text, from, to] of labels.sort((a, b) => Math.max(a[2], view.from) - Math.max(b[2], view.from))) {
+      const span = visible(from, to), left = span && Math.max(span[0] + 2, free);
+      if (!span) continue;
+      const room = span[0] + span[1] - left, middle = lane.top + lane.main / 2;
+      const used = label(text, left, middle, room, kind === "leads" ? "#000" : colours.page, colours[kind]);
+      if (used) free = left + used + 8;
+    }
+    const others = lane.changes ? lane.impacts.filter(([, kind, , , from, to]) => !COVERS.includes(kind) && visible(from, to)) : [];
+    pen.fillStyle = colours.fault;
+    for (const [, , , , from, to] of others) {
+      const [left, width] = visible(from, to);
+      pen.fillRect(left, lane.top + STATE + STRIP - 4, width, 3);
+      pen.fillRect(left, lane.top + STATE, 2, STRIP - 1);
+    }
+    for (const [i, [, , , text, from, to]] of others.entries()) {
+      const [left, width] = visible(from, to), next = others[i + 1] ? visible(others[i + 1][4], others[i + 1][5])[0] : canvas.clientWidth;
+      const room = Math.min(next - left, Math.max(width, 160)) - 3;
+      label(text.replace(lane.name + ": ", ""), left + 3, lane.top + STATE + 5, room, colours.text, "transparent");
+    }
+  };
+
+  const drawLane = (lane) => {
+    const { name, asked, owned, hits, happened } = lane, middle = lane.top + lane.main / 2;
     pen.fillStyle = colours.text;
-    pen.fillText(name, 2, TOP + lane * LANE + 13, names() - 8);
-    for (const [i, [t, state, term]] of (changes || []).entries()) {
-      const to = i + 1 < changes.length ? changes[i + 1][0] : last;
-      mark(lane, STATES[state], t, to);
-      if (state === "L" && x(to) - x(t) > 60 && x(t) >= names()) {
-        pen.fillStyle = colours.text;
-        pen.fillText("term " + term, x(t) + 4, TOP + lane * LANE + 13);
-      }
+    pen.fillText(name, 2, middle + 4, names() - 8);
+    drawStates(lane);
+    for (const [, text, from, to] of hits || []) {
+      const span = visible(from, to);
+      mark(lane, "fault", from, to);
+      if (span) label(text, span[0] + 2, middle, span[1] - 4, "#000", colours.fault);
     }
-    for (const [, , from, to] of hits || []) mark(lane, "fault", from, to);
     for (const [, owner, from, to] of owned || []) {
+      const span = visible(from, to);
       mark(lane, "owned", from, to);
-      // One after another is told apart.
+      // This separates consecutive owners.
       line(from, colours.text, 1, lane);
-      const room = x(to) - Math.max(x(from), names()) - 6;
-      if (room < 30 || x(from) > canvas.clientWidth) continue;
-      pen.fillStyle = colours.text;
-      pen.fillText(owner, Math.max(x(from), names()) + 4, TOP + lane * LANE + 13, room);
+      if (span) label(owner, span[0] + 2, middle, span[1] - 4, colours.text, colours.owned);
     }
     for (const [t] of happened || []) if (t >= view.from && t <= view.to) mark(lane, "event", t, t);
-    for (const op of asked || []) {
-      if (op.to < view.from || op.from > view.to) continue;
-      pen.globalAlpha = matches(op) ? 1 : 0.12;
+    const inView = (asked || []).filter((op) => op.to >= view.from && op.from <= view.to);
+    for (const op of inView) {
+      pen.globalAlpha = !matches(op) ? 0.12 : guilty.size && !guilty.has(op) ? 0.45 : 1;
       mark(lane, ENDS[op.how], op.from, op.to);
-      pen.globalAlpha = 1;
-      if (!guilty.has(op) && op !== view.chosen) continue;
+    }
+    pen.globalAlpha = 1;
+    for (const op of inView.filter((op) => guilty.has(op) || op === view.chosen)) {
+      const [left, width] = visible(op.from, op.to), text = `${op.ask} → ${answer(op)}`;
       pen.strokeStyle = guilty.has(op) ? colours.broken : colours.text;
       pen.lineWidth = 2;
-      pen.strokeRect(x(op.from) - 1, TOP + lane * LANE + 1, Math.max(x(op.to) - x(op.from), 2) + 2, LANE - 2);
+      pen.strokeRect(left - 1, lane.top + 1, width + 2, LANE - 2);
+      const needed = Math.min(pen.measureText(text).width + 8, 320);
+      const start = width > needed + 4 ? left + 2 : left - needed - 4 >= names() ? left - needed - 2 : left + width + 4;
+      label(text, start, middle, needed, colours.text, colours.page);
     }
   };
 
   const drawMessages = () => {
     const drawn = messages.filter((m) => m.to && m.at <= view.to && (m.arrived ?? m.at) >= view.from);
-    // Of too many, those that led to the answer that was chosen.
-    const seen = drawn.length > ARROWS ? drawn.filter((m) => view.led.has(m)) : drawn;
-    const middle = (name) => TOP + (lanes.findIndex((lane) => lane.name === name) + 0.5) * LANE;
+    // If they would be too dense, draw only those that led to the selected response.
+    const seen = drawn.length > ARROWS || view.to - view.from > 1e6 ? drawn.filter((m) => view.led.has(m)) : drawn;
+    const middles = new Map(lanes.map((lane) => [lane.name, lane.top + lane.main / 2])), middle = (name) => middles.get(name) ?? TOP;
     for (const message of seen) {
       const { from, to, at, arrived } = message, led = view.led.has(message);
       const lost = arrived === null, end = lost ? x(at) + 14 : x(arrived), y = lost ? (middle(from) * 2 + middle(to)) / 3 : middle(to);
       if (end < names() || x(at) < names()) continue;
       pen.strokeStyle = lost ? colours.broken : led ? colours.text : colours.soft;
       pen.lineWidth = led ? 2.5 : 1;
-      pen.globalAlpha = led || !view.led.size ? 1 : 0.35;
+      pen.globalAlpha = led ? 1 : 0.4;
       pen.beginPath();
       pen.moveTo(x(at), middle(from));
       pen.lineTo(end, y);
@@ -147,16 +227,21 @@
   };
 
   const draw = () => {
-    const ratio = Math.min(window.devicePixelRatio || 1, 2), height = TOP + lanes.length * LANE + 2;
+    const ratio = Math.min(window.devicePixelRatio || 1, 2), height = bottom + 2;
     canvas.style.height = height + "px";
     [canvas.width, canvas.height] = [canvas.clientWidth * ratio, height * ratio];
     pen.scale(ratio, ratio);
     pen.font = "12px system-ui, sans-serif";
-    lanes.forEach(drawLane);
-    drawMessages();
+    pen.fillStyle = colours.band;
+    for (const lane of lanes) if (lane.shaded) pen.fillRect(0, lane.top, canvas.clientWidth, lane.height);
     drawAxis();
-    broken.forEach(([at]) => line(at, colours.broken, 2));
+    drawMessages();
+    lanes.forEach(drawLane);
     line(view.at, colours.text, 1);
+    for (const [at] of broken.filter(([at]) => at >= view.from && at <= view.to)) {
+      line(at, colours.broken, 3);
+      label("violation", Math.min(x(at) - 28, canvas.clientWidth - 60), 9, 60, colours.page, colours.broken);
+    }
   };
 
   const cell = (row, text, code) => {
@@ -203,11 +288,11 @@
       const [, is, term] = changes.filter(([t]) => t <= view.at).pop() || [0, "x", null];
       const known = changes.filter(([t, , term]) => t <= view.at && term !== null).pop();
       const [, applied, committed] = (progress[id] || []).filter(([t]) => t <= view.at).pop() || [];
-      const far = is === "x" || applied === undefined ? "" : `, applied ${applied}, knows ${committed} committed`;
+      const far = is === "x" || applied === undefined ? "" : `, applied ${applied}, committed ${committed}`;
       return `n${id.replace(/^n/, "")} ${WORDS[STATES[is]]}` + (known && is !== "x" ? ` in term ${term ?? known[2]}` : "") + far;
     };
     const open = ops.filter((op) => op.from <= view.at && op.to > view.at).length;
-    $("states").textContent = [...Object.entries(nodes).map(state), open === 1 ? "1 operation is open" : `${open} operations are open`].join("; ");
+    $("states").textContent = [...Object.entries(nodes).map(state), open === 1 ? "1 operation pending" : `${open} operations pending`].join("; ");
   };
 
   let waits = false;
@@ -245,11 +330,11 @@
     view.led = new Set(chain);
     $("led").hidden = !chain.length;
     const alone = chain.length && chain[0].from === "c" + op.client && !chain.some((m) => m.from[0] === "n" && m.to[0] === "n");
-    const lines = [...chain.map((m) => `${seconds(m.at)} ${m.what}`), ...(alone ? ["That answer waited for no other node, and for no disk."] : [])];
+    const lines = [...chain.map((m) => `${seconds(m.at)} ${m.what}`), ...(alone ? ["This response did not wait for another node or for a disk."] : [])];
     $("led").replaceChildren(...lines.map((textContent) => Object.assign(document.createElement("li"), { textContent })));
     view.at = op.from;
     $("slider").value = (view.at / last) * 1000;
-    $("chosen").textContent = `c${op.client} asked ${by(op)} at ${seconds(op.from)}: ${op.ask}. After ${took(op.from, op.to)}: ${answer(op) || "done"}`;
+    $("chosen").textContent = `c${op.client} sent to ${by(op)} at ${seconds(op.from)}: ${op.ask}. After ${took(op.from, op.to)}: ${answer(op) || "done"}`;
     refresh();
   };
 
@@ -259,17 +344,16 @@
     back: () => look(view.from - width() / 2, view.to - width() / 2), on: () => look(view.from + width() / 2, view.to + width() / 2),
   };
   document.querySelectorAll("[data-do]").forEach((button) => button.addEventListener("click", buttons[button.dataset.do]));
+  const jump = (violation) => {
+    view.at = broken[violation][0];
+    $("slider").value = (view.at / last) * 1000;
+    look(...windows[violation]);
+  };
   document.querySelectorAll(".jump").forEach((button) => {
     button.hidden = false;
     button.addEventListener("click", () => {
-      const [at, places] = broken[button.dataset.at], shown = places.map((place) => ops[place]);
-      const from = Math.min(at, ...shown.map((op) => op.from)), to = Math.max(at, ...shown.filter((op) => op.how !== 2).map((op) => op.to));
-      // Of a violation that no operation shows, what came before it.
-      const room = shown.length ? Math.max((to - from) / 5, 2000) : 1e6;
-      view.at = at;
-      $("slider").value = (at / last) * 1000;
-      look(from - room, to + room);
-      canvas.scrollIntoView({ block: "center" });
+      jump(button.dataset.at);
+      canvas.scrollIntoView({ block: "nearest" });
     });
   });
   $("filter").addEventListener("input", (event) => {
@@ -301,14 +385,14 @@
     const click = held && !held.moved;
     held = null;
     if (!click) return;
-    const { name, asked, owned, hits, happened } = lanes[Math.floor((event.offsetY - TOP) / LANE)] || {}, t = when(event.offsetX), near = when(event.offsetX + 4) - t;
+    const { name, asked, owned, hits, happened, impacts: onLane = [] } = lanes.find((lane) => event.offsetY >= lane.top && event.offsetY < lane.top + lane.height) || {}, t = when(event.offsetX), near = when(event.offsetX + 4) - t;
     const hit = (asked || []).filter((op) => op.from - near <= t && op.to + near >= t).pop();
     if (hit) return choose(hit);
     view.at = Math.min(Math.max(t, 0), last);
     $("slider").value = (view.at / last) * 1000;
     const [since, node] = (happened || []).find(([at]) => Math.abs(at - t) <= near) || [];
     if (since !== undefined) $("chosen").textContent = `${name} at ${seconds(since)}` + (node ? `, on n${node}` : "");
-    const span = [...(owned || []), ...(hits || [])].find(([, , from, to]) => from - near <= t && to + near >= t);
+    const span = [...(owned || []), ...(hits || []), ...onLane.map((impact) => impact.slice(2))].find(([, , from, to]) => from - near <= t && to + near >= t);
     if (span) $("chosen").textContent = `${span[0]}, from ${seconds(span[2])} to ${seconds(span[3])}: ${span[1]}`;
     refresh();
   });
@@ -321,10 +405,10 @@
   const key = () => {
     $("key").replaceChildren(...Object.entries(WORDS).filter(([what]) => what !== "owned" || owners.length).map(([what, words]) => {
       const span = document.createElement("span"), sign = Object.assign(document.createElement("canvas"), { width: 32, height: 24 });
-      const with_ = sign.getContext("2d");
-      with_.fillStyle = colours[what];
-      const height = Math.min(HEIGHTS[what], 12) * 2;
-      with_.fillRect(0, (24 - height) / 2, 32, height);
+      const brush = sign.getContext("2d"), height = Math.min(HEIGHTS[what] ?? 12, 12);
+      brush.scale(2, 2);
+      brush.fillStyle = fills[what];
+      brush.fillRect(0, (12 - height) / 2, 16, height);
       sign.setAttribute("aria-hidden", "true");
       span.append(sign, " " + words);
       return span;
@@ -337,6 +421,9 @@
   };
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", dress);
   addEventListener("resize", refresh);
-  $("interactive").hidden = false;
+  document.querySelectorAll(".interactive").forEach((part) => (part.hidden = false));
+  // The first button belongs to the main violation.
+  const first = document.querySelector(".jump");
+  if (first) jump(first.dataset.at);
   dress();
 })();

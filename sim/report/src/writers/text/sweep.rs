@@ -1,10 +1,9 @@
-//! A sweep, for people: a table, what failed, and what happened.
+//! The text report of a sweep: a table and the coverage gaps, then the failures, and the result in the last line.
 
 use crate::{
-    Broken, Ending, Meaning, Sweep,
-    plain::{one_line, printable},
+    CommandLine, Ending, Group, Sweep,
+    plain::{count, flat, one_line},
     recovery::distributions,
-    sweep::SEEDS_FOR_SOMETIMES,
     tally::Tally,
 };
 use squall_collections::TinySort;
@@ -19,81 +18,73 @@ fn columns(sweep: &Sweep) -> usize {
     sweep.columns.unwrap_or(COLUMNS).clamp(60, COLUMNS)
 }
 
-/// For people.
+/// Returns the report. Its sections are separated by empty lines.
 pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
-    let mut out = table(sweep, wide);
-    out.push('\n');
-    out.push_str(&recovery(sweep));
-    for group in sweep.groups() {
-        let r = group.cheapest;
-        let runs = if group.count == 1 { "1 run".to_string() } else { format!("{} runs", group.count) };
-        let why = r.main_reason();
-        out.push_str(&format!("\n{}: {runs}, the cheapest is {} seed {} ({:.2} CPU-s)\n", group.fingerprint, r.scenario, r.seed, r.cpu_s));
-        out.push_str(&format!("  {}\n", one_line(why, columns(sweep) - 2)));
-        if let Some(kept) = &r.kept {
-            out.push_str(&format!("  {} replay {kept}\n", crate::program()));
-        }
-        if let Some(anywhere) = sweep.anywhere(r) {
-            let commit = r.made.as_ref().map_or(String::new(), |made| format!("   # at commit {}", made.commit));
-            out.push_str(&format!("  {}{commit}\n", crate::command(&anywhere)));
+    let mut sections = vec![table(sweep, wide) + "\n"];
+    if sweep.show_coverage {
+        sections.push(recovery(sweep));
+        for (what, all) in sweep.coverage().into_iter().filter(|(_, all)| !all.is_empty()) {
+            let all: Vec<String> = all.iter().map(|(name, runs)| format!("{} {runs}", flat(name))).collect();
+            sections.push(format!("{what} (number of runs):\n{}", wrapped(&all, columns(sweep) - 2)));
         }
     }
-    let broken = sweep.broken();
-    for Broken { kind, runs, after } in broken.iter().filter(|_| broken.len() > 1) {
-        let before = after.map_or(String::new(), |(other, n)| format!(", in {n} of them after {other}"));
-        out.push_str(&format!("\n{kind} was broken in {runs} runs{before}\n"));
+    sections.push(canaries(sweep));
+    let gaps: String = sweep.coverage_gaps().iter().map(|(scenario, gap)| format!("  {}: {}\n", flat(scenario), flat(gap))).collect();
+    sections.extend((!gaps.is_empty()).then(|| format!("coverage gaps:\n{gaps}")));
+    sections.push(sweep.warnings().iter().map(|warning| format!("warning: {warning}\n")).collect());
+    sections.extend(sweep.groups().iter().map(|group| failure(sweep, group)));
+    let mut problems = String::new();
+    for problem in sweep.problems() {
+        let scenario = problem.scenario.map_or(String::new(), |scenario| format!("{scenario}: "));
+        problems.push_str(&format!("FAIL  {}{}\n", flat(&scenario), flat(&problem.message)));
+        problems.extend(problem.command.map(|command| format!("  {command}\n")));
     }
-    for s in sweep.selected.iter().filter(|s| s.canary.is_some()) {
-        let caught = sweep.tally(&s.scenario).runs().enumerate().find(|(_, (_, run))| run.meaning == Meaning::Caught);
-        let Some((n, (seed, run))) = caught else { continue };
-        let checker = s.canary.as_deref().unwrap_or_default();
-        out.push_str(&format!("\n{}: failed by `{checker}`, as it must, at seed {seed} (run {})\n", s.scenario, n + 1));
-        if let Some(kept) = &run.kept {
-            out.push_str(&format!("  {} replay {kept}\n", crate::program()));
+    sections.extend([problems, flat(&sweep.headline()) + "\n"]);
+    sections.retain(|section| !section.is_empty());
+    sections.join("\n")
+}
+
+fn canaries(sweep: &Sweep) -> String {
+    let (caught, all) = (sweep.caught_canaries(), sweep.selected.iter().filter(|selected| selected.canary.is_some()).count());
+    let mut out = String::new();
+    for (checker, record) in &caught {
+        out.push_str(&format!("{}: canary caught by `{}` at seed {}\n", flat(&record.scenario), flat(checker), flat(&record.seed)));
+        out.extend(sweep.replay_command(record).map(|command| format!("  {command}\n")));
+    }
+    out.extend((all > 0).then(|| format!("{} of {all} canaries caught\n", caught.len())));
+    out
+}
+
+/// Formats a labelled value in full. Further lines get a prefix, so that a CI runner cannot take them for commands.
+fn field(label: &str, value: &str) -> String {
+    let lines: Vec<String> = value.trim_end().lines().map(flat).collect();
+    format!("  {:<8}{}\n", format!("{label}:"), lines.join("\n          | "))
+}
+
+/// Describes one group of failures.
+fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
+    let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
+    let (fingerprint, runs) = (flat(&group.fingerprint), count(group.count, "run"));
+    let mut out = format!("FAIL  {fingerprint}: {runs}, such as {} seed {}\n", flat(&record.scenario), flat(&record.seed));
+    out.extend(diagnosis.violation.and_then(|violation| violation.rule.as_ref()).map(|rule| field("rule", rule)));
+    // A crash's reason is its standard error. In a checker's reason, a line break is part of a key or a value.
+    let is_checked = matches!(record.verdict, Ending::Invalid | Ending::Unknown);
+    out.push_str(&field("reason", &record.main_reason().replace('\n', if is_checked { "\\n" } else { "\n" })));
+    // Such as why the run could not be saved.
+    out.extend(record.reasons.get("harness").filter(|why| *why != record.main_reason()).map(|why| field("note", why)));
+    if diagnosis.violation.is_some() {
+        out.push_str(&field("faults", &diagnosis.faults_note()));
+        for fault in diagnosis.faults() {
+            out.push_str(&format!("          - {}: {}, {}\n", flat(&fault.id), flat(&fault.text), fault.period()));
         }
     }
-    for s in sweep.mute_canaries() {
-        let checker = s.canary.as_deref().unwrap_or_default();
-        out.push_str(&format!("\n{}: a canary that did not fail by `{checker}` in {} seeds\n", s.scenario, sweep.runs_of(&s.scenario)));
-    }
-    for s in sweep.undecided_canaries() {
-        let runs = sweep.runs_of(&s.scenario);
-        out.push_str(&format!("\n{}: a canary that was given {runs} of its {} seeds: undecided\n", s.scenario, s.seeds));
-    }
-    for (scenario, fault) in sweep.idle_faults() {
-        out.push_str(&format!(
-            "\n{scenario}: the fault {fault} never did anything: it matched no target, or only who was down, or what it waits for never happened\n"
-        ));
-    }
-    for (scenario, fault) in sweep.unfired_faults() {
-        out.push_str(&format!("\n{scenario}: the fault {fault} never fired\n"));
-    }
-    for (scenario, verb, asked) in sweep.unanswered() {
-        out.push_str(&format!("\n{scenario}: none of {asked} `{verb}` operations was answered, so nothing of them was tested\n"));
-    }
-    for (scenario, checker, runs) in sweep.unjudged() {
-        out.push_str(&format!("\n{scenario}: `{checker}` had nothing to judge in any of {runs} runs, although the scenario names it\n"));
-    }
-    for (scenario, event) in sweep.vacuous() {
-        out.push_str(&format!("\n{scenario}: `{event}` never happened, although the scenario says sometimes\n"));
-    }
-    for (scenario, event) in sweep.not_yet() {
-        let runs = sweep.runs_of(scenario);
-        out.push_str(&format!("\n{scenario}: `{event}` did not happen in {runs} runs (judged over {SEEDS_FOR_SOMETIMES} or more)\n"));
-    }
-    for (what, all) in sweep.coverage() {
-        if !all.is_empty() {
-            let all: Vec<String> = all.iter().map(|(name, runs)| format!("{name} {runs}")).collect();
-            out.push_str(&format!("\n{what}, and in how many runs:\n"));
-            out.push_str(&wrapped(&all, columns(sweep) - 2));
-        }
-    }
-    let canaries = sweep.selected.iter().filter(|s| s.canary.is_some()).count();
-    if canaries > 0 {
-        out.push_str(&format!("\n{} of {canaries} canaries caught\n", canaries - sweep.silent_canaries().count()));
-    }
-    out.push_str(&format!("\n{}\n", sweep.summary()));
-    printable(&out)
+    out.extend(sweep.correlation(group).map(|correlation| field("note", &correlation.to_string())));
+    let others: Vec<String> =
+        sweep.other_violations(group).iter().map(|(kind, runs)| format!("{kind} ({})", count(*runs, "run"))).collect();
+    out.extend((!others.is_empty()).then(|| field("also", &others.join(", "))));
+    let shrunk = record.kept.as_ref().filter(|_| diagnosis.plan.is_some()).map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
+    out.extend(shrunk.into_iter().chain(sweep.commands(record)).map(|command| format!("  {command}\n")));
+    out
 }
 
 /// Many runs of one scenario, in a sentence; what of them failed is told before.
@@ -109,14 +100,15 @@ pub(super) fn runs(sweep: &Sweep) -> String {
     coverage.tiny_sort_by_key(|(event, _)| general(event));
     let coverage: Vec<String> = coverage.into_iter().map(|(event, n)| format!("{event} {n}")).collect();
     let names: Vec<&str> = sweep.selected.iter().map(|s| s.scenario.as_str()).collect();
+    let warnings: String = sweep.warnings().iter().map(|warning| format!("warning: {warning}\n")).collect();
     format!(
-        "{}: {} runs, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
-        names.join(", "),
-        sweep.runs(),
+        "{warnings}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
+        flat(&names.join(", ")),
+        count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),
         sum(&|tally| tally.sim_ms as f64 / 1e3),
         sum(&Tally::cpu_s),
-        coverage.join(", ")
+        flat(&coverage.join(", "))
     )
 }
 
@@ -175,6 +167,6 @@ fn recovery(sweep: &Sweep) -> String {
     }
     let lines = told
         .into_iter()
-        .map(|(name, [n, p50, p90, max])| format!("  {name:<34} p50 {p50:.2} s, p90 {p90:.2} s, longest {max:.2} s ({n:.0} times)\n"));
-    format!("\nrecovery:\n{}", lines.collect::<String>())
+        .map(|(name, [n, p50, p90, max])| format!("  {name:<34} p50 {p50:.2} s, p90 {p90:.2} s, longest {max:.2} s (n = {n:.0})\n"));
+    format!("recovery:\n{}", lines.collect::<String>())
 }

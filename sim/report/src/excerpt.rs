@@ -1,0 +1,61 @@
+//! Chooses the messages and log lines that the page of a failed run includes.
+
+use crate::FailureSummary;
+use squall_history::SimTime;
+use squall_wire::{To, Told};
+use std::time::Duration;
+
+/// How long before and after the violation the run is traced.
+const BEFORE: Duration = Duration::from_secs(3);
+const AFTER: Duration = Duration::from_millis(20);
+
+/// The most messages, and the most log lines, that are kept.
+const MESSAGES_MAX: usize = 800;
+const LOGS_MAX: usize = 200;
+
+impl FailureSummary {
+    /// Returns the part of the run to trace for its page, or `None` if the run has no violation.
+    pub fn trace_window(&self) -> Option<(SimTime, SimTime)> {
+        let at = SimTime(self.violations.first()?.at_ns);
+        Some((at - BEFORE, at + AFTER))
+    }
+}
+
+/// Returns the end of a trace. Log lines have their own limit, so that busy connections do not displace them.
+pub fn trace_excerpt(trace: Vec<Told>) -> Vec<Told> {
+    let logs = trace.iter().filter(|entry| entry.to == To::Log).count();
+    let mut to_skip = [(trace.len() - logs).saturating_sub(MESSAGES_MAX), logs.saturating_sub(LOGS_MAX)];
+    let (mut kept, mut new_index): (Vec<Told>, Vec<Option<usize>>) = (Vec::new(), Vec::new());
+    for entry in trace {
+        let skip = &mut to_skip[usize::from(entry.to == To::Log)];
+        new_index.push((*skip == 0).then_some(kept.len()));
+        if *skip == 0 {
+            kept.push(Told { because: entry.because.and_then(|cause| *new_index.get(cause)?), ..entry });
+        }
+        *skip = skip.saturating_sub(1);
+    }
+    kept
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::node;
+
+    #[test]
+    fn an_early_log_line_survives_many_messages_and_causes_stay_linked() {
+        let entry = |i: usize| Told {
+            at: SimTime(i as u64),
+            from: node(1),
+            to: if i == 0 { To::Log } else { To::Host(node(2)) },
+            arrived: None,
+            held_up: false,
+            about: String::new(),
+            text: i.to_string(),
+            because: i.checked_sub(1),
+        };
+        let kept = trace_excerpt((0..=2_000).map(entry).collect());
+        assert_eq!((kept.len(), kept[0].to, kept[1].because), (MESSAGES_MAX + 1, To::Log, None));
+        assert_eq!(kept[kept[MESSAGES_MAX].because.unwrap()].text, "1999");
+    }
+}

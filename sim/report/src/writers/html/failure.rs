@@ -1,0 +1,128 @@
+//! The part of a page that explains one failure: the rule, the violation, the faults, the story and the commands.
+
+use crate::{
+    CommandLine, Ending, Group, Record, Sweep,
+    diagnosis::Diagnosis,
+    narrative::{Line, LineKind, seconds},
+    plain::{count, flat, one_line, printable},
+};
+use maud::{Markup, html};
+use squall_history::SimTime;
+
+/// A longer violation is shortened in the story, because the page also has it in full.
+const STORY_TEXT_MAX: usize = 220;
+
+/// Returns the link from a sweep's page to a file of a saved run, which is in `SCENARIO/SEED`.
+pub(super) fn link(kept: Option<&str>, file: &str) -> Option<String> {
+    let encode = |part: &str| -> String {
+        let byte = |b: u8| if b.is_ascii_alphanumeric() || b"-_.".contains(&b) { char::from(b).to_string() } else { format!("%{b:02X}") };
+        part.bytes().map(byte).collect()
+    };
+    let mut parts = kept?.rsplit('/');
+    let (seed, scenario) = (parts.next()?, parts.next()?);
+    Some(format!("{}/{}/{file}", encode(scenario), encode(seed)))
+}
+
+/// Renders a story as a table.
+pub(super) fn story(lines: &[Line]) -> Markup {
+    let class = |line: &Line| match line.kind {
+        LineKind::Context => "context",
+        LineKind::Fault => "fault",
+        LineKind::Witness => "witness",
+        LineKind::Violation => "violation",
+    };
+    html! {
+        table class="story" { tbody { @for line in lines {
+            tr class=(class(line)) {
+                td class="when" { (seconds(SimTime(line.at_ns))) }
+                td class="when" { (one_line(&line.actor, 24)) }
+                td { (one_line(&line.text, STORY_TEXT_MAX)) }
+            }
+        } } }
+    }
+}
+
+/// Says what went wrong in a run that has no violation.
+pub(super) fn ending(record: &Record) -> &'static str {
+    match record.verdict {
+        _ if record.group() == "harness/unsupported" => "The service did something that the simulator does not support.",
+        _ if record.group() == "harness/no-progress" => "The run stopped making progress.",
+        Ending::Valid | Ending::Invalid => "A checker found a violation.",
+        Ending::Unknown => "A checker could not reach a verdict.",
+        Ending::Crashed => "The run's process exited without a verdict.",
+        Ending::TimedOut => "The run exceeded the time limit.",
+        Ending::OutOfMemory => "The run exceeded the memory limit.",
+        Ending::NonDeterministic => "The same plan produced two different runs.",
+    }
+}
+
+fn faults(diagnosis: &Diagnosis<'_>) -> Markup {
+    let faults = diagnosis.faults();
+    let needs_none = faults.is_empty() || diagnosis.seems_to_need_no_fault();
+    html! {
+        @if needs_none { p class="trigger" { (diagnosis.faults_note()) } }
+        @for (rank, fault) in faults.iter().enumerate() {
+            p class=(if !needs_none && (rank == 0 || diagnosis.is_shrunk) { "trigger" } else { "runner-up" }) {
+                b { (flat(&fault.kind)) } ": " (flat(&fault.text)) " "
+                small { (flat(&fault.id)) ", " (fault.period()) }
+            }
+        }
+        @if !needs_none { p class="note" { (diagnosis.faults_note()) } }
+    }
+}
+
+/// Renders the failure with this position among the sweep's groups.
+pub(super) fn failure(sweep: &Sweep, position: usize, group: &Group<'_>) -> Markup {
+    let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
+    let kept = record.kept.as_deref();
+    let page = link(kept, "report.html").filter(|_| record.verdict != Ending::NonDeterministic);
+    let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
+    let shrunk = kept.filter(|_| diagnosis.plan.is_some()).map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
+    let shrink =
+        kept.filter(|_| diagnosis.plan.is_none() && record.verdict == Ending::Invalid).map(|kept| CommandLine::new("shrink").path(kept));
+    let others = sweep.other_violations(group);
+    html! {
+        section class="failure" id=(format!("failure-{}", position + 1)) {
+            h2 {
+                code { (flat(&group.fingerprint)) } " "
+                small { (count(group.count, "run")) ", such as " @if let Some(page) = &page { a href=(page) { (example) } } @else { (example) } }
+            }
+            div class="columns" {
+                dl {
+                    @if let Some(violation) = diagnosis.violation {
+                        @if let Some(rule) = &violation.rule { dt { "Rule broken" } dd class="rule" { (flat(rule)) } }
+                        dt { "Violation" } dd { strong { (flat(&violation.summary)) } }
+                        dt { @if diagnosis.is_shrunk || violation.faults == 0 { "Trigger" } @else { "Likely trigger" } }
+                        dd {
+                            (faults(&diagnosis))
+                            @if let Some(correlation) = sweep.correlation(group) { p class="note" { (flat(&correlation.to_string())) "." } }
+                        }
+                    } @else {
+                        dt { "Problem" } dd class="rule" { (ending(record)) }
+                        dt { "Reason" } dd class="detail" { (printable(record.main_reason())) }
+                    }
+                    @if let Some(plan) = diagnosis.plan {
+                        dt { "Shrunk plan" }
+                        dd { details { summary { "plan.min.yaml" } pre tabindex="0" { (printable(plan)) } } }
+                    }
+                    dt { "Reproduce" }
+                    dd { @for command in shrunk.into_iter().chain(sweep.commands(record)) { p class="command" { code { (command) } } } }
+                    @if let Some(command) = shrink { dt { "Shrink" } dd { p class="command" { code { (command) } } } }
+                    @if !others.is_empty() {
+                        dt { "Also violated" }
+                        dd class="note" { (others.iter().map(|(kind, runs)| format!("{} ({})", flat(kind), count(*runs, "run"))).collect::<Vec<_>>().join(", ")) }
+                    }
+                }
+                @if let Some(violation) = diagnosis.violation {
+                    div {
+                        h3 {
+                            "What happened"
+                            @if let Some(small) = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk) { " in " a href=(small) { "the shrunk run" } }
+                        }
+                        (story(&violation.story))
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! The page of one run. It opens at the violation.
+//!
+//! The run is embedded as JSON, and `page/page.js` draws it. Without scripts, the page shows the picture of [`svg`].
+
+use super::{SCRIPT, failure::story, hash, orders::orders, page, svg};
+use crate::{
+    FailureSummary, RunReport,
+    chart::{broken, chart},
+    failure::Violation,
+    moment::node_table,
+    plain::{flat, one_line},
+};
+use maud::{Markup, PreEscaped, html};
+use squall_collections::CollectTree;
+use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, asked_nodes};
+use squall_judge::{Verdict, Witness};
+use squall_wire::{To, Told};
+use std::collections::BTreeSet;
+
+/// The most characters of a witness's detail or of a log line.
+const DETAIL_MAX: usize = 600;
+
+/// The number of log lines shown before a violation, and after it.
+const LOGS_BEFORE: usize = 25;
+const LOGS_AFTER: usize = 5;
+
+/// Renders the operations of a witness.
+fn operations(history: &[Entry], witness: &Witness) -> Markup {
+    let (wanted, nodes) = (witness.ops.iter().collect_tree::<BTreeSet<_>>(), asked_nodes(history));
+    let view = View::new(history);
+    let ops: Vec<&CompletedOp> = view.ops().iter().filter(|op| wanted.contains(&op.id)).collect();
+    html! {
+        (orders(view.ops(), witness))
+        table {
+            thead { tr { th { "id" } th { "invoked" } th { "client" } th { "operation" } th { "node" } th { "response" } th { "completed" } } }
+            tbody {
+                @for op in &ops {
+                    tr {
+                        td { (op.id) }
+                        td class="when" { (op.invoked) }
+                        td { (op.client) }
+                        td { code { (flat(&op.ask.to_string())) } }
+                        td { @if let Some(node) = nodes.get(&op.id) { (node) } @else { "?" } }
+                        @match &op.end {
+                            OpEnd::Ok(at, output) => { td { code { (flat(&output.to_string())) } } td class="when" { (at) } }
+                            OpEnd::Fail(at) => { td { "failed" } td class="when" { (at) } }
+                            OpEnd::Open => { td { "unknown outcome" } td {} }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Renders the name of a violation, its rule and its summary. `position` is its index in [`broken`].
+fn heading(violation: &Violation, position: usize) -> Markup {
+    html! {
+        h2 {
+            code { (flat(&violation.checker)) "/" (flat(&violation.kind)) } " at " (SimTime(violation.at_ns)) " "
+            button type="button" class="jump" data-at=(position) hidden { "Show on the timeline" }
+        }
+        @if let Some(rule) = &violation.rule { p { "Rule broken: " b { (flat(rule)) } } }
+        p { strong { (flat(&violation.summary)) } }
+    }
+}
+
+/// Renders the details of a witness, and its operations or else the state of the nodes.
+fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
+    html! {
+        @for line in &witness.details { p class="detail" { (one_line(line, DETAIL_MAX)) } }
+        @if witness.ops.is_empty() {
+            pre tabindex="0" role="region" aria-label=(format!("The nodes when {checker} was violated")) { (node_table(history, witness.at)) }
+        } @else {
+            div class="wide" tabindex="0" role="region" aria-label=(format!("The operations that violate {checker}")) { (operations(history, witness)) }
+        }
+    }
+}
+
+/// Renders the log lines around a time.
+fn logs(told: &[Told], at: SimTime) -> Markup {
+    let logs: Vec<&Told> = told.iter().filter(|told| told.to == To::Log).collect();
+    let split = logs.partition_point(|log| log.at <= at);
+    let shown = &logs[split.saturating_sub(LOGS_BEFORE)..logs.len().min(split + LOGS_AFTER)];
+    html! {
+        @if !shown.is_empty() {
+            section {
+                h2 { "Logs around the violation" }
+                table id="logs" { tbody { @for log in shown {
+                    tr class=[(log.at > at).then_some("later")] {
+                        td class="when" { (log.at) }
+                        td class="when" { (log.from) }
+                        td class="when" { (flat(&log.about)) }
+                        td { code { (one_line(&log.text, DETAIL_MAX)) } }
+                    }
+                } } }
+            }
+        }
+    }
+}
+
+fn timeline(report: &RunReport, history: &[Entry]) -> Markup {
+    html! {
+        noscript { (svg::picture(report, history)) }
+        div class="interactive" hidden {
+            div class="controls" {
+                button type="button" data-do="in" { "Zoom in" }
+                button type="button" data-do="out" { "Zoom out" }
+                button type="button" data-do="back" { "Earlier" }
+                button type="button" data-do="on" { "Later" }
+                button type="button" data-do="all" { "Whole run" }
+                label { "Filter " input id="filter" type="search" placeholder="a key, n2, c7, failed"; }
+            }
+            p id="key" {}
+            canvas id="chart" role="img" aria-label="Nodes, clients and faults over time. The tables below have the same data." {}
+            label class="time" { "State at " output id="clock" {} input id="slider" type="range" min="0" max="1000" value="0"; }
+            p id="states" {}
+            p id="chosen" aria-live="polite" {}
+            ol id="led" hidden {}
+        }
+    }
+}
+
+fn tables(has_messages: bool) -> Markup {
+    html! {
+        section class="interactive" hidden {
+            h2 { @if has_messages { "Events and messages " } @else { "Events " } small { "around the selected time" } }
+            div class="wide" tabindex="0" role="region" aria-label="Events" {
+                table { thead { tr { th { "time" } th { "node" } th { "event" } } } tbody id="told" {} }
+            }
+            h2 { "Operations " small id="count" {} }
+            p class="note" {
+                "@7 after a response is its position in the order of changes."
+                @if has_messages { " Arrows are messages, and a cross marks a lost one. Zoom in to see them, or select an operation to see those that led to its response." }
+            }
+            div class="wide" tabindex="0" role="region" aria-label="Operations" {
+                table {
+                    thead { tr { th { "invoked" } th { "duration" } th { "client" } th { "operation" } th { "node" } th { "response" } } }
+                    tbody id="ops" {}
+                }
+            }
+        }
+    }
+}
+
+/// Returns the HTML page of a run. Unlike the `html` format, it can state the rules that `summary` knows.
+pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> String {
+    let witnesses = broken(report);
+    let locate = |violation: &Violation| witnesses.iter().position(|(checker, _)| *checker == violation.checker);
+    let violations: Vec<(&Violation, usize)> = summary.violations.iter().filter_map(|v| Some((v, locate(v)?))).collect();
+    let json = serde_json::to_string(&chart(report, history)).expect("a chart has a JSON form");
+    // Nothing in the data may end its element.
+    let json = json.replace('<', "\\u003c").replace('\u{2028}', "\\u2028").replace('\u{2029}', "\\u2029");
+    let title = flat(&format!("{}{}", report.scenario, report.comma_seed()));
+    let word = report.verdict().word();
+    let body = html! {
+        header {
+            h1 { span class=(word) { (word) } " " (title) }
+            @if let Some(replay) = &report.replay {
+                p class="command" { code id="replay" { (flat(replay)) } " " button type="button" id="copy" hidden { "Copy" } }
+            }
+        }
+        main {
+            section {
+                @if let Some((violation, position)) = violations.first() { (heading(violation, *position)) }
+                @for (checker, verdict) in &report.verdicts {
+                    @if let Verdict::Unknown(why) = verdict { p class="note" { code { (checker) } " is unknown: " (one_line(why, DETAIL_MAX)) } }
+                }
+                (timeline(report, history))
+            }
+            @for (nth, (violation, position)) in violations.iter().enumerate() {
+                section {
+                    @if nth == 0 { h2 { "What happened" } } @else { (heading(violation, *position)) }
+                    @if nth == 0 { (story(&violation.story)) }
+                    (evidence(history, &violation.checker, witnesses[*position].1))
+                }
+                @if nth == 0 { (logs(&report.told, SimTime(violation.at_ns))) }
+            }
+            (tables(!report.told.is_empty()))
+        }
+        script type="application/json" id="data" { (PreEscaped(json)) }
+        script { (PreEscaped(SCRIPT)) }
+    };
+    page(&format!("{word}: {title}"), &hash(SCRIPT), &body)
+}
