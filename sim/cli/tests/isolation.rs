@@ -36,7 +36,7 @@ fn the_level_decides_whether_a_stale_read_is_allowed() {
 #[test]
 fn every_format_states_what_a_weak_level_does_not_check() {
     let history = edn(&["0 ok txn [[:append :k 1]]", "1 ok txn [[:r :k [1]]]"]);
-    for format in ["text", "json", "junit"] {
+    for format in ["text", "json", "markdown", "junit", "github"] {
         let args = format!("--model list-append --isolation snapshot-isolation --format {format}");
         check(&history, &args, 0, "not checked at this level: write skew");
     }

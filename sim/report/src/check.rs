@@ -70,6 +70,11 @@ impl Finding {
 }
 
 impl ByModel<'_> {
+    /// Describes the call at which a counterexample fails. Two models also check rules other than linearizability.
+    pub(crate) fn violation(&self) -> &'static str {
+        if matches!(self.model, "set-full" | "bank") { "is invalid" } else { "cannot be linearized" }
+    }
+
     fn judgement(&self) -> Judgement {
         match &self.judged.verdict {
             Found::Linearizable(_) if self.whole => Judgement::Valid,
@@ -84,7 +89,7 @@ impl ByModel<'_> {
             Found::Unknown(why) => (None, why.clone()),
             Found::Not(why) => {
                 let of = why.key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
-                (Some("no-order".to_string()), format!("call {}{of} cannot be linearized", why.call.0))
+                (Some("no-order".to_string()), format!("call {}{of} {}", why.call.0, self.violation()))
             }
             Found::Anomalies(all) => {
                 let tell = |found: &squall_linear::Anomaly| format!("{}: {}", found.kind, found.steps.join("; "));
@@ -121,12 +126,8 @@ impl CheckReport<'_> {
             };
             Finding { judge: (*name).to_string(), judgement: verdict.judgement(), kind, why }
         };
-        let rest = stopped.map(|why| Finding {
-            judge: "remaining checkers".to_string(),
-            judgement: Judgement::Unknown,
-            kind: None,
-            why: why.to_string(),
-        });
+        let rest =
+            stopped.map(|why| Finding { judge: "the others".to_string(), judgement: Judgement::Unknown, kind: None, why: why.to_string() });
         verdicts.iter().map(of).chain(rest).collect()
     }
 }

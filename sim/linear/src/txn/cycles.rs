@@ -12,11 +12,12 @@ use crate::{
     decision::{Progress, Watchdog},
     isolation::Anomaly,
 };
+use squall_collections::LookupSet;
 
 /// The nodes that the search for one class may visit, in addition to a few traversals of the graph.
 const VISITS_MAX: u64 = 4_000_000;
 
-/// How many calls a list in a message names.
+/// The maximum number of calls that a message lists.
 const CALLS_MAX: usize = 24;
 
 /// A class of cycles.
@@ -76,8 +77,15 @@ pub(super) fn classify(
 ) -> Vec<Anomaly> {
     let mut builder = Builder::new(txns.len());
     dependencies::emit(txns, versions, rules, &mut builder);
-    let inferred: Vec<(Why, &[u32])> =
-        inferences.iter().map(|found| (Why { before: versions.tail(found.before), after: found.after }, &found.evidence[..])).collect();
+    let conflicting = inferences.first().into_iter().flat_map(|found| [found.before, found.after]);
+    let direct: Vec<Inference> = conflicting.filter_map(|head| first_overwrite(txns, versions, rules.precedence, head)).collect();
+    let mut inferred: Vec<(Why, &[u32])> = vec![];
+    for found in direct.iter().chain(inferences) {
+        let why = Why { before: versions.tail(found.before), after: found.after };
+        if inferred.iter().all(|(known, _)| *known != why) {
+            inferred.push((why, &found.evidence));
+        }
+    }
     for (why, _) in &inferred {
         let (earlier, later) = (versions.writes[why.before as usize].txn, versions.writes[why.after as usize].txn);
         builder.edge(earlier, later, Kind::Ww, *why);
@@ -91,7 +99,12 @@ pub(super) fn classify(
     };
     let mut anomalies = vec![];
     for class in CLASSES.iter().filter(|class| class.forbidden_from <= rules.strength) {
-        let accept = |cycle: &Cycle| cycle.iter().filter(|(_, kind, _)| *kind == Kind::Rw).count() >= class.anti_dependencies;
+        let accept = |cycle: &Cycle| {
+            // A walk that passes a transaction twice is only a detour from a cycle that has been reported.
+            let mut visited = LookupSet::default();
+            cycle.iter().filter(|(_, kind, _)| *kind == Kind::Rw).count() >= class.anti_dependencies
+                && (anomalies.is_empty() || cycle.iter().all(|(txn, ..)| visited.insert(*txn)))
+        };
         let found = [(0, 0)].into_iter().chain(with_precedence).find_map(|(name, extra)| {
             let wanted = Wanted { rest: class.wanted.rest | extra, ..class.wanted };
             Some((class.names[name], graph.cycle(wanted, accept, VISITS_MAX + 16 * u64::from(txns.len()))?))
@@ -103,6 +116,27 @@ pub(super) fn classify(
         }
     }
     anomalies
+}
+
+/// The first chain that follows the one at `head` by process or real-time order alone. It gives a stale read its shortest explanation,
+/// whereas the solver may have reached the conflict through many other writes.
+fn first_overwrite(txns: &Txns<'_>, versions: &Versions, precedence: Precedence, head: u32) -> Option<Inference> {
+    let (tail, key) = (versions.tail(head), versions.key(head));
+    let readers = versions.reads.iter().filter(|read| read.version == tail).map(|read| read.txn);
+    let witnesses: Vec<u32> = versions.writer(head).into_iter().chain(readers).filter(|txn| txns.is_ok(*txn)).take(CALLS_MAX).collect();
+    let precedes = |a: u32, b: u32| match precedence {
+        Precedence::None => false,
+        Precedence::Process => a < b && txns.call(a).process == txns.call(b).process,
+        Precedence::Realtime => txns.call(a).returned < txns.call(b).invoked,
+    };
+    let later = versions.heads().filter(|other| *other != head && versions.key(*other) == key).filter_map(|other| {
+        let writer = versions.writer(other)?;
+        Some((writer, other, *witnesses.iter().find(|witness| precedes(**witness, writer))?))
+    });
+    let (writer, after, witness) = later.min_by_key(|(writer, ..)| txns.call(*writer).returned)?;
+    let mut evidence = vec![versions.writer(head)?, witness, writer];
+    evidence.dedup();
+    Some(Inference { before: head, after, evidence })
 }
 
 /// Reports a cycle that is known to exist but has not been classified.

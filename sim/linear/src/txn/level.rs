@@ -26,7 +26,7 @@ pub enum Level {
     StrictSerializable,
 }
 
-/// Which dependency cycles are forbidden. Each variant includes the ones before it.
+/// The dependency cycles that are forbidden. Each variant includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Strength {
     Uncommitted,
@@ -43,7 +43,7 @@ pub(super) enum Precedence {
     Realtime,
 }
 
-/// What a level enforces.
+/// The rules of a level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Rules {
     pub(super) strength: Strength,
@@ -81,7 +81,7 @@ impl Level {
         Rules { strength, precedence }
     }
 
-    /// What a valid verdict does not rule out, for the levels below serializability.
+    /// The anomalies that a valid verdict does not rule out, for the levels below serializability.
     pub(super) fn unchecked(self) -> Option<&'static str> {
         match self {
             Level::ReadUncommitted => Some(

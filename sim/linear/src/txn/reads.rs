@@ -7,21 +7,21 @@ use super::{
 };
 use crate::{isolation::Anomaly, raw::Value, reading::Unreadable};
 
-/// How many anomalies of one kind are reported.
+/// The maximum number of anomalies reported for one kind.
 const EXAMPLES_MAX: usize = 8;
 
-/// How many elements of a list a message shows.
+/// The maximum number of list elements in a message.
 const ELEMENTS_MAX: usize = 40;
 
 /// The anomalies found so far.
 #[derive(Default)]
 pub(super) struct Findings {
     pub(super) anomalies: Vec<Anomaly>,
-    /// How many more were found after `EXAMPLES_MAX` of their kind.
+    /// The number found beyond `EXAMPLES_MAX` of their kind.
     pub(super) omitted: u64,
 }
 
-/// What the current transaction has done to a key.
+/// The current transaction's accesses to one key.
 #[derive(Clone, Copy)]
 struct Local<'h> {
     txn: u32,

@@ -10,7 +10,7 @@ use super::{dag::Dag, parse::NONE};
 use crate::decision::{Progress, Watchdog};
 use squall_collections::TinySort;
 
-/// How many nodes a proof keeps for the explanation.
+/// The maximum number of nodes that a proof keeps for the explanation.
 const EVIDENCE_MAX: usize = 24;
 
 /// The watchdog is polled after this much work.
@@ -47,7 +47,7 @@ pub(super) struct Inference {
     pub(super) evidence: Vec<u32>,
 }
 
-/// Why no order was found.
+/// The reason why no order was found.
 pub(super) enum Failure {
     /// These nodes form a cycle, given these inferences.
     Cycle { nodes: Vec<u32>, inferences: Vec<Inference> },
@@ -57,7 +57,7 @@ pub(super) enum Failure {
     Stopped,
 }
 
-/// Why an order of two chains is impossible.
+/// A refutation of one order of two chains.
 #[derive(Clone, Default)]
 struct Proof {
     /// The guesses that it depends on, ascending.

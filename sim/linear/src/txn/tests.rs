@@ -108,10 +108,10 @@ fn lists() {
         ("1 append x 1; 2 append x 2; 1 ok; 2 ok; 3 r x; 3 ok 1; 4 r x; 4 ok 2", ReadUncommitted, "incompatible-order"),
         ("1 append x 1, r x; 1 ok .", SnapshotIsolation, "internal"),
         ("1 r x, append x 1, r x; 1 ok . 1", StrictSerializable, "valid"),
-        // Nobody knows whether it was done; somebody saw it.
+        // An unknown append is committed once it has been read.
         ("1 append x 1; 1 info; 2 r x; 2 ok .", StrictSerializable, "valid"),
         ("1 append x 1; 1 info; 2 r x; 2 ok 1; 3 r x; 3 ok .", StrictSerializable, "G-single-realtime"),
-        // It saw all, and appended what nobody saw.
+        // Appends that are never read.
         ("1 append x 1; 1 ok; 2 r x, append x 2; 2 ok 1", StrictSerializable, "valid"),
         ("1 append x 1; 1 ok; 2 append x 2; 3 append x 3; 2 ok; 3 ok; 4 r x; 4 ok 1", StrictSerializable, "G-single-realtime"),
         // Reads that no execution produces.

@@ -7,7 +7,7 @@ mod isolation;
 mod objects;
 pub mod random;
 
-use database::{Config, Engine, History};
+use database::{Config, Engine, History, Outcome, Step, Txn};
 use random::Rng;
 use squall_linear::{
     Found, MODELS, Named, Options, formats,
@@ -128,6 +128,21 @@ fn histories_of_a_correct_database_are_valid() {
 #[ignore = "exhaustive; CI runs it"]
 fn full_histories_of_a_correct_database_are_valid() {
     check_correct_databases(8_000);
+}
+
+#[test]
+fn a_stale_read_in_a_long_history_is_explained_by_a_few_calls() {
+    let config =
+        Config { lists: false, engine: Engine::Strict, txns: 400, clients: 10, keys: 4, writes_per_key: usize::MAX, unknown_one_in: 30 };
+    let mut history = History::generate(config, &mut Rng(2));
+    let acknowledged = history.txns[100..].iter().filter(|txn| txn.outcome == Outcome::Ok);
+    let old = acknowledged.filter_map(|txn| txn.writes(0).last()).next().unwrap();
+    let now = history.txns.iter().map(|txn| txn.completed).max().unwrap() + 1;
+    let steps = vec![Step::Read(0, vec![old])];
+    history.txns.push(Txn { process: 0, steps, outcome: Outcome::Ok, invoked: now, completed: now + 1 });
+    let Found::Anomalies(all) = check(&history, Level::StrictSerializable) else { panic!("the read is stale") };
+    assert!(all[0].kind == "G-single-realtime" && all[0].calls.len() <= 4, "{all:?}");
+    assert_eq!(verdict(&check(&history, Level::Serializable)), Some(true));
 }
 
 fn check_correct_databases(txns: usize) {

@@ -64,7 +64,7 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
                 }
             }
         }
-        (Found::Not(why), history) => counterexample(out, why, history),
+        (Found::Not(why), history) => counterexample(out, why, by.violation(), history),
         (Found::Anomalies(all), history) => all.iter().for_each(|found| anomaly(out, found, history)),
         (Found::Unknown(why), _) => say!(out, "\n{}", flat(why)),
         _ => {}
@@ -114,13 +114,13 @@ fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
     }
 }
 
-fn counterexample(out: &mut String, why: &Counterexample, history: Option<&RawHistory>) {
+fn counterexample(out: &mut String, why: &Counterexample, violation: &str, history: Option<&RawHistory>) {
     let call = history.and_then(|history| history.call(why.call));
     let what = call.map_or(String::new(), |call| format!(", `{}` by {},", said(call), call.process));
     let of = why.key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
     let by: Vec<String> = why.looked_at.iter().map(ToString::to_string).collect();
     let by = if by.is_empty() { String::new() } else { format!(", even considering only {}", by.join(" and ")) };
-    say!(out, "\nCall {}{of}{what} cannot be linearized{by}.", why.call.0);
+    say!(out, "\nCall {}{of}{what} {violation}{by}.", why.call.0);
     if !why.states.is_empty() {
         say!(out, "Possible states before its response: {}", flat(&why.states.join(", ")));
     }
