@@ -1,26 +1,44 @@
-//! `std::time::Instant` and `SystemTime` inside a node: the node's own clocks, drift, leaps and wrong wall clocks included.
+//! libc's clock and sleep functions. In a node they use the node's clocks, with their drift and jumps.
 
 #![allow(unsafe_code, reason = "functions of libc, in their place")]
 
 use crate::{
     inside::{As, is_inside},
-    real::real,
-    runtime,
+    jobs::{self, Wait},
+    real::{duration, real},
+    turn,
 };
-use libc::{c_int, c_void, clockid_t, timespec, timeval};
-use squall_env::Env;
+use libc::{c_int, c_void, clockid_t, time_t, timespec, timeval};
+use squall_env::{Env, LocalInstant};
 use squall_machine::{SimEnv, virtual_time};
 use std::time::Duration;
 
-/// What a clock of the system shows; `None`: what the real one does.
+/// A blocking job that spins lets the rest of the simulation catch up after this long.
+const JOB_SLICE: Duration = Duration::from_millis(1);
+
+/// Reads the node's monotonic clock on behalf of its code.
+pub(crate) fn read() -> LocalInstant {
+    if jobs::is_job() && turn::elapsed() >= JOB_SLICE {
+        sleep(Duration::ZERO);
+    }
+    turn::read_clock()
+}
+
+/// Blocks the calling thread of the node.
+pub(crate) fn sleep(duration: Duration) {
+    jobs::block(Wait::until(turn::now() + duration));
+}
+
+/// Returns the simulated value of a system clock, or `None` if the real one applies. In a node, CPU clocks follow the monotonic one.
 pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
     let is_wall = match clock {
-        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => true,
+        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_REALTIME_ALARM | libc::CLOCK_TAI => true,
         libc::CLOCK_MONOTONIC | libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_MONOTONIC_COARSE | libc::CLOCK_BOOTTIME => false,
+        _ if is_inside() => false,
         _ => return None,
     };
     if is_inside() {
-        let now = runtime::now();
+        let now = read();
         let _as_machine = As::machine();
         let wall = || SimEnv::wall_now().0 + now.since(SimEnv::now()).as_nanos() as i64;
         let nanos = if is_wall { u64::try_from(wall()).unwrap_or(0) } else { now.0 };
@@ -33,7 +51,7 @@ pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
 // SAFETY: libc's signature; `to` is what the caller gave to be written.
 #[unsafe(no_mangle)]
 #[inline(never)]
-unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int {
+pub(crate) unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int {
     match shown(clock) {
         Some(at) => {
             unsafe { to.write(timespec { tv_sec: at.as_secs() as _, tv_nsec: at.subsec_nanos().into() }) };
@@ -49,7 +67,7 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int
 // SAFETY: libc's signature; `to` is what the caller gave to be written, or nothing.
 #[unsafe(no_mangle)]
 #[inline(never)]
-unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void) -> c_int {
+pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void) -> c_int {
     match shown(libc::CLOCK_REALTIME) {
         Some(_) if to.is_null() => 0,
         Some(at) => {
@@ -61,4 +79,42 @@ unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void) -> c_int 
             unsafe { real(to, zone) }
         }
     }
+}
+
+// SAFETY: libc's signature; `to` is writable or null.
+#[unsafe(no_mangle)]
+#[inline(never)]
+pub(crate) unsafe extern "C" fn time(to: *mut time_t) -> time_t {
+    let mut now = timespec { tv_sec: 0, tv_nsec: 0 };
+    unsafe { clock_gettime(libc::CLOCK_REALTIME, &raw mut now) };
+    if !to.is_null() {
+        unsafe { to.write(now.tv_sec) };
+    }
+    now.tv_sec
+}
+
+// SAFETY: libc's signature.
+#[unsafe(no_mangle)]
+#[inline(never)]
+pub(crate) unsafe extern "C" fn nanosleep(wanted: *const timespec, left: *mut timespec) -> c_int {
+    if is_inside() && !wanted.is_null() {
+        sleep(duration(unsafe { *wanted }));
+        return 0;
+    }
+    let real: unsafe extern "C" fn(*const timespec, *mut timespec) -> c_int = unsafe { std::mem::transmute(real(c"nanosleep")) };
+    unsafe { real(wanted, left) }
+}
+
+// SAFETY: libc's signature.
+#[unsafe(no_mangle)]
+#[inline(never)]
+pub(crate) unsafe extern "C" fn clock_nanosleep(clock: clockid_t, flags: c_int, wanted: *const timespec, left: *mut timespec) -> c_int {
+    if is_inside() && !wanted.is_null() {
+        let start = if flags & libc::TIMER_ABSTIME == 0 { None } else { shown(clock) };
+        sleep(duration(unsafe { *wanted }).saturating_sub(start.unwrap_or_default()));
+        return 0;
+    }
+    type Sleep = unsafe extern "C" fn(clockid_t, c_int, *const timespec, *mut timespec) -> c_int;
+    let real: Sleep = unsafe { std::mem::transmute(real(c"clock_nanosleep")) };
+    unsafe { real(clock, flags, wanted, left) }
 }

@@ -1,94 +1,77 @@
-//! The variables of the process. A node has none of them: it is a machine of its own, and a run must not differ from one terminal to the
-//! next. `getenv` says so wherever a node asks ([`kernel`](crate::kernel)); but `std::env::vars` reads a list of libc's, which has no
-//! function in front of it. So the list itself is put away when the first node starts, and the process goes on with a copy.
+//! Hides the process's environment variables from nodes, so that a run does not depend on the terminal.
+//!
+//! `getenv` is replaced, but `std::env::vars` reads libc's `environ` directly. So the first node swaps that pointer for an empty list, once,
+//! and the rest of the process uses a copy.
 
-#![allow(unsafe_code, reason = "a variable of libc")]
+#![allow(unsafe_code, reason = "accesses a variable of libc")]
 
 use libc::c_char;
 use std::{
-    ffi::CStr,
+    ffi::{CStr, CString, OsStr},
+    os::unix::{ffi::OsStrExt, fs::PermissionsExt},
+    path::Path,
     ptr::null_mut,
     sync::{
-        OnceLock,
-        atomic::{AtomicBool, Ordering},
+        Once, OnceLock,
+        atomic::{AtomicBool, AtomicPtr, Ordering},
     },
 };
 
 unsafe extern "C" {
-    /// libc's own: `NAME=value`, and a null at its end.
-    static mut environ: *const *mut c_char;
+    /// A null-terminated list of `NAME=value` strings.
+    static environ: AtomicPtr<*mut c_char>;
 }
 
-/// A list without a variable.
-struct Empty([*mut c_char; 1]);
+static EMPTY: AtomicPtr<c_char> = AtomicPtr::new(null_mut());
+static IS_REQUESTED: AtomicBool = AtomicBool::new(false);
+/// A copy of the list, in the same layout. It is never modified, and libc never frees the strings.
+static HIDDEN: OnceLock<Vec<AtomicPtr<c_char>>> = OnceLock::new();
 
-// SAFETY: a null pointer, which nobody writes.
-unsafe impl Sync for Empty {}
-
-static EMPTY: Empty = Empty([null_mut()]);
-static IS_TO_BE_HIDDEN: AtomicBool = AtomicBool::new(false);
-
-/// A copy of the list as it was. (The list itself may be libc's, which makes a new one of it when it sets a variable. The variables are never
-/// given back.)
-struct Hidden(&'static [*mut c_char]);
-
-// SAFETY: nobody writes it.
-unsafe impl Sync for Hidden {}
-unsafe impl Send for Hidden {}
-
-static HIDDEN: OnceLock<Hidden> = OnceLock::new();
-
-/// This process is there to simulate: from its first node on, `std::env::vars` lists nothing. `std::env::var`, and the processes that it
-/// starts, have what was there before; but one that is given variables of its own (`Command::env`) has only those.
-pub fn hide_environment() {
-    IS_TO_BE_HIDDEN.store(true, Ordering::Relaxed);
-}
-
-/// A node starts.
-pub(crate) fn a_node_starts() {
-    if IS_TO_BE_HIDDEN.load(Ordering::Relaxed) {
-        HIDDEN.get_or_init(|| {
-            // SAFETY: one thread is here at a time, and others see the one list or the other.
-            unsafe {
-                let mut copy = vec![];
-                let mut at = environ;
-                while !at.is_null() && !(*at).is_null() {
-                    copy.push(*at);
-                    at = at.add(1);
-                }
-                copy.push(null_mut());
-                environ = EMPTY.0.as_ptr();
-                Hidden(copy.leak())
-            }
-        });
-    }
-}
-
-/// A variable that was put away.
+/// Makes `std::env::vars` empty from the start of the first node on.
 ///
-/// # Safety
-/// The name ends in a zero byte.
-pub(crate) unsafe fn variable(name: *const c_char) -> Option<*mut c_char> {
-    let name = unsafe { CStr::from_ptr(name) }.to_bytes();
-    let lines = HIDDEN.get()?.0.iter().take_while(|line| !line.is_null());
-    lines.copied().find_map(|line| {
-        let rest = unsafe { CStr::from_ptr(line) }.to_bytes().strip_prefix(name)?;
-        // SAFETY: there is at least the sign behind the name.
-        rest.starts_with(b"=").then(|| unsafe { line.add(name.len() + 1) })
+/// Outside of nodes, `std::env::var` and child processes still see the variables. A child that is given variables with `Command::env` has
+/// only those.
+pub fn hide_environment() {
+    IS_REQUESTED.store(true, Ordering::Relaxed);
+}
+
+pub(crate) fn hide_if_requested() {
+    static ONCE: Once = Once::new();
+    if !IS_REQUESTED.load(Ordering::Relaxed) {
+        return;
+    }
+    // SAFETY: the list is valid unless another thread calls `set_var`, whose contract forbids that. The copy is published before the one
+    // atomic store, and the old list stays intact, so a concurrent reader always finds a complete list.
+    ONCE.call_once(|| unsafe {
+        let list = environ.load(Ordering::Acquire);
+        let variables = (0..).map_while(|i| (!list.is_null()).then(|| *list.add(i)).filter(|variable| !variable.is_null()));
+        HIDDEN.get_or_init(|| variables.chain([null_mut()]).map(AtomicPtr::new).collect());
+        environ.store(EMPTY.as_ptr(), Ordering::Release);
+    });
+}
+
+/// Returns the value of a hidden variable.
+pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
+    let variables = HIDDEN.get()?.iter().map(|variable| variable.load(Ordering::Relaxed)).take_while(|variable| !variable.is_null());
+    // SAFETY: they are C strings that are never freed.
+    variables.map(|variable| unsafe { CStr::from_ptr(variable) }).find_map(|variable| {
+        CStr::from_bytes_with_nul(variable.to_bytes_with_nul().strip_prefix(name.to_bytes())?.strip_prefix(b"=")?).ok()
     })
 }
 
-/// Starts a process that is given these variables. Without any of its own it has those that were put away, and is looked for by their `PATH`.
-pub(crate) fn starting<T>(given: *const *mut c_char, start: impl FnOnce(*const *mut c_char) -> T) -> T {
-    match HIDDEN.get().map(|hidden| hidden.0.as_ptr()) {
-        // SAFETY: as when it was put away; libc only reads it here.
-        Some(hidden) if given == EMPTY.0.as_ptr() || given.is_null() => unsafe {
-            let before = environ;
-            environ = hidden;
-            let started = start(hidden);
-            environ = before;
-            started
-        },
-        _ => start(given),
+/// Returns the variables for a child process that is `given` these: the hidden ones instead of the empty list.
+pub(crate) fn for_child(given: *const *mut c_char) -> *const *mut c_char {
+    match HIDDEN.get() {
+        Some(hidden) if given.is_null() || given == EMPTY.as_ptr().cast_const() => hidden.as_ptr().cast(),
+        _ => given,
     }
+}
+
+/// Searches the hidden `PATH`, which libc cannot see, for a program.
+pub(crate) fn find_program(name: &CStr) -> Option<CString> {
+    let name = Some(name.to_bytes()).filter(|name| !name.contains(&b'/'))?;
+    let is_program = |path: &Path| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
+    let dirs = std::env::split_paths(OsStr::from_bytes(variable(c"PATH")?.to_bytes()));
+    let found = dirs.map(|dir| Path::new(".").join(dir).join(OsStr::from_bytes(name))).find(|path| is_program(path))?;
+    CString::new(found.as_os_str().as_bytes()).ok()
 }

@@ -1,31 +1,35 @@
-//! Whether the code that runs is a node's, and not the machine's.
+//! Whether the running code belongs to a node or to the simulator.
 
+use squall_machine::Process;
 use std::{
     cell::{Cell, RefCell},
-    task::{Context, Waker},
+    task::Waker,
 };
 
 thread_local! {
-    // No destructor: functions of libc ask this at any time.
+    // It has no destructor, because libc functions read it at any time. The kernel reads it too: see `selector`.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
-    /// What the node did that cannot be simulated.
-    static LEAK: RefCell<Option<String>> = const { RefCell::new(None) };
-    /// Who ends the node's turn.
-    static ENDS: RefCell<Option<Waker>> = const { RefCell::new(None) };
+    /// Wakes the future that ends the node's turn.
+    static TURN_WAKER: RefCell<Option<Waker>> = const { RefCell::new(None) };
 }
 
-/// Whether the code that asks is a node's: a task of its runtime is being polled.
+/// Returns whether the calling code belongs to a node: a task of its runtime, or one of its blocking jobs.
 pub fn is_inside() -> bool {
     INSIDE.try_with(Cell::get).unwrap_or(false)
 }
 
-/// Does this as the machine, and not as the node that runs: whatever asks the machine itself.
+/// Runs `act` as part of the simulator, where clocks and system calls are not intercepted for the node.
 pub fn on_machine<T>(act: impl FnOnce() -> T) -> T {
     let _as_machine = As::machine();
     act()
 }
 
-/// Until it is dropped, code counts as a node's, or as the machine's.
+/// Returns the address of a byte that is 1 while this thread runs a node's code, and 0 otherwise. It is valid until the thread exits.
+pub(crate) fn selector() -> *mut bool {
+    INSIDE.with(Cell::as_ptr)
+}
+
+/// Until it is dropped, code counts as a node's or as the simulator's.
 pub(crate) struct As(bool);
 
 impl As {
@@ -44,24 +48,21 @@ impl Drop for As {
     }
 }
 
-/// The node did something that cannot be simulated: it ends as soon as the task that did it waits.
-pub(crate) fn leaks(what: &str) {
+/// Aborts the run as soon as the node yields, because it did something that cannot be simulated.
+pub(crate) fn unsupported(why: &str) {
     let _as_machine = As::machine();
-    LEAK.with_borrow_mut(|leak| _ = leak.get_or_insert_with(|| what.to_string()));
-    ends_turn();
+    // A panic is the more important finding, and its hook or destructors may touch anything.
+    if !std::thread::panicking() {
+        Process::unsupported(why);
+        end_turn();
+    }
 }
 
-/// The node's turn ends: whatever is ready in it will run in the next one.
-pub(crate) fn ends_turn() {
-    ENDS.with_borrow(|ends| ends.iter().for_each(Waker::wake_by_ref));
+/// Makes the node's runtime check whether its turn is over.
+pub(crate) fn end_turn() {
+    TURN_WAKER.with_borrow(|waker| waker.iter().for_each(Waker::wake_by_ref));
 }
 
-/// Whether it did; if not, who is woken when it does.
-pub(crate) fn has_leaked(cx: &Context<'_>) -> bool {
-    ENDS.set(Some(cx.waker().clone()));
-    LEAK.with_borrow(Option::is_some)
-}
-
-pub(crate) fn take_leak() -> Option<String> {
-    LEAK.take()
+pub(crate) fn set_turn_waker(waker: &Waker) {
+    TURN_WAKER.set(Some(waker.clone()));
 }

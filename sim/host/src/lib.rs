@@ -7,8 +7,9 @@
 //!        │
 //!   net, fs, tokio_fs, rpc ── thin modules: sockets and files of the simulated machine
 //!        │
-//!   clock, kernel, guard ── functions of libc, while a node runs: the node's clock and its random stream; what cannot be simulated
-//!                            ends the node with a sentence that says what to use
+//!   clock, kernel, lookup, exit, guard ── replace functions of libc while a node runs
+//!        │
+//!   sandbox, syscalls ── trap the system calls that bypass those functions; what cannot be simulated aborts the run
 //! ```
 //!
 //! A node that runs under [`run`] is deterministic: what it sees of time, randomness, network and disk comes from the plan alone.
@@ -30,17 +31,35 @@ mod clock;
 #[cfg(madsim)]
 mod environment;
 #[cfg(madsim)]
+mod exit;
+#[cfg(madsim)]
 mod guard;
 #[cfg(madsim)]
 mod inside;
 #[cfg(madsim)]
+mod jobs;
+#[cfg(madsim)]
 mod kernel;
+#[cfg(madsim)]
+mod lookup;
 #[cfg(madsim)]
 mod real;
 #[cfg(madsim)]
+mod reject;
+#[cfg(madsim)]
 mod runtime;
+#[cfg(madsim)]
+mod sandbox;
+#[cfg(madsim)]
+mod stack;
+#[cfg(madsim)]
+mod syscalls;
 #[cfg(all(madsim, any(feature = "tonic", feature = "tonic-0-13")))]
 mod transport;
+#[cfg(madsim)]
+mod turn;
+#[cfg(madsim)]
+mod vdso;
 
 #[cfg(madsim)]
 pub mod fs;

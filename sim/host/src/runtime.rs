@@ -1,20 +1,22 @@
-//! A tokio runtime inside one simulated process. Its clock is the node's own, and where it would wait, the process waits.
+//! A tokio runtime inside one simulated process. It uses the node's clock, and where it would wait, the process waits.
 //!
 //! ```text
 //!   run ── polls the runtime until nothing is ready
-//!            tokio asks its driver to wait until the next timer is due: a futex, of this thread's
-//!            which does not wait, but says until when (`parks`), and ends the turn
-//!   run ── awaits the node's own timer, or what wakes a task (`Bell`); and again
+//!            tokio's driver waits on a futex until its next timer is due
+//!            the futex returns at once, records the deadline (`turn::park`), and ends the turn
+//!   run ── resumes the blocking jobs that are ready
+//!   run ── awaits the node's timer, or whatever wakes a task (`Bell`), and repeats
 //! ```
 
 use crate::{
     bell::{Bell, Within},
-    inside::{As, ends_turn, has_leaked, on_machine, take_leak},
+    inside::{As, on_machine, set_turn_waker},
+    jobs::{self, Pool, Wait},
+    turn::{self, DRIVER, Driver},
 };
 use squall_env::{Env, LocalInstant};
-use squall_machine::{SimEnv, SimSleep, take_panic};
+use squall_machine::{Process, SimEnv, SimSleep, take_panic};
 use std::{
-    cell::Cell,
     future::{Future, poll_fn},
     pin::Pin,
     sync::Arc,
@@ -22,91 +24,52 @@ use std::{
     time::Duration,
 };
 
-/// What the driver of the runtime said when there was nothing to do.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Turn {
-    /// Tasks run.
-    Runs,
-    /// The runtime is about to wait.
-    Parks,
-    /// It waits: until then, or until it is woken.
-    Parked(Option<LocalInstant>),
-}
+pub(crate) use crate::turn::now;
 
-thread_local! {
-    static TURN: Cell<Turn> = const { Cell::new(Turn::Runs) };
-    /// Until when the thread of the node that runs is blocked in a system call.
-    static BLOCKED: Cell<Option<LocalInstant>> = const { Cell::new(None) };
-    /// What the clock of the node that runs has shown since its turn began: no time passes meanwhile.
-    static TURN_BEGAN: Cell<Option<LocalInstant>> = const { Cell::new(None) };
-}
-
-/// tokio's timers are no finer.
+/// The resolution of tokio's timers.
 const GRANULARITY: Duration = Duration::from_millis(1);
+/// The time that passes between a step of a blocking job and the next turn.
+const THREAD_SWITCH: Duration = Duration::from_micros(10);
 
-/// A system call of the node that runs takes until then. Everything else of that node waits, as on a runtime of one thread.
+/// Blocks the calling thread of the node until `at`. If that is the runtime's thread, all tasks wait.
 pub(crate) fn blocks_until(at: LocalInstant) {
-    BLOCKED.set(Some(BLOCKED.get().map_or(at, |before| before.max(at))));
+    if jobs::is_job() { _ = jobs::block(Wait::until(at)) } else { turn::advance_to(at) }
 }
 
-/// The clock of the node that runs: a system call that takes time is over for the code that made it.
-pub(crate) fn now() -> LocalInstant {
-    let now = TURN_BEGAN.get().unwrap_or_else(|| on_machine(SimEnv::now));
-    BLOCKED.get().map_or(now, |until| now.max(until))
+/// A node's runtime and blocking jobs. Their destructors run as the node's code.
+struct Own {
+    runtime: Option<tokio::runtime::Runtime>,
+    pool: Arc<Pool>,
 }
-
-/// Whether a task runs, and not the driver of the runtime.
-pub(crate) fn runs() -> bool {
-    TURN.get() == Turn::Runs
-}
-
-/// The only thread of the node is to wait for another one: until then, if ever.
-pub(crate) fn parks(until: Option<LocalInstant>) {
-    let _as_machine = As::machine();
-    match (TURN.get(), until) {
-        (Turn::Parks | Turn::Parked(_), _) => {
-            TURN.set(Turn::Parked(until));
-            ends_turn();
-        }
-        // Nobody else can do anything before that.
-        (Turn::Runs, Some(until)) => blocks_until(until),
-        (Turn::Runs, None) => {
-            eprintln!(
-                "a node's only thread waits for another one, for ever: a lock, condition variable or channel of std (or `blocking_recv`) \
-                 that only another task of the node could release. There are no threads in a simulated node; use those of tokio"
-            );
-            std::process::abort();
-        }
-    }
-}
-
-/// The runtime of a node. Whatever its tasks do when they are dropped, they do as the node.
-struct Own(Option<tokio::runtime::Runtime>);
 
 impl Own {
     fn get(&self) -> &tokio::runtime::Runtime {
-        self.0.as_ref().expect("it is there until it is dropped")
+        self.runtime.as_ref().expect("the runtime is only taken at the end")
     }
 
     fn end(&mut self) {
-        let _as_node = As::node();
-        drop(self.0.take());
+        let (_entered, _as_node) = (self.pool.enter(), As::node());
+        drop(self.runtime.take());
+        self.pool.shut_down();
+        turn::end();
     }
 }
 
 impl Drop for Own {
-    /// A process that is killed, or panics, runs nothing to its end: what its tasks would do then is refused, and no fault of theirs.
+    /// A real process that is killed runs no destructors, so a panic in one of them is ignored.
     fn drop(&mut self) {
         self.end();
-        (_, _, _) = (take_leak(), BLOCKED.take(), TURN_BEGAN.take());
+        if !std::thread::panicking() {
+            drop(take_panic());
+        }
     }
 }
 
 fn runtime() -> Result<tokio::runtime::Runtime, String> {
     let mut builder = tokio::runtime::Builder::new_current_thread();
-    builder.enable_time().on_thread_park(|| TURN.set(Turn::Parks)).on_thread_unpark(|| {
-        if TURN.get() == Turn::Parks {
-            TURN.set(Turn::Runs);
+    builder.enable_time().on_thread_park(|| DRIVER.set(Driver::Parking)).on_thread_unpark(|| {
+        if DRIVER.get() == Driver::Parking {
+            DRIVER.set(Driver::Running);
         }
     });
     #[cfg(tokio_unstable)]
@@ -120,35 +83,31 @@ fn runtime() -> Result<tokio::runtime::Runtime, String> {
     builder.build().map_err(|e| format!("no tokio runtime: {e}"))
 }
 
-/// The node ends, if it did what cannot be simulated, or panicked.
-fn faults() {
-    if let Some(leak) = take_leak() {
-        // What that made the service say is of no interest.
-        drop(take_panic());
-        std::panic::resume_unwind(Box::new(leak));
-    }
-    if let Some(panic) = take_panic() {
-        std::panic::resume_unwind(Box::new(panic));
+/// Ends the process if the node has panicked. Never returns if the process is dead.
+async fn stop_if_dead() {
+    take_panic().into_iter().for_each(Process::crash);
+    if !Process::current_is_alive() {
+        std::future::pending::<()>().await;
     }
 }
 
-/// Runs `main`, and whatever it spawns, on a tokio runtime of this process' own, until `main` ends.
+/// Runs `main`, and whatever it spawns, on a tokio runtime of the current process, until `main` completes.
 ///
-/// The runtime's clock is the node's own: it drifts, leaps and stands still with it. Timers have the granularity of tokio's, a millisecond. A
-/// panic anywhere on the runtime ends the process, as `panic = "abort"` would: tokio would keep that of a task to itself.
+/// The runtime uses the node's clock, with its drift and jumps. Timers have tokio's resolution of one millisecond. A panic in any task ends
+/// the process, as with `panic = "abort"`. What cannot be simulated, such as a real file, socket or thread, aborts the whole run: see
+/// [`squall_machine::take_abort`].
 ///
 /// # Errors
-/// When there can be no runtime.
+/// If the runtime cannot be built.
 ///
 /// # Panics
-/// Outside of a simulated process; when the node panics; and with a sentence when it does what cannot be simulated: it opens a real file or
-/// socket, or starts a thread or a process.
-#[allow(clippy::disallowed_methods, reason = "these timers are of the runtime within: simulated")]
+/// Outside of a simulated process.
+#[allow(clippy::disallowed_methods, reason = "these timers belong to the simulated runtime")]
 pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'static) -> Result<T, String> {
-    crate::environment::a_node_starts();
-    let mut own = Own(Some(runtime()?));
-    let bell = Arc::new(Bell::default());
-    // With a timer, however late, tokio's driver waits until then, and not for ever: only that wait is over when nobody else woke it.
+    crate::environment::hide_if_requested();
+    let (runtime, bell) = (runtime()?, Arc::new(Bell::default()));
+    let mut own = Own { pool: Pool::new(runtime.handle().clone(), bell.clone()), runtime: Some(runtime) };
+    // With a timer, tokio's driver always waits with a timeout. It would retry a wait without one.
     drop(own.get().spawn(async {
         loop {
             tokio::time::sleep(Duration::from_secs(3_600)).await;
@@ -156,35 +115,44 @@ pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'stat
     }));
     let main = own.get().spawn(main);
     let mut due: Option<(LocalInstant, SimSleep)> = None;
+    let mut was_busy = false;
     loop {
-        // What is ready runs, until the runtime would wait.
-        TURN.set(Turn::Runs);
+        turn::begin(SimEnv::now(), was_busy);
         {
-            TURN_BEGAN.set(Some(SimEnv::now()));
-            let (_within, _as_node) = (Within::of(&bell), As::node());
-            let is_over = |cx: &Context<'_>| has_leaked(cx) || matches!(TURN.get(), Turn::Parked(_));
+            let (_within, _entered, _as_node) = (Within::of(&bell), own.pool.enter(), As::node());
+            let is_over = |cx: &Context<'_>| {
+                set_turn_waker(cx.waker());
+                matches!(DRIVER.get(), Driver::Parked(_) | Driver::Busy) || !on_machine(Process::current_is_alive)
+            };
             own.get().block_on(poll_fn(|cx| if is_over(cx) { Poll::Ready(()) } else { Poll::Pending }));
         }
-        TURN_BEGAN.set(None);
-        let blocked = BLOCKED.take();
-        faults();
+        let (driver, ahead) = turn::end();
+        was_busy = driver == Driver::Busy;
+        stop_if_dead().await;
         if main.is_finished() {
             let result = own.get().block_on(main).map_err(|e| e.to_string());
             own.end();
-            faults();
+            stop_if_dead().await;
             return result;
         }
-        if let Some(until) = blocked {
+        if let Some(until) = ahead {
             SimEnv::sleep_until(until).await;
+        }
+        // A node that never waits is polled once per tick of tokio's timers, so that messages and timers reach it.
+        let jobs_ran = own.pool.run_ready();
+        if was_busy || jobs_ran {
+            SimEnv::sleep(if was_busy { GRANULARITY } else { THREAD_SWITCH }).await;
             continue;
         }
-        let Turn::Parked(until) = TURN.get() else { continue };
-        // The timer of the last turn, if it is for the same one of tokio's: seldom anything else is due first.
+        let (Driver::Parked(until), None) = (driver, ahead) else { continue };
+        // The last turn's timer is reused if it stands for the same timer of tokio, which is the common case.
         let is_same = |at: LocalInstant| until.is_some_and(|until| at.since(until).max(until.since(at)) < GRANULARITY);
         due = due.filter(|(at, _)| is_same(*at)).or_else(|| until.map(|at| (at, SimEnv::sleep_until(at))));
+        let mut job_due = own.pool.deadline().map(SimEnv::sleep_until);
         let mut waits = false;
         let is_due = poll_fn(|cx| {
-            if std::mem::replace(&mut waits, true) && bell.rang() {
+            let rang = std::mem::replace(&mut waits, true) && bell.rang();
+            if rang || job_due.as_mut().is_some_and(|due| Pin::new(due).poll(cx).is_ready()) {
                 return Poll::Ready(false);
             }
             bell.is_answered_by(cx.waker());
@@ -202,9 +170,4 @@ pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'stat
 /// Outside of a simulated process.
 pub fn spawn<T: Send + 'static>(main: impl Future<Output = T> + Send + 'static) {
     drop(SimEnv::spawn(run(main)));
-}
-
-/// The node's thread sleeps for this long.
-pub(crate) fn blocks_for(lasts: Duration) {
-    blocks_until(now() + lasts);
 }

@@ -1,18 +1,39 @@
-//! What blocks, on a runtime of one thread.
+//! `tokio::task`, with blocking functions that work in a node.
 
+use crate::{clock, inside::is_inside, jobs, turn};
+use std::time::Duration;
 pub use tokio::task::*;
 
-/// Runs `work` as a task of its own: it must not wait for another. (In a simulation there are no threads; the tasks of a node take turns.)
+/// Runs `work` on a thread where it may block, like tokio's function.
+///
+/// In a node, the thread runs only while the node's tasks and other jobs wait, and blocks in simulated time.
 pub fn spawn_blocking<F, R>(work: F) -> JoinHandle<R>
 where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    #[allow(clippy::disallowed_methods, reason = "on the runtime within")]
-    tokio::spawn(async move { work() })
+    if !is_inside() {
+        return tokio::task::spawn_blocking(work);
+    }
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    jobs::submit(Box::new(move || {
+        let result = work();
+        if !turn::elapsed().is_zero() {
+            clock::sleep(Duration::ZERO);
+        }
+        drop(sender.send(result));
+    }));
+    #[allow(clippy::disallowed_methods, reason = "on the node's runtime")]
+    tokio::spawn(async move {
+        match receiver.await {
+            Ok(result) => result,
+            // The job has panicked, which ends the node.
+            Err(_) => std::future::pending().await,
+        }
+    })
 }
 
-/// Runs `work` here and now.
+/// Runs `work` on the node's thread. All tasks of the node wait meanwhile, so it must not wait for one of them.
 pub fn block_in_place<F, R>(work: F) -> R
 where
     F: FnOnce() -> R,

@@ -16,7 +16,7 @@ use std::{
     },
     time::{Duration, Instant, SystemTime},
 };
-use support::{boot, ends_with, n, on_machine, on_node, sleep};
+use support::{aborts_with, boot, ends_with, n, on_machine, on_node, sleep};
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 
 const fn ms(ms: u64) -> Duration {
@@ -165,12 +165,70 @@ fn a_thread_that_sleeps_blocks_the_node() {
 }
 
 #[test]
-fn what_blocks_runs_as_a_task() {
-    let (sum, here) = on_node(|| async {
-        let sum = task::spawn_blocking(|| (0..100_u64).sum::<u64>()).await.unwrap();
-        (sum, task::block_in_place(|| 7))
+fn a_blocking_job_runs_beside_the_tasks() {
+    let took = on_node(|| async {
+        let began = Instant::now();
+        let mut sleeper = task::spawn_blocking(|| std::thread::sleep(ms(200)));
+        assert!(tokio::time::timeout(ms(30), &mut sleeper).await.is_err());
+        let (requests, mut inbox) = tokio::sync::mpsc::channel::<u8>(1);
+        let writer = task::spawn_blocking(move || {
+            let mut file = fs::File::create("log").unwrap();
+            while let Some(byte) = inbox.blocking_recv() {
+                file.write_all(&[byte]).and_then(|()| file.sync_all()).unwrap();
+            }
+        });
+        for byte in 1..=3 {
+            requests.send(byte).await.unwrap();
+            tokio::time::sleep(ms(5)).await;
+        }
+        drop(requests);
+        writer.await.unwrap();
+        assert_eq!((fs::read("log").unwrap(), task::block_in_place(|| 7)), (vec![1, 2, 3], 7));
+        assert!(began.elapsed() < ms(100));
+        sleeper.await.unwrap();
+        began.elapsed()
     });
-    assert_eq!((sum, here), (4950, 7));
+    assert!((ms(200)..ms(202)).contains(&took), "{took:?}");
+}
+
+#[test]
+fn a_task_can_block_on_a_job() {
+    let probe = || async {
+        let (began, lock) = (Instant::now(), Arc::new(Mutex::new(0)));
+        let (shared, (locked, is_locked)) = (lock.clone(), std::sync::mpsc::channel());
+        drop(task::spawn_blocking(move || {
+            let mut value = shared.lock().unwrap();
+            locked.send(()).unwrap();
+            std::thread::sleep(ms(40));
+            *value = rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap();
+        }));
+        is_locked.recv().unwrap();
+        let value = *lock.lock().unwrap();
+        (value, began.elapsed())
+    };
+    let (value, waited) = on_node(probe);
+    assert!(value != 0 && waited == ms(40), "{value}, {waited:?}");
+    assert_eq!(on_node(probe).0, value);
+}
+
+#[test]
+fn a_blocking_job_ends_with_its_node() {
+    let exists = on_machine(7, |machine| async move {
+        boot(&machine, 1, || async {
+            let job = task::spawn_blocking(|| {
+                std::thread::sleep(ms(100));
+                fs::write("late", "x").unwrap();
+            });
+            job.await
+        });
+        sleep(&machine, 50).await;
+        machine.end(n(&machine, 1), None);
+        sleep(&machine, 100).await;
+        support::result_of(&machine, 1, || async { fs::exists("late").unwrap() }).await
+    });
+    assert!(!exists);
+    let why = ends_with(|| async { task::spawn_blocking(|| panic!("in a job")).await });
+    assert!(why.starts_with("in a job"), "{why}");
 }
 
 // ---- Randomness.
@@ -424,37 +482,173 @@ fn a_panic_anywhere_ends_the_node() {
     assert!(why.starts_with("in a task that nobody waits for at probes.rs:"), "{why}");
 }
 
+#[allow(unsafe_code, reason = "C libraries make these calls")]
 #[test]
-fn a_real_file_ends_the_node() {
+fn a_real_file_aborts_the_run() {
+    use std::{ffi::CString, os::unix::ffi::OsStrExt, path::Path};
+    fn c(path: &Path) -> CString {
+        CString::new(path.as_os_str().as_bytes()).unwrap()
+    }
     let path = std::env::temp_dir().join("squall-no-node-writes-this");
-    let file = path.clone();
-    let why = ends_with(move || async move {
-        // Whatever the service makes of the error.
-        let _ = std::fs::write(&file, "x");
-        tokio::time::sleep(ms(10)).await;
-    });
-    assert_eq!(
-        why,
-        format!(
-            "the node used a real file, {}: use squall_host::fs or squall_host::tokio_fs, whose files are on the node's simulated disk",
-            path.display()
-        )
-    );
-    assert!(!path.exists());
-    let others: [fn(std::path::PathBuf); 6] = [
+    let calls: [fn(&Path); 15] = [
+        |path| drop(std::fs::write(path, "x")),
         |path| drop(std::fs::create_dir_all(path)),
         |path| drop(std::fs::metadata(path)),
         |path| drop(std::fs::read_dir(path)),
-        |path| drop(std::fs::rename(&path, "elsewhere")),
+        |path| drop(std::fs::rename(path, "elsewhere")),
         |path| drop(std::fs::remove_file(path)),
         |path| _ = path.exists(),
+        |path| drop(std::os::unix::fs::symlink("target", path)),
+        |path| drop(std::fs::hard_link(path, "elsewhere")),
+        |path| drop(std::fs::read_link(path)),
+        |path| drop(std::os::unix::fs::chown(path, None, None)),
+        |path| _ = unsafe { libc::fopen(c(path).as_ptr(), c"w".as_ptr()) },
+        |path| _ = unsafe { libc::creat(c(path).as_ptr(), 0o600) },
+        |path| _ = unsafe { libc::mkfifo(c(path).as_ptr(), 0o600) },
+        |path| _ = raw_syscall(libc::SYS_open, [c(path).as_ptr() as i64, (libc::O_CREAT | libc::O_RDWR).into(), 0o600]),
     ];
-    for other in others {
+    for call in calls {
         let file = path.clone();
-        let why = ends_with(move || async move { other(file) });
-        assert!(why.starts_with(&format!("the node used a real file, {}: ", path.display())), "{why}");
+        let why = aborts_with(move || async move { call(&file) });
+        assert!(why.contains(&format!("({path:?}) would use the real disk")) && why.contains("squall_host::fs"), "{why}");
     }
-    assert!(!path.exists());
+    assert!(path.symlink_metadata().is_err());
+}
+
+/// Makes a system call without libc, as rustix does.
+#[allow(unsafe_code, reason = "the tests pass valid arguments")]
+fn raw_syscall(number: i64, [a, b, c]: [i64; 3]) -> i64 {
+    let result;
+    unsafe {
+        std::arch::asm!("syscall", inlateout("rax") number => result, in("rdi") a, in("rsi") b, in("rdx") c, out("rcx") _, out("r11") _);
+    }
+    result
+}
+
+#[test]
+fn any_other_system_call_aborts_the_run() {
+    let why = aborts_with(|| async { raw_syscall(libc::SYS_getpriority, [0; 3]) });
+    assert!(why.contains("system call 140 is not simulated"), "{why}");
+    let why = aborts_with(|| async { drop(std::io::pipe()) });
+    assert!(why.contains("pipe2"), "{why}");
+}
+
+#[test]
+fn time_zone_files_are_absent() {
+    on_node(|| async {
+        assert_eq!(std::fs::read_link("/etc/localtime").unwrap_err().kind(), std::io::ErrorKind::NotFound);
+        assert_eq!(std::fs::read("/usr/share/zoneinfo/Etc/UTC").unwrap_err().kind(), std::io::ErrorKind::NotFound);
+    });
+}
+
+#[allow(unsafe_code, reason = "rustix, quanta and C libraries make these calls")]
+#[test]
+fn clocks_and_randomness_that_bypass_std_are_simulated() {
+    type Clock = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -> i32;
+    let vdso_clock: Clock = unsafe {
+        let vdso = libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD);
+        std::mem::transmute(libc::dlsym(vdso, c"__vdso_clock_gettime".as_ptr()))
+    };
+    let probe = move || async move {
+        let wall = SystemTime::UNIX_EPOCH.elapsed().unwrap();
+        let (mut vdso, mut random) = (libc::timespec { tv_sec: 0, tv_nsec: 0 }, [0_u8; 8]);
+        unsafe { vdso_clock(libc::CLOCK_REALTIME, &raw mut vdso) };
+        assert_eq!(Duration::new(vdso.tv_sec as u64, vdso.tv_nsec as u32), wall);
+        assert_eq!([unsafe { libc::time(std::ptr::null_mut()) }, raw_syscall(libc::SYS_time, [0; 3])], [vdso.tv_sec; 2]);
+        let before = unsafe { std::arch::x86_64::_rdtsc() };
+        std::thread::sleep(ms(3));
+        assert_eq!(unsafe { std::arch::x86_64::_rdtsc() } - before, 3_000_000);
+        assert_eq!(raw_syscall(libc::SYS_getrandom, [random.as_mut_ptr() as i64, 8, 0]), 8);
+        random
+    };
+    let random = on_node(probe);
+    assert!(random != [0; 8] && random == on_node(probe));
+}
+
+#[test]
+fn std_resolves_the_names_of_simulated_hosts() {
+    use std::net::ToSocketAddrs;
+    on_node(|| async {
+        for name in ["n3:80", "localhost:80"] {
+            assert!(name.to_socket_addrs().unwrap().eq(net::lookup_host(name).await.unwrap()), "{name}");
+        }
+        assert!("n9:80".to_socket_addrs().is_err());
+    });
+}
+
+#[test]
+fn exit_and_abort_end_only_the_node() {
+    use squall_history::Observation::{Panicked, Refused};
+    struct WritesOnDrop;
+    impl Drop for WritesOnDrop {
+        fn drop(&mut self) {
+            _ = fs::write("destructor", "ran");
+        }
+    }
+    let seen = Arc::new(squall_machine::Seen::default());
+    let body = |machine: Arc<squall_machine::Machine>| async move {
+        boot(&machine, 2, std::future::pending::<()>);
+        let endings: [fn(); 4] = [
+            || std::process::exit(0),
+            || std::process::exit(3),
+            || std::process::abort(),
+            || drop(task::spawn_blocking(|| std::process::exit(4))),
+        ];
+        for end in endings {
+            boot(&machine, 1, move || async move {
+                let _writes = WritesOnDrop;
+                end();
+                std::future::pending::<()>().await;
+            });
+            sleep(&machine, 10).await;
+            assert!(!machine.is_running(n(&machine, 1)) && machine.is_running(n(&machine, 2)));
+        }
+        // A clean exit on request is no error.
+        boot(&machine, 1, || async {
+            squall_host::signal::ctrl_c().await.unwrap();
+            std::process::exit(0)
+        });
+        sleep(&machine, 10).await;
+        machine.signal(n(&machine, 1), squall_effect::Signal::Interrupt);
+        sleep(&machine, 10).await;
+        support::result_of(&machine, 1, || async { fs::exists("destructor").unwrap() }).await
+    };
+    let (destructor_wrote, _) = squall_machine::Machine::run_watched(squall_machine::MachineConfig::bare(7), seen.clone(), body).unwrap();
+    let errors: Vec<_> =
+        seen.all().into_iter().map(|(.., saw)| saw).filter(|saw| matches!(saw, Refused { .. } | Panicked { .. })).collect();
+    let exit = |code: u8| Refused { why: format!("called process::exit({code})") };
+    assert_eq!(errors, [exit(0), exit(3), Panicked { message: "called process::abort".to_string() }, exit(4)]);
+    assert!(!destructor_wrote);
+}
+
+#[test]
+fn time_passes_for_a_node_that_spins() {
+    let (spun, yielded, received) = on_machine(7, |machine| async move {
+        boot(&machine, 2, || async {
+            tokio::time::sleep(ms(50)).await;
+            net::TcpStream::connect("n1:7000").await.unwrap()
+        });
+        support::result_of(&machine, 1, || async {
+            let listener = net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
+            let began = Instant::now();
+            (0..1_000).for_each(|_| assert_eq!(Instant::now(), began, "ordinary reads take no time"));
+            while began.elapsed() < ms(2) {}
+            let spun = began.elapsed();
+            let timer = tokio::spawn(tokio::time::sleep(ms(20)));
+            let accept = tokio::spawn(async move { listener.accept().await.unwrap() });
+            while !timer.is_finished() {
+                tokio::task::yield_now().await;
+            }
+            let yielded = began.elapsed();
+            while !accept.is_finished() {
+                tokio::task::yield_now().await;
+            }
+            (spun, yielded, began.elapsed())
+        })
+        .await
+    });
+    assert!((ms(2)..ms(3)).contains(&spun) && (ms(22)..ms(28)).contains(&yielded), "{spun:?}, {yielded:?}");
+    assert!((ms(50)..ms(100)).contains(&received), "{received:?}");
 }
 
 /// Touches a real file when it is dropped.
@@ -483,14 +677,14 @@ fn what_is_dropped_with_a_node_touches_nothing_either() {
     assert_eq!(killed, 7);
     assert!(!path.exists());
     let file = path.clone();
-    let why = ends_with(move || async move {
+    let why = aborts_with(move || async move {
         let untidy = Untidy(file);
         drop(tokio::spawn(async move {
             std::future::pending::<()>().await;
             drop(untidy);
         }));
     });
-    assert!(why.starts_with("the node used a real file"), "{why}");
+    assert!(why.contains("would use the real disk"), "{why}");
     assert!(!path.exists());
 }
 
@@ -557,42 +751,27 @@ fn to_wait_for_another_thread_for_a_while_blocks_the_node() {
 }
 
 #[test]
-fn a_lock_that_nobody_can_release_ends_the_run_with_a_sentence() {
-    const CHILD: &str = "SQUALL_TEST_DEADLOCKS";
-    if std::env::var_os(CHILD).is_some() {
-        return on_node(|| async {
-            let lock = std::sync::Mutex::new(());
-            let _held = lock.lock().unwrap();
-            drop(lock.lock().unwrap());
-        });
-    }
-    let this = std::env::current_exe().unwrap();
-    let test = "a_lock_that_nobody_can_release_ends_the_run_with_a_sentence";
-    let child = std::process::Command::new(this).args(["--exact", test, "--nocapture"]).env(CHILD, "1").output().unwrap();
-    let said = String::from_utf8_lossy(&child.stderr);
-    assert!(!child.status.success() && said.contains("waits for another one, for ever"), "{:?}: {said}", child.status);
-}
-
-#[test]
-fn a_real_socket_a_thread_and_a_process_end_the_node() {
-    let why = ends_with(|| async { drop(std::net::TcpListener::bind("127.0.0.1:0")) });
-    assert!(why.contains("use squall_host::net"), "{why}");
-    let why = ends_with(|| async { drop(std::net::UdpSocket::bind("127.0.0.1:0")) });
+fn real_sockets_threads_and_processes_abort_the_run() {
+    let why = aborts_with(|| async { drop(std::net::TcpListener::bind("127.0.0.1:0")) });
+    assert!(why.contains("Use squall_host::net"), "{why}");
+    let why = aborts_with(|| async { drop(std::net::UdpSocket::bind("127.0.0.1:0")) });
     assert!(why.contains("UDP"), "{why}");
-    let why = ends_with(|| async { drop(std::thread::Builder::new().spawn(|| {})) });
-    assert!(why.contains("use tokio::spawn"), "{why}");
-    let why = ends_with(|| async { drop(tokio::task::spawn_blocking(|| {}).await) });
+    let why = aborts_with(|| async { drop(std::thread::Builder::new().spawn(|| {})) });
+    assert!(why.contains("Use tokio::spawn"), "{why}");
+    let why = aborts_with(|| async { drop(tokio::task::spawn_blocking(|| {}).await) });
     assert!(why.contains("squall_host::task::spawn_blocking"), "{why}");
-    let why = ends_with(|| async { drop(std::process::Command::new("true").status()) });
+    let why = aborts_with(|| async { drop(std::process::Command::new("true").status()) });
     assert!(why.contains("another process"), "{why}");
-    let why = ends_with(|| async { drop(tokio::fs::read("x").await) });
-    assert!(why.contains("squall_host::task::spawn_blocking"), "{why}");
+    let why = aborts_with(|| async { drop(tokio::fs::read("x").await) });
+    assert!(why.contains("squall_host::tokio_fs"), "{why}");
+    let why = aborts_with(|| async { task::spawn_blocking(|| drop(std::fs::read("x"))).await });
+    assert!(why.contains("real disk"), "{why}");
 }
 
 #[test]
 fn tokios_own_sockets_say_what_to_use() {
-    let why = ends_with(|| async { drop(tokio::net::TcpListener::bind("127.0.0.1:0").await) });
-    assert!(why.contains("squall_host::net") || why.contains("IO is disabled"), "{why}");
+    let why = aborts_with(|| async { drop(tokio::net::TcpListener::bind("127.0.0.1:0").await) });
+    assert!(why.contains("squall_host::net"), "{why}");
 }
 
 #[test]
@@ -716,6 +895,8 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
 fn each_row_of_the_page_names_a_test_and_each_test_has_a_row() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/host.md");
     let page = std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
+    // The section on stuck runs has its tests in squall-harness, because they need a process each.
+    let page = page.split("## Hangs and crashes").next().unwrap();
     let tests = include_str!("probes.rs");
     // Each table starts with a header and a separator.
     let rows = page.split("\n\n").flat_map(|block| block.lines().filter(|line| line.starts_with("| ")).skip(2));

@@ -17,18 +17,21 @@ compile_error!(
      .cargo/config.toml has the flag"
 );
 
+mod abort;
 mod clock;
 mod disk;
 mod env;
 mod failpoint;
 mod faults;
 mod host;
+mod hosting;
 mod ids;
 mod life;
 mod logs;
 mod machine;
 mod net;
 mod process;
+mod progress;
 mod queue;
 mod run;
 mod signal;
@@ -36,11 +39,14 @@ mod signals;
 mod syncs;
 mod tap;
 mod trap;
+mod watchdog;
 mod watcher;
 
+pub use abort::{Abort, AbortKind, take_abort};
 pub use clock::SimSleep;
 pub use disk::{BlockingSync, DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
 pub use env::SimEnv;
+pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{

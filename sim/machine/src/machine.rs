@@ -9,6 +9,7 @@ use crate::{
     host::Host,
     ids::HostId,
     net::{LinkProfile, Network, Nic, Traffic},
+    progress::Progress,
     queue::Queue,
     tap::{DeviceEvent, Tap},
     trap::Hit,
@@ -84,6 +85,7 @@ pub struct Machine {
     pub(crate) time: TimeHandle,
     pub(crate) config: MachineConfig,
     pub(crate) madsim: madsim::runtime::Handle,
+    pub(crate) progress: Arc<Progress>,
     /// Not std's, which costs three times as much to take. It knows no poison, hence `torn`.
     state: Mutex<State>,
     /// What a process panicked with under the lock: a bug of the machine, and none of that process.
@@ -92,7 +94,7 @@ pub struct Machine {
 
 impl Machine {
     /// A fresh one, in the madsim runtime that runs now.
-    pub(crate) fn new(config: MachineConfig, watcher: Arc<dyn Watcher>) -> Arc<Machine> {
+    pub(crate) fn new(config: MachineConfig, watcher: Arc<dyn Watcher>, progress: Arc<Progress>) -> Arc<Machine> {
         let seed = config.world_seed;
         let (mut hosts, mut nics) = (Vec::new(), Vec::new());
         for (count, subnet, letter) in [(config.nodes, 0, 'n'), (config.clients, 1, 'c')] {
@@ -133,6 +135,7 @@ impl Machine {
             time: TimeHandle::current(),
             madsim: madsim::runtime::Handle::current(),
             config,
+            progress,
             state: Mutex::new(state),
             torn: OnceLock::new(),
         })

@@ -127,7 +127,7 @@ impl Process {
         }));
     }
 
-    fn enter(self: &Arc<Self>) -> Entered {
+    pub(crate) fn enter(self: &Arc<Self>) -> Entered {
         Entered(CURRENT.with(|current| current.replace(Some(self.clone()))))
     }
 }
@@ -139,7 +139,7 @@ fn exchange(other: &mut Option<Arc<Process>>) {
 }
 
 /// Restores the process that was current before, when dropped.
-struct Entered(Option<Arc<Process>>);
+pub(crate) struct Entered(Option<Arc<Process>>);
 
 impl Drop for Entered {
     fn drop(&mut self) {
@@ -175,9 +175,12 @@ impl<F: Future> Future for Scoped<F> {
             return Poll::Pending;
         }
         let Some(future) = this.future.as_mut().as_pin_mut() else { return Poll::Ready(Err(JoinError::Panicked)) };
+        let machine = &this.process.machine;
+        machine.progress.enter(this.process.host, || machine.now());
         exchange(this.lent);
         let polled = std::panic::catch_unwind(AssertUnwindSafe(|| future.poll(cx)));
         exchange(this.lent);
+        machine.progress.leave();
         match polled {
             Ok(Poll::Ready(value)) => Poll::Ready(Ok(value)),
             Ok(Poll::Pending) => Poll::Pending,

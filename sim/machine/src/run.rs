@@ -1,19 +1,23 @@
 //! The life of a machine: its thread, its runtime, the pump that makes events happen, and its end.
 
 use crate::{
+    abort, hosting,
     ids::HostId,
     logs,
     machine::{Machine, MachineConfig, State},
     process,
+    progress::Progress,
     queue::TimerEvent,
     tap::DeviceEvent,
+    watchdog,
     watcher::{Seen, Watcher},
 };
 use squall_history::SimTime;
 use std::{
+    any::Any,
     future::{Future, poll_fn},
     pin::Pin,
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, mpsc},
     task::Poll,
     time::Duration,
 };
@@ -43,7 +47,7 @@ impl Machine {
     /// thread, and must come from the run's own seed.
     ///
     /// # Errors
-    /// With the panic of `body`, if it panics.
+    /// With the panic of `body`, or with a `String` if the run is aborted (see [`take_abort`](crate::take_abort)).
     pub fn run<T, F>(config: MachineConfig, body: impl FnOnce(Arc<Machine>) -> F + Send + 'static) -> std::thread::Result<T>
     where
         T: Send + 'static,
@@ -55,7 +59,7 @@ impl Machine {
     /// The same, while somebody is told what happens; with the CPU time that it took.
     ///
     /// # Errors
-    /// With the panic of `body`, if it panics.
+    /// As [`Machine::run`].
     pub fn run_watched<T, F>(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,
@@ -82,23 +86,48 @@ impl Machine {
     /// The same of any body: compiled once.
     fn run_body(config: MachineConfig, watcher: Arc<dyn Watcher>, body: Box<Body>) -> std::thread::Result<Duration> {
         process::install_panic_hook();
+        abort::set_last(None);
+        let limit = watchdog::limit().map_err(|error| Box::new(error) as Box<dyn Any + Send>)?;
+        let progress = Arc::new(Progress::new(config.nodes, limit));
+        let (shared, (running, finished)) = (progress.clone(), mpsc::channel::<()>());
         let thread = std::thread::Builder::new().name(format!("world-{}", config.world_seed)).stack_size(8 << 20);
-        let running = thread.spawn(move || {
-            let cpu = cpu_clock();
-            let _logs = watcher.tap().map(logs::listen);
-            let runtime = madsim::runtime::Runtime::with_seed_and_config(config.world_seed, madsim::Config::default());
-            runtime.block_on(async move {
-                let machine = Machine::new(config, watcher);
-                let pump = madsim::task::spawn(Machine::pump(machine.clone()));
-                body(machine.clone()).await;
-                machine.power_off().await;
-                machine.assert_whole();
-                pump.abort();
-            });
-            drop(runtime);
+        let thread = thread.spawn(move || {
+            let (_running, cpu) = (running, cpu_clock());
+            shared.add_thread();
+            hosting::wrapped(|| Machine::simulate(config, watcher, shared, body));
             cpu.elapsed()
         });
-        running.expect("the operating system gives a thread").join()
+        let thread = thread.expect("the operating system gives a thread");
+        // A thread that is stuck cannot be stopped, so it is left behind.
+        let (ended, abort) = match watchdog::supervise(&progress, &finished, limit) {
+            Ok(()) => (thread.join(), progress.aborted().cloned()),
+            Err(abort) => (Ok(Duration::ZERO), Some(abort)),
+        };
+        let Some(abort) = abort else { return ended };
+        let message = abort.to_string();
+        abort::set_last(Some(abort));
+        Err(Box::new(message))
+    }
+
+    /// Runs `body` on this thread until it completes or the run is aborted.
+    fn simulate(config: MachineConfig, watcher: Arc<dyn Watcher>, progress: Arc<Progress>, body: Box<Body>) {
+        let _logs = watcher.tap().map(logs::listen);
+        let runtime = madsim::runtime::Runtime::with_seed_and_config(config.world_seed, madsim::Config::default());
+        runtime.block_on(async move {
+            let machine = Machine::new(config, watcher, progress.clone());
+            let pump = madsim::task::spawn(Machine::pump(machine.clone()));
+            let (mut body, mut is_first) = (body(machine.clone()), true);
+            poll_fn(move |cx| {
+                if std::mem::take(&mut is_first) {
+                    progress.wake_on_abort(cx.waker());
+                }
+                if progress.aborted().is_some() { Poll::Ready(()) } else { body.as_mut().poll(cx) }
+            })
+            .await;
+            machine.power_off().await;
+            machine.assert_whole();
+            pump.abort();
+        });
     }
 
     /// The task that makes events happen.

@@ -48,6 +48,17 @@ where
     on_machine(7, |machine| async move { result_of(&machine, 1, main).await })
 }
 
+/// Returns why the run is aborted as unsupported when a node runs `main`.
+pub fn aborts_with<F: Future<Output: Send> + Send + 'static>(main: impl FnOnce() -> F + Send + 'static) -> String {
+    let ran = Machine::run(MachineConfig::bare(7), |machine| async move {
+        boot(&machine, 2, main);
+        sleep(&machine, 1_000).await;
+    });
+    let abort = squall_machine::take_abort().expect("the run is aborted");
+    assert!(ran.is_err() && abort.kind == squall_machine::AbortKind::Unsupported && abort.message.starts_with("n2 at "), "{abort}");
+    abort.message
+}
+
 /// What a node panics with that runs `main`.
 pub fn ends_with<F: Future<Output: Send> + Send + 'static>(main: impl FnOnce() -> F + Send + 'static) -> String {
     let seen = Arc::new(Seen::default());

@@ -1,0 +1,78 @@
+//! libc's `exit` and `abort`. In a node they end only that node.
+//!
+//! The process is marked dead first, so nothing that runs afterwards has an effect. Then the stack is unwound to the runtime, as for a panic.
+//! Rust callers of `std::process::{exit, abort}` are compiled to expect that. If a frame is not, such as a direct caller of `libc::exit`, the
+//! unwinder stops before it has changed anything and calls `abort`, which then abandons the run.
+
+#![allow(unsafe_code, reason = "replaces functions of libc")]
+
+use crate::{
+    inside::{As, end_turn, is_inside},
+    real::real,
+};
+use libc::c_int;
+use squall_machine::{Process, take_panic};
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+fn end_node(record: impl FnOnce()) -> ! {
+    let as_machine = As::machine();
+    if std::thread::panicking() {
+        let panic = take_panic().map_or(String::new(), |message| format!(" ({message})"));
+        let why = format!(
+            "exit or abort was called where the stack cannot be unwound{panic}, so it cannot be confined to the node. Under cfg(madsim), call \
+             std::process::exit instead of libc::exit, install no panic hook that exits, and do not build with panic = \"abort\""
+        );
+        Process::abandon(why.into());
+    }
+    // An earlier panic in this turn is the cause of the exit.
+    take_panic().into_iter().for_each(Process::crash);
+    record();
+    end_turn();
+    drop(as_machine);
+    std::panic::resume_unwind(Box::new("the node has ended"))
+}
+
+/// Lets `std::process::exit` be called again.
+///
+/// std records the exiting thread in a private static, as the address of its `errno`. A second call then aborts, and returning from `main`
+/// blocks for ever. Nothing else stores that address in a static, so this finds the static by its value and clears it.
+fn reset_std_exit_guard() {
+    unsafe extern "C" {
+        /// The bounds of the program's zero-initialized statics, from the linker.
+        static __bss_start: u8;
+        static _end: u8;
+    }
+    // SAFETY: `__errno_location` has no preconditions.
+    let thread = unsafe { libc::__errno_location() } as usize;
+    let (start, end) = (&raw const __bss_start as usize, &raw const _end as usize);
+    for address in (start.next_multiple_of(8)..end / 8 * 8).step_by(8) {
+        // SAFETY: the word is aligned, mapped and writable.
+        let word = unsafe { AtomicUsize::from_ptr(address as *mut usize) };
+        if word.load(Ordering::Relaxed) == thread {
+            word.store(0, Ordering::Release);
+        }
+    }
+}
+
+// SAFETY: libc's signature, apart from unwinding, which the module's comment explains.
+#[unsafe(no_mangle)]
+#[inline(never)]
+unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
+    if is_inside() {
+        reset_std_exit_guard();
+        end_node(|| Process::exit(code));
+    }
+    let real: unsafe extern "C" fn(c_int) -> ! = unsafe { std::mem::transmute(real(c"exit")) };
+    unsafe { real(code) }
+}
+
+// SAFETY: as for `exit`.
+#[unsafe(no_mangle)]
+#[inline(never)]
+unsafe extern "C-unwind" fn abort() -> ! {
+    if is_inside() {
+        end_node(|| Process::crash("called process::abort".to_string()));
+    }
+    let real: unsafe extern "C" fn() -> ! = unsafe { std::mem::transmute(real(c"abort")) };
+    unsafe { real() }
+}

@@ -1,0 +1,46 @@
+//! Why a run ended without a verdict.
+
+use std::{cell::RefCell, fmt};
+
+/// The class of an [`Abort`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum AbortKind {
+    /// A process did something that the simulator cannot model or confine to one host.
+    Unsupported,
+    /// Simulated time stopped advancing.
+    NoProgress,
+}
+
+/// A run that the simulator could not continue. It says nothing about the correctness of the service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Abort {
+    /// Its class.
+    pub kind: AbortKind,
+    /// The host, the cause and the fix.
+    pub message: String,
+}
+
+impl fmt::Display for Abort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = match self.kind {
+            AbortKind::Unsupported => "unsupported",
+            AbortKind::NoProgress => "no progress",
+        };
+        write!(f, "{kind}: {}", self.message)
+    }
+}
+
+thread_local! {
+    static LAST: RefCell<Option<Abort>> = const { RefCell::new(None) };
+}
+
+/// Returns why the last run that this thread started was aborted, if it was. That run's error has the same message as text.
+pub fn take_abort() -> Option<Abort> {
+    LAST.take()
+}
+
+pub(crate) fn set_last(abort: Option<Abort>) {
+    LAST.set(abort);
+}

@@ -1,0 +1,106 @@
+//! What `squall-host` needs to run ordinary code in a process: ending the process or the run from within, and helper threads.
+
+use crate::{abort::AbortKind, ids::HostId, process::Process, queue::TimerEvent};
+use rand_chacha::rand_core::Rng as _;
+use squall_history::Observation;
+use std::{
+    borrow::Cow,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+/// Sets up the calling thread, calls its argument once, and undoes the setup.
+pub type ThreadWrapper = fn(&mut dyn FnMut());
+
+static WRAPPER: OnceLock<ThreadWrapper> = OnceLock::new();
+
+/// Wraps every thread that runs simulated code from now on. Only the first call has an effect.
+pub fn set_thread_wrapper(wrapper: ThreadWrapper) {
+    _ = WRAPPER.set(wrapper);
+}
+
+/// Runs `work` in the wrapper, if there is one.
+pub(crate) fn wrapped(work: impl FnOnce()) {
+    let mut work = Some(work);
+    let mut once = || work.take().into_iter().for_each(|work| work());
+    match WRAPPER.get() {
+        Some(wrapper) => wrapper(&mut once),
+        None => once(),
+    }
+}
+
+/// Returns the current process, unless it is dead.
+fn living() -> Option<Arc<Process>> {
+    Process::try_current().filter(|process| process.is_alive())
+}
+
+impl Process {
+    /// Returns whether the calling code belongs to a process that has not been killed and has not ended.
+    pub fn current_is_alive() -> bool {
+        living().is_some()
+    }
+
+    /// Ends the current process as `exit(code)` does. The exit is recorded as a fatal error unless it is a clean response to a signal.
+    pub fn exit(code: i32) {
+        let Some(process) = living() else { return };
+        let (machine, host) = (process.machine(), HostId(process.host));
+        let why = format!("called process::exit({code})");
+        if machine.node_of(host).is_none() {
+            return Process::crash(why);
+        }
+        let (now, mut state) = machine.lock();
+        process.stops();
+        if code != 0 || !process.signals().were_sent() {
+            state.refuses_to_go_on(now, host, why);
+        }
+        state.queue.push(now, TimerEvent::Crash { host: host.0, incarnation: process.incarnation, power_loss: None });
+    }
+
+    /// Ends the current process as a panic with this message does.
+    pub fn crash(message: String) {
+        let Some(process) = living() else { return };
+        let (now, mut state) = process.machine().lock();
+        process.stops();
+        state.observe(now, process.host, Observation::Panicked { message });
+        state.queue.push(now, TimerEvent::Crash { host: process.host, incarnation: process.incarnation, power_loss: None });
+    }
+
+    /// Aborts the run as unsupported once the current poll returns. What a dead process does is ignored.
+    pub fn unsupported(why: &str) {
+        let Some(process) = living() else { return };
+        let machine = process.machine();
+        process.stops();
+        machine.progress.abort(AbortKind::Unsupported, format!("{} at {}: {why}", machine.progress.name(process.host), machine.now()));
+    }
+
+    /// Aborts the run as unsupported and blocks this thread for good, for code that can neither return nor unwind. It does not allocate.
+    /// Outside of any process it returns.
+    #[allow(clippy::disallowed_methods, reason = "the simulation is over")]
+    pub fn abandon(why: Cow<'static, str>) {
+        let Some(process) = Process::try_current() else { return };
+        process.machine().progress.abandon(why);
+        loop {
+            std::thread::sleep(Duration::from_secs(3_600));
+        }
+    }
+
+    /// Returns a function with which another thread runs code as part of the current process, with seeded randomness.
+    ///
+    /// That thread and the machine's must never run at the same time.
+    ///
+    /// # Panics
+    /// Outside of any process.
+    pub fn helper_thread() -> impl FnOnce(Box<dyn FnOnce()>) + Send {
+        let process = Process::current();
+        let (seed, logs) = (process.fork_rng().next_u64(), tracing::dispatcher::get_default(Clone::clone));
+        move |work: Box<dyn FnOnce()>| {
+            process.machine().progress.add_thread();
+            wrapped(|| {
+                let _entered = process.enter();
+                // madsim seeds `getrandom` only on a thread that has a runtime.
+                let runtime = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
+                runtime.block_on(async { tracing::dispatcher::with_default(&logs, work) });
+            });
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! The state that a run shares with its watchdog, and the detection of tasks that keep each other busy while no time passes.
+
+use crate::{
+    abort::{Abort, AbortKind},
+    ids::HostId,
+};
+use squall_history::SimTime;
+use std::{
+    borrow::Cow,
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::{
+        Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
+    },
+    task::Waker,
+    time::Duration,
+};
+
+/// The clock is sampled once in this many polls.
+const SAMPLE: u64 = 64;
+/// Polls alone advance the clock by under 100 ns each. If more than this passes between two samples, the machine has waited for something.
+const WAITED: Duration = Duration::from_micros(32);
+/// How many polls without a wait count as one second of the watchdog's limit.
+const POLLS_PER_SECOND: f64 = 100_000.0;
+/// The hosts of this many final samples are named in the error.
+const NAMED_SAMPLES: u64 = 256;
+const NO_HOST: usize = usize::MAX;
+
+/// The progress of one run. Only one thread of a run executes at a time, so the counters need no read-modify-write operations.
+pub(crate) struct Progress {
+    nodes: u32,
+    polls: AtomicU64,
+    host: AtomicUsize,
+    busy_samples_max: u64,
+    busy: Mutex<Busy>,
+    /// The `/proc` directories of the run's threads.
+    threads: Mutex<Vec<PathBuf>>,
+    abort: OnceLock<Abort>,
+    /// Set by a thread that cannot continue, possibly in a signal handler that must not allocate.
+    abandoned: OnceLock<Cow<'static, str>>,
+    body: Mutex<Option<Waker>>,
+}
+
+/// The samples since the machine last waited.
+#[derive(Default)]
+struct Busy {
+    sampled_at: SimTime,
+    samples: u64,
+    hosts: BTreeSet<usize>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Progress {
+    /// `limit` is the watchdog's; `None` disables the detection.
+    pub(crate) fn new(nodes: u32, limit: Option<Duration>) -> Progress {
+        Progress {
+            nodes,
+            polls: AtomicU64::new(0),
+            host: AtomicUsize::new(NO_HOST),
+            busy_samples_max: limit.map_or(u64::MAX, |limit| (limit.as_secs_f64() * POLLS_PER_SECOND) as u64 / SAMPLE),
+            busy: Mutex::default(),
+            threads: Mutex::default(),
+            abort: OnceLock::new(),
+            abandoned: OnceLock::new(),
+            body: Mutex::default(),
+        }
+    }
+
+    /// Records that a task of `host` is about to be polled.
+    #[inline]
+    pub(crate) fn enter(&self, host: usize, now: impl FnOnce() -> SimTime) {
+        let polls = self.polls.load(Relaxed) + 1;
+        self.polls.store(polls, Relaxed);
+        self.host.store(host, Relaxed);
+        if polls.is_multiple_of(SAMPLE) {
+            self.sample(host, now());
+        }
+    }
+
+    /// Records that the poll has returned.
+    #[inline]
+    pub(crate) fn leave(&self) {
+        self.host.store(NO_HOST, Relaxed);
+    }
+
+    #[cold]
+    fn sample(&self, host: usize, now: SimTime) {
+        let mut busy = lock(&self.busy);
+        if now.since(busy.sampled_at) >= WAITED {
+            *busy = Busy { sampled_at: now, ..Busy::default() };
+            return;
+        }
+        (busy.sampled_at, busy.samples) = (now, busy.samples + 1);
+        if busy.samples + NAMED_SAMPLES > self.busy_samples_max {
+            busy.hosts.insert(host);
+        }
+        if busy.samples > self.busy_samples_max {
+            let hosts: Vec<String> = busy.hosts.iter().map(|host| self.name(*host)).collect();
+            let message = format!(
+                "{} at {now}: tasks were polled {} times without ever waiting for simulated time. Either a task yields or retries in a loop \
+                 without sleeping, or the scenario's latencies and think times are all close to zero. Add a sleep or a latency, or raise \
+                 SQUALL_WATCHDOG",
+                hosts.join(", "),
+                busy.samples * SAMPLE,
+            );
+            self.abort(AbortKind::NoProgress, message);
+        }
+    }
+
+    pub(crate) fn name(&self, host: usize) -> String {
+        HostId(host).node(self.nodes).map_or_else(|client| format!("c{client}"), |node| node.to_string())
+    }
+
+    /// Returns the number of polls so far, and the host whose task is being polled.
+    pub(crate) fn position(&self) -> (u64, Option<usize>) {
+        (self.polls.load(Relaxed), Some(self.host.load(Relaxed)).filter(|host| *host != NO_HOST))
+    }
+
+    /// Ends the run once the current poll returns. The first reason is kept.
+    pub(crate) fn abort(&self, kind: AbortKind, message: String) {
+        _ = self.abort.set(Abort { kind, message });
+        let body = lock(&self.body).take();
+        body.into_iter().for_each(Waker::wake);
+    }
+
+    pub(crate) fn aborted(&self) -> Option<&Abort> {
+        self.abort.get()
+    }
+
+    pub(crate) fn wake_on_abort(&self, body: &Waker) {
+        *lock(&self.body) = Some(body.clone());
+    }
+
+    pub(crate) fn abandon(&self, why: Cow<'static, str>) {
+        _ = self.abandoned.set(why);
+    }
+
+    pub(crate) fn abandoned(&self) -> Option<&str> {
+        self.abandoned.get().map(AsRef::as_ref)
+    }
+
+    /// Counts the calling thread as one of the run's.
+    pub(crate) fn add_thread(&self) {
+        lock(&self.threads).extend(std::fs::read_link("/proc/thread-self").ok().map(|thread| Path::new("/proc").join(thread)));
+    }
+
+    pub(crate) fn threads(&self) -> Vec<PathBuf> {
+        lock(&self.threads).clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn poll(progress: &Progress, polls: u64, nanos_at: impl Fn(u64) -> u64) {
+        (0..polls).for_each(|i| progress.enter(1, || SimTime(nanos_at(i))));
+    }
+
+    #[test]
+    fn only_an_unbroken_series_of_polls_aborts_the_run() {
+        let limit = Some(Duration::from_millis(100));
+        let bursts = Progress::new(3, limit);
+        poll(&bursts, 50_000, |i| i * 75 + i / 9_000 * 1_000_000);
+        assert_eq!(bursts.aborted(), None);
+
+        let (busy, unlimited) = (Progress::new(3, limit), Progress::new(3, None));
+        poll(&busy, 11_000, |i| i * 75);
+        poll(&unlimited, 11_000, |i| i * 75);
+        assert!(busy.aborted().is_some_and(|abort| abort.kind == AbortKind::NoProgress && abort.message.starts_with("n2 at ")));
+        assert_eq!(unlimited.aborted(), None);
+    }
+}

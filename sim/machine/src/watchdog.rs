@@ -1,0 +1,110 @@
+//! Detects a run whose thread never returns from a poll. It runs on the thread that started the run.
+//!
+//! It measures CPU time and counts samples instead of reading a clock, so a loaded or suspended machine or a debugger does not trigger it.
+
+use crate::{
+    abort::{Abort, AbortKind},
+    progress::Progress,
+};
+use std::{
+    fs,
+    path::Path,
+    sync::mpsc::{Receiver, RecvTimeoutError},
+    time::Duration,
+};
+
+const DEFAULT_LIMIT: Duration = Duration::from_secs(5);
+const TICK: Duration = Duration::from_millis(100);
+/// The unit of CPU times in `/proc`.
+const CLOCK_TICK: Duration = Duration::from_millis(10);
+/// Code outside of tasks, such as hashing the final state, gets this many times the limit.
+const OUTSIDE_FACTOR: u32 = 4;
+
+/// Returns the CPU time that one poll may take, from `SQUALL_WATCHDOG`. `None` disables the watchdog.
+///
+/// # Errors
+/// If the variable is not a number of seconds.
+pub(crate) fn limit() -> Result<Option<Duration>, String> {
+    let Some(text) = std::env::var_os("SQUALL_WATCHDOG") else { return Ok(Some(DEFAULT_LIMIT)) };
+    match text.to_str().and_then(|text| Duration::try_from_secs_f64(text.parse().ok()?).ok()) {
+        Some(limit) => Ok(Some(limit).filter(|limit| !limit.is_zero())),
+        None => Err(format!("SQUALL_WATCHDOG is {text:?}: set it to a number of seconds, or to 0 to disable the watchdog")),
+    }
+}
+
+/// Waits until the sender of `finished` is dropped. Returns an error if the run's thread will never get there.
+pub(crate) fn supervise(progress: &Progress, finished: &Receiver<()>, limit: Option<Duration>) -> Result<(), Abort> {
+    let mut stall: Option<Stall> = None;
+    while finished.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+        let position = progress.position();
+        let found = match (progress.abandoned(), limit, stall.as_mut().filter(|stall| stall.position == position)) {
+            (Some(why), ..) => Some((AbortKind::Unsupported, why.to_string())),
+            (None, None, _) => None,
+            (None, Some(limit), Some(stall)) => stall.check(progress, limit).map(|why| (AbortKind::NoProgress, why)),
+            (None, Some(_), None) => {
+                stall = Some(Stall { position, cpu_at_start: None, blocked: Duration::ZERO });
+                None
+            }
+        };
+        if let Some((kind, why)) = found {
+            let host = position.1.map_or("harness code outside of any task".to_string(), |host| progress.name(host));
+            // An unsupported call may be what made the code hang or crash.
+            return Err(progress.aborted().cloned().unwrap_or(Abort { kind, message: format!("{host}: {why}") }));
+        }
+    }
+    Ok(())
+}
+
+/// A poll that has lasted for more than one tick.
+struct Stall {
+    position: (u64, Option<usize>),
+    cpu_at_start: Option<Duration>,
+    /// The ticks at which no thread could have ended the wait.
+    blocked: Duration,
+}
+
+impl Stall {
+    fn check(&mut self, progress: &Progress, limit: Duration) -> Option<String> {
+        let cpu: Duration = progress.threads().iter().filter_map(|thread| status(thread)).map(|(_, cpu)| cpu).sum();
+        let allowed = if self.position.1.is_some() { limit } else { limit.saturating_mul(OUTSIDE_FACTOR) };
+        if cpu.saturating_sub(*self.cpu_at_start.get_or_insert(cpu)) >= allowed {
+            return Some(format!(
+                "ran for {allowed:?} of CPU time without yielding. This is usually an endless loop, or a busy wait for something that only \
+                 another task can do. Add an `.await` that sleeps; if the computation really takes this long, raise SQUALL_WATCHDOG (seconds)"
+            ));
+        }
+        if all_threads_sleep() == Some(true) {
+            self.blocked += TICK;
+        }
+        (self.blocked >= (limit / 2).max(5 * TICK)).then(|| {
+            "blocked its thread, and nothing can wake it. This is usually a deadlock: a std or parking_lot lock held across an `.await` or \
+             locked twice, or a blocking wait for another task. Release the lock earlier, or use the async types of tokio::sync"
+                .to_string()
+        })
+    }
+}
+
+/// Returns whether a thread sleeps, and its CPU time.
+fn status(thread: &Path) -> Option<(bool, Duration)> {
+    let stat = fs::read_to_string(thread.join("stat")).ok()?;
+    // The fields after the thread's name, which may contain anything: the state, and 11 and 12 places on the user and system time.
+    let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+    let ticks = |index: usize| fields.get(index)?.parse::<u32>().ok();
+    Some((*fields.first()? == "S", CLOCK_TICK * (ticks(11)? + ticks(12)?)))
+}
+
+/// Returns whether all other threads sleep. A running one may be a checker that the run waits for, and one that writes waits for a pager.
+fn all_threads_sleep() -> Option<bool> {
+    const WRITE_SYSCALLS: [&str; 2] = ["1", "20"];
+    let own = fs::read_link("/proc/thread-self").ok()?;
+    for thread in fs::read_dir("/proc/self/task").ok()? {
+        let thread = thread.ok()?.path();
+        if thread.file_name() != own.file_name() {
+            let syscall = fs::read_to_string(thread.join("syscall")).ok()?;
+            if !status(&thread)?.0 || WRITE_SYSCALLS.contains(&syscall.split(' ').next()?) {
+                return Some(false);
+            }
+        }
+    }
+    Some(true)
+}
