@@ -20,9 +20,9 @@ struct Store {
 impl Store {
     fn open() -> io::Result<Store> {
         let mut values = BTreeMap::new();
-        // A last line that a power loss cut short was never acknowledged, so it is dropped.
+        // A power loss can cut the last line short or leave zeros in it. That line was never acknowledged, so it is dropped.
         let text = String::from_utf8_lossy(&fs::read("ledger").unwrap_or_default()).into_owned();
-        for line in text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')) {
+        for line in text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')).filter(|line| !line.contains('\0')) {
             if let Some((key, value)) = line.split_once(' ') {
                 values.insert(key.to_string(), value.to_string());
             }
