@@ -18,6 +18,10 @@ use std::{
 enum How {
     Crashes,
     Hangs,
+    /// Loops without yielding.
+    Loops,
+    /// Yields in a loop without ever sleeping.
+    Yields,
     Eats,
     /// What it holds at the end depends on the process that it runs in.
     TossesCoins,
@@ -35,6 +39,8 @@ impl Pack for Misbehaving {
         match self.0 {
             How::Crashes => "crashes",
             How::Hangs => "hangs",
+            How::Loops => "loops",
+            How::Yields => "yields",
             How::Eats => "eats",
             How::TossesCoins => "tosses-coins",
             How::Remembers => "remembers",
@@ -84,6 +90,15 @@ impl Pack for Misbehaving {
             How::Hangs => loop {
                 std::thread::park();
             },
+            How::Loops => Box::pin(async {
+                loop {
+                    std::hint::spin_loop();
+                }
+            }),
+            How::Yields => Box::pin(std::future::poll_fn(|cx| {
+                cx.waker().wake_by_ref();
+                std::task::Poll::Pending
+            })),
             How::Eats => {
                 let mut eaten: Vec<Vec<u8>> = Vec::new();
                 loop {
@@ -113,7 +128,7 @@ fn main() -> ExitCode {
         std::thread::spawn(std::thread::park);
     }
     let mut systems: Vec<Arc<dyn Pack>> = vec![Arc::new(squall_etcd::Etcd), Arc::new(PrimaryBackup)];
-    for how in [How::Crashes, How::Hangs, How::Eats, How::TossesCoins, How::Remembers] {
+    for how in [How::Crashes, How::Hangs, How::Loops, How::Yields, How::Eats, How::TossesCoins, How::Remembers] {
         systems.push(Arc::new(Misbehaving(how)));
     }
     squall::main(systems)

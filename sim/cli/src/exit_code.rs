@@ -1,9 +1,9 @@
-//! What the process says when it ends.
+//! Exit codes.
 
 use std::process::ExitCode;
 
 /// The documented exit codes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Exit {
     /// Every run met its `expect`.
     Ok = 0,
@@ -23,6 +23,13 @@ pub enum Exit {
     Harness = 70,
     /// It was interrupted; what was done is kept.
     Interrupted = 130,
+}
+
+impl Exit {
+    /// The exit code of a run in which a service did something that cannot be simulated.
+    pub const UNSUPPORTED: u8 = 6;
+    /// The exit code of a run in which simulated time stopped advancing.
+    pub const NO_PROGRESS: u8 = 7;
 }
 
 impl From<Exit> for ExitCode {

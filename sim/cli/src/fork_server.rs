@@ -132,6 +132,7 @@ struct Heard {
     stderr: String,
     word: Option<String>,
     killed: Option<Ended>,
+    cpu: Duration,
 }
 
 impl ForkServer {
@@ -171,7 +172,7 @@ impl ForkServer {
         request.push('\n');
         // A server that has died says so by its silence.
         _ = self.requests.write_all(request.as_bytes());
-        let Heard { id, stdout, mut stderr, word, killed } = self.hear(None, limits, interrupted)?;
+        let Heard { id, stdout, mut stderr, word, killed, cpu } = self.hear(None, limits, interrupted)?;
         let is_there = word.is_some() && killed.is_none();
         let (stays, runs) = (word.as_deref() == Some(STAYS), self.staying.map_or(0, |staying| staying.runs) + 1);
         self.staying = id.filter(|_| stays && is_there).map(|id| Staying { id, runs });
@@ -188,7 +189,7 @@ impl ForkServer {
             (Some(Err(_)), None) => Ended::Signal,
             (None, None) => return Ok((None, None)),
         };
-        Ok((Some(Output { ended, stdout, stderr }), is_there.then_some(self)))
+        Ok((Some(Output { ended, stdout, stderr, cpu }), is_there.then_some(self)))
     }
 
     /// Lets the process end that stays, if one does. Says whether the server is ready then.
@@ -218,9 +219,9 @@ impl ForkServer {
             let stderr = listening.join().unwrap_or_else(|_| Ok(Default::default()));
             finished.store(true, Ordering::Relaxed);
             keeper.thread().unpark();
-            let killed = keeper.join().unwrap_or(None);
+            let (killed, cpu) = keeper.join().unwrap_or_default();
             let ((stdout, word), (stderr, _)) = (said?, stderr?);
-            Ok(Heard { id: id(), stdout, stderr, word, killed })
+            Ok(Heard { id: id(), stdout, stderr, word, killed, cpu })
         })
     }
 }

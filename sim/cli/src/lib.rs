@@ -9,6 +9,7 @@ mod fork_server;
 mod format;
 mod input;
 mod interrupt;
+mod isolate;
 mod project;
 mod reference;
 mod session;
@@ -85,6 +86,9 @@ enum Command {
     /// One run of a sweep for each line of standard input, in forked processes
     #[command(hide = true)]
     Seeds,
+    /// One run for another process of this program
+    #[command(hide = true)]
+    Worker(commands::worker::Args),
 }
 
 /// The systems under test, by name: what their packs say of them.
@@ -106,6 +110,13 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
             return exit.into();
         }
     };
+    let simulates = matches!(
+        cli.command,
+        Command::Run(_) | Command::Sweep(_) | Command::Replay(_) | Command::Shrink(_) | Command::Explain(_) | Command::Keep(_)
+    );
+    if simulates && systems.0.iter().any(|pack| !pack.may_share_process()) {
+        isolate::restart_with_fixed_addresses();
+    }
     let done = match cli.command {
         Command::Run(args) => commands::run::run(&args, &systems),
         Command::Sweep(args) => commands::sweep::run(&args, &systems),
@@ -136,12 +147,13 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         }
         Command::Seed(args) => commands::seed::run(&args, &systems),
         Command::Seeds => commands::seed::serve(&systems),
+        Command::Worker(args) => commands::worker::run(&args, &systems),
     };
     match done {
         Ok(exit) => exit.into(),
         Err(failure) => {
-            eprint!("{failure}");
-            failure.exit().into()
+            _ = failure::write_unlocked(std::io::stderr(), &failure.to_string());
+            failure.code().into()
         }
     }
 }

@@ -39,6 +39,8 @@ pub(crate) struct Output {
     pub(crate) stdout: String,
     /// The end of it.
     pub(crate) stderr: String,
+    /// The CPU time that it had used when it was last sampled.
+    pub(crate) cpu: Duration,
 }
 
 /// How often a child is looked at.
@@ -80,7 +82,7 @@ pub(crate) fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBoo
         };
         finished.store(true, Ordering::Relaxed);
         keeper.thread().unpark();
-        let killed = keeper.join().unwrap_or(None);
+        let (killed, cpu) = keeper.join().unwrap_or_default();
         read?;
         let by_itself = || match status.code() {
             Some(code) => Ended::Exit(code),
@@ -88,7 +90,7 @@ pub(crate) fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBoo
             None => Ended::Signal,
         };
         let ended = killed.unwrap_or_else(by_itself);
-        Ok(Output { ended, stdout, stderr })
+        Ok(Output { ended, stdout, stderr, cpu })
     })
 }
 
@@ -116,16 +118,23 @@ fn tail(from: &mut impl Read) -> String {
     String::from_utf8_lossy(&kept).into_owned()
 }
 
-/// Looks after a process until it has finished, and ends it when it has taken too much: then says why. `end` says whether it was still there.
+/// Samples a process until it has finished, and calls `end` when it exceeds a limit. `end` returns whether it was still running.
+///
+/// Returns why it was killed, if it was, and the CPU time that it used meanwhile.
 pub(crate) fn keep_limits(
     id: impl Fn() -> Option<u32>,
     end: impl Fn() -> bool,
     limits: Limits,
     finished: &AtomicBool,
     interrupted: &AtomicBool,
-) -> Option<Ended> {
-    let mut waited = Duration::ZERO;
+) -> (Option<Ended>, Duration) {
+    let (mut waited, mut cpu) = (Duration::ZERO, Duration::ZERO);
+    // A forked process may have made other runs before this one.
+    let mut cpu_before = None;
     while !finished.load(Ordering::Relaxed) {
+        if let Some(total) = id().and_then(cpu_time) {
+            cpu = total.saturating_sub(*cpu_before.get_or_insert(total));
+        }
         let why = if interrupted.load(Ordering::Relaxed) {
             Some(Ended::Interrupted)
         } else if waited >= limits.timeout {
@@ -136,12 +145,20 @@ pub(crate) fn keep_limits(
             None
         };
         if why.is_some() {
-            return why.filter(|_| end());
+            return (why.filter(|_| end()), cpu);
         }
         std::thread::park_timeout(TICK);
         waited += TICK;
     }
-    None
+    (None, cpu)
+}
+
+/// Returns the CPU time of all threads of a process.
+fn cpu_time(id: u32) -> Option<Duration> {
+    let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+    // The user and system times, in hundredths of a second, are the 12th and 13th fields after the name.
+    let ticks = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2).map(|ticks| ticks.parse::<u64>().ok());
+    Some(Duration::from_millis(10 * ticks.sum::<Option<u64>>()?))
 }
 
 /// A process' resident memory, where the system says it.

@@ -1,1 +1,34 @@
-//! Runs that make no progress or use something that the simulator does not support.
+//! Runs that make no simulated progress end with an error, whatever their pack.
+
+use crate::support::{misbehaving, quick, text};
+use std::{fs, path::Path, process::Command};
+
+/// Runs a command on a scenario of a misbehaving system. Returns the exit code and the output.
+fn squall(dir: &Path, system: &str, watchdog: &str, args: &[&str]) -> (Option<i32>, String) {
+    fs::write(dir.join("s.yaml"), quick("s", "").replace("primary-backup", system)).unwrap();
+    let mut command = Command::new(misbehaving());
+    command.args(args).current_dir(dir).env("SQUALL_WATCHDOG", watchdog).env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
+    let output = command.output().unwrap();
+    (output.status.code(), text(&output.stdout) + &text(&output.stderr))
+}
+
+#[test]
+fn tasks_that_never_wait_end_the_run_and_its_replay() {
+    let dir = tempfile::tempdir().unwrap();
+    for args in [&["run", "s.yaml"][..], &["replay", "reports/latest/s/0"]] {
+        let (code, output) = squall(dir.path(), "yields", "0.2", args);
+        assert!(code == Some(7) && output.contains("no progress: n1, n2, n3 at ") && output.contains("without sleeping"), "{output}");
+    }
+}
+
+#[test]
+fn an_endless_loop_ends_the_run() {
+    let (code, output) = squall(tempfile::tempdir().unwrap().path(), "loops", "0.1", &["run", "s.yaml"]);
+    assert!(code == Some(7) && output.contains("no progress: n") && output.contains("endless loop"), "{output}");
+}
+
+#[test]
+fn an_invalid_watchdog_limit_is_reported() {
+    let (code, output) = squall(tempfile::tempdir().unwrap().path(), "loops", "soon", &["run", "s.yaml"]);
+    assert!(code == Some(70) && output.contains("SQUALL_WATCHDOG is \"soon\""), "{output}");
+}

@@ -1,5 +1,6 @@
 //! Integration tests of squall-harness, in one program because each one links all of Squall.
 
+mod hazards;
 mod init;
 mod ledger;
 mod values;

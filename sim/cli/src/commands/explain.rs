@@ -8,14 +8,16 @@ use crate::{
     Exit, Systems,
     bundle::Given,
     commands::shrink::{Wanted, broken, earliest, fresh, load_plan, smallest_plan},
+    commands::trials::TraceResponse,
     failure::Failure,
-    session::{Judged, run_once, run_traced},
+    isolate::Job,
+    session::{Judged, run_once},
     terminal::{Progress, show},
 };
-use squall_history::{CompletedOp, EffectChange, EffectResult, EntryKind, OpEnd, Party, SimTime, View};
+use squall_history::{CompletedOp, EffectChange, EffectResult, EntryKind, OpEnd, SimTime, View};
 use squall_judge::every;
 use squall_report::CommandLine;
-use squall_run::{Otherwise, Spared, To, led_to};
+use squall_run::{Otherwise, Spared};
 use squall_scenario::{Plan, shrink::cut_off};
 use std::{collections::BTreeSet, path::PathBuf, sync::atomic::Ordering, time::Duration};
 
@@ -110,17 +112,13 @@ fn answer(lab: &mut Lab<'_>, plan: &Plan, judged: &Judged) -> Result<(), Failure
     let answered = |op: &CompletedOp| if let OpEnd::Ok(at, answer) = &op.end { Some((*at, op.clone(), answer.to_string())) } else { None };
     let ops = view.ops().iter().filter(|op| witness.ops.contains(&op.id));
     let Some((at, op, answer)) = ops.filter_map(answered).max_by_key(|(at, ..)| *at).filter(|_| !lab.is_closed()) else { return Ok(()) };
-    let traced = run_traced(plan, (op.invoked, at), lab.systems)?;
-    lab.spent += traced.report.cpu_s;
+    let traced = TraceResponse { client: op.client, window: (op.invoked, at) }.run(plan, lab.systems)?;
+    lab.spent += traced.cpu_s;
     lab.runs += 1;
-    let told = &traced.report.told;
-    let chain = led_to(told, Party::Client(op.client), at);
-    let Some(first) = chain.first() else { return Ok(()) };
+    let Some(messages) = traced.text else { return Ok(()) };
     println!("\n{} sent `{}` and received `{}`. These messages led to the response:", op.client, flat(&op.ask.to_string()), flat(&answer));
-    show(&squall_report::trace(chain.iter().map(|i| &told[*i])));
-    let waited = chain.iter().any(|i| matches!((told[*i].from, told[*i].to), (Party::Node(_), To::Host(Party::Node(_)) | To::Disk)));
-    // Only a chain that goes back to the question says so.
-    if !waited && told[*first].from == Party::Client(op.client) {
+    show(&messages);
+    if traced.is_local {
         println!("The response did not wait for another node or for a disk.");
     }
     Ok(())

@@ -29,4 +29,6 @@ pub(crate) mod schema;
 pub(crate) mod seed;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
+pub(crate) mod trials;
 pub(crate) mod tune;
+pub(crate) mod worker;

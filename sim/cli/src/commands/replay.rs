@@ -1,7 +1,7 @@
 //! `squall replay`: a plan, run again exactly.
 
 use super::{
-    run::{Asked, Output, finish_one, parting},
+    run::{Asked, Output, finish_one, jobs, parting},
     shrink::{load_plan, plan_path},
 };
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     terminal,
 };
 use squall_history::{ClientId, Entry, EntryKind, History, NodeId, Party, SimTime};
-use squall_report::{Format, Moment};
+use squall_report::{CommandLine, Format, Moment};
 use squall_run::{Pack, Run, led_to};
 use squall_scenario::Plan;
 use std::{
@@ -28,7 +28,7 @@ pub(crate) struct Args {
     /// The plan, the report directory that holds it, or a file that `export` wrote; `-`: standard input
     plan: PathBuf,
     /// Stop there, and show what each node is and holds, the faults in force, the open operations, and what is on the wire: 12.3s
-    #[arg(long, value_parser = moment, conflicts_with_all = ["diff", "format", "history", "recheck", "keep", "fail_fast"])]
+    #[arg(long, value_name = "TIME", value_parser = squall_input::units::duration, conflicts_with_all = ["diff", "format", "history", "recheck", "keep", "fail_fast"])]
     until: Option<Duration>,
     /// Show each node's state whenever this event happened: leader-changed (`squall list events`)
     #[arg(long, value_name = "EVENT", conflicts_with_all = ["until", "trace", "diff", "format", "history", "recheck", "keep", "fail_fast"])]
@@ -52,10 +52,6 @@ pub(crate) struct Args {
     output: Output,
 }
 
-fn moment(text: &str) -> Result<Duration, String> {
-    squall_scenario::parse_duration(text).ok_or_else(|| format!("`{text}` is not a moment such as 12.3s"))
-}
-
 fn host(text: &str) -> Result<Party, String> {
     let number = |letter| text.strip_prefix(letter).and_then(|number| number.parse().ok());
     let node = number('n').map(|node| Party::Node(NodeId(node)));
@@ -63,8 +59,11 @@ fn host(text: &str) -> Result<Party, String> {
 }
 
 fn window(text: &str) -> Result<(SimTime, SimTime), String> {
-    let (from, to) = text.split_once("..").ok_or_else(|| format!("`{text}` is not a part of a run such as 2s..2.5s"))?;
-    let (from, to) = (SimTime(0) + moment(from)?, SimTime(0) + moment(to)?);
+    let (from, to) = squall_input::units::time_range(text)?;
+    if from == to && !text.contains("..") {
+        return Err(format!("`{text}` is not a part of a run: write two times, as in `2s..2.5s`"));
+    }
+    let (from, to) = (SimTime(0) + from, SimTime(0) + to);
     // Moments are shown in whole microseconds: of the last one, all of it.
     if from <= to {
         Ok((from, to + Duration::from_nanos(999)))
@@ -77,6 +76,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let given = Given::open(&args.plan)?;
     let path = plan_path(&given.path);
     let name = given.name(&args.plan, &path);
+    let replay = if args.plan == Path::new("-") { CommandLine::new("replay").arg("-") } else { CommandLine::replay(&name) }.to_string();
     let plan = load_plan(&path, systems)?;
     let other_code = if given.path.is_dir() { differs(&given.path)? } else { None };
     if let Some(warning) = &other_code {
@@ -102,7 +102,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         if window.0 > end {
             return Err(Failure::Usage(format!("the run ends at {end}: nothing is said after that")));
         }
-        judged.report.replay = Some(squall_report::command(&format!("replay {name}")));
+        judged.report.replay = Some(replay);
         let format = args.output.format();
         if !format.shows_messages && format.name != Format::TEXT.name {
             return Err(Failure::Usage(format!("the format `{}` shows no messages: text and html do", format.name)));
@@ -152,8 +152,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         another = Some(format!("this is not the run of {}: its digest was {}", args.plan.display(), kept.0));
         Ok(another.as_ref().map(|text| format!("ANOTHER RUN  {text}; what follows is about the plan as this code runs it")))
     };
-    let replay = Some(squall_report::command(&format!("replay {name}")));
-    let (exit, _) = finish_one(&plan, None, systems, &args.output, replay, Asked::Valid, compare)?;
+    // A sweep saves a nondeterministic plan with its two histories, and it takes two runs to reproduce that.
+    let mut output = args.output.clone();
+    output.recheck |= given.path.join("b.jsonl").exists();
+    let (exit, _) = finish_one(&plan, None, systems, &output, Some(replay), Asked::Valid, compare)?;
     match another {
         Some(text) if other_code.is_none() => Err(Failure::NonDeterminism(format!("{text}, and the code is the same"))),
         _ => Ok(exit),
@@ -206,5 +208,5 @@ fn history_of(path: &Path, pack: &dyn Pack, systems: &Systems) -> Result<History
     if kept.extension().is_some_and(|e| e == "jsonl") && kept.exists() {
         return kept_history(&kept, pack);
     }
-    Ok(run_once(&load_plan(&plan_path(path), systems)?, systems)?.run.history)
+    jobs::history_of(&load_plan(&plan_path(path), systems)?, systems)
 }

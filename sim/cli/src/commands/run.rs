@@ -1,24 +1,28 @@
 //! `squall run`: a scenario under one seed or many.
 
+pub(crate) mod jobs;
+
 use crate::{
     Exit, Systems,
-    artifacts::{keep, new_directory, place, replay_command},
     commands::sweep::selected,
     failure::Failure,
     format::FormatOf,
+    isolate::Job,
     session::{Judged, Loaded, decisive, load, run_traced, run_until},
     terminal::{Progress, columns, show},
 };
-use squall_history::{Entry, SimTime, to_line, write_jsonl};
+pub(crate) use jobs::parting;
+use jobs::{Seed, SeedResult, exit_of, recheck, replay_line, save, with_saved_plan};
+use squall_history::{SimTime, write_jsonl};
 use squall_judge::Judgement;
-use squall_report::{Ending, Format, Kind, Meaning, Record, RunReport, Runs, Sweep};
+use squall_report::{Ending, Format, Kind, Meaning, Record, Runs, Sweep};
 use squall_run::Run;
 use squall_scenario::{Expect, Plan, Scenario, plan};
 use std::{
     collections::BTreeMap,
     fs,
     io::{BufWriter, Write},
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::{
         Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -45,7 +49,7 @@ pub(crate) struct Args {
     output: Output,
 }
 
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 pub(crate) struct Output {
     /// What to print (`squall list formats`)
     #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Run))]
@@ -53,9 +57,9 @@ pub(crate) struct Output {
     /// Short for --format json: one line a run
     #[arg(long, conflicts_with = "format")]
     json: bool,
-    /// Run each plan twice in this process: two different runs are exit code 5
+    /// Run each plan twice, and exit with code 5 if the runs differ
     #[arg(long)]
-    recheck: bool,
+    pub(crate) recheck: bool,
     /// Write the history as JSON lines to this file
     #[arg(long)]
     history: Option<PathBuf>,
@@ -135,7 +139,8 @@ pub(crate) fn finish_one(
     asked: Asked,
     first: impl FnOnce(&Run) -> Result<Option<String>, Failure>,
 ) -> Result<(Exit, Run), Failure> {
-    let mut judged = output.once(plan, systems)?;
+    let save_plan = |failure| if replay.is_some() { failure } else { with_saved_plan(failure, plan, &output.reports) };
+    let mut judged = output.once(plan, systems).map_err(save_plan)?;
     // What makes the report another one than the reader takes it for is said before it.
     if let Some(line) = first(&judged.run)? {
         output.say(&format!("{line}\n"));
@@ -159,52 +164,16 @@ pub(crate) fn finish_one(
     }
     if keeping {
         // The verdict is out already: a full disk does not take it back.
-        let replay = kept(plan, source, &judged, &output.reports).map_or_else(not_kept, |dir| replay_command(&dir));
+        let replay = replay_line(save(plan, source, &judged, &output.reports));
         output.say(&format!("replay      {replay}"));
     }
+    if let Some(checker) = plan.expect.checker().filter(|checker| asked == Asked::Valid && judged.report.violated().contains(checker)) {
+        eprintln!("note: this plan expects a violation of `{checker}`, so `run` exits with 0. `replay` exits with 1 for every invalid run");
+    }
     if output.recheck {
-        recheck(plan, &judged, output, systems)?;
+        recheck(plan, &judged, output.fail_fast, systems)?;
     }
     Ok((exit_of(&judged.report), judged.run))
-}
-
-/// The same plan once more must be the same run.
-fn recheck(plan: &Plan, first: &Judged, output: &Output, systems: &Systems) -> Result<(), Failure> {
-    let again = output.once(plan, systems)?;
-    if again.run.digest == first.run.digest {
-        return Ok(());
-    }
-    let parting = parting(&first.run.history, &again.run.history).unwrap_or_default();
-    Err(Failure::NonDeterminism(format!(
-        "seed {}: the same plan gave two runs, {} and {}; {parting}",
-        plan.seed.as_deref().unwrap_or_default(),
-        first.run.digest,
-        again.run.digest,
-    )))
-}
-
-/// So much of what two histories have in common is shown before they part.
-const IN_COMMON: usize = 10;
-
-/// Where two histories part: the lines before, which both have, and then one of each; `None` when they are the same.
-pub(crate) fn parting(a: &[Entry], b: &[Entry]) -> Option<String> {
-    if a == b {
-        return None;
-    }
-    let at = a.iter().zip(b).position(|(a, b)| a != b).unwrap_or_else(|| a.len().min(b.len()));
-    let common: String = a[at.saturating_sub(IN_COMMON)..at].iter().map(|entry| format!("    {}\n", to_line(entry))).collect();
-    let line = |history: &[Entry]| history.get(at).map_or("nothing more".to_string(), to_line);
-    Some(format!("they part at entry {}:\n{common}  - {}\n  + {}", at + 1, line(a), line(b)))
-}
-
-/// Keeps a run; where.
-fn kept(plan: &Plan, source: Option<&str>, judged: &Judged, reports: &Path) -> Result<PathBuf, Failure> {
-    let dir = place(&new_directory(reports)?, plan);
-    keep(plan, source, judged, &dir).map(|()| dir)
-}
-
-fn not_kept(failure: Failure) -> String {
-    format!("not kept: {}", failure.to_string().trim())
 }
 
 /// What a single run is made for.
@@ -214,19 +183,6 @@ pub(crate) enum Asked {
     AsExpected,
     /// Whether it is valid: somebody looks at a run again, whatever is expected of it.
     Valid,
-}
-
-/// The exit code of a single run.
-fn exit_of(report: &RunReport) -> Exit {
-    let ending = Ending::of(report);
-    let canary = report.canary.as_deref();
-    match (Meaning::of(ending, canary.map(|checker| report.violated().contains(&checker))), ending) {
-        // Of a single run nobody knows whether another seed would have caught it.
-        (Meaning::Met, _) if canary.is_some() => Exit::Violation,
-        (Meaning::Met | Meaning::Caught, _) => Exit::Ok,
-        (Meaning::Failed, Ending::Unknown) => Exit::Inconclusive,
-        (Meaning::Failed, _) => Exit::Violation,
-    }
 }
 
 #[derive(Default)]
@@ -283,6 +239,9 @@ fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &A
     let cut = interrupted.load(Ordering::Relaxed) && done < asked;
     let mut sweep = Sweep::of(vec![selected(scenario, &args.scenario, asked)], totals.records.into_values());
     sweep.cut_short = cut.then(|| "interrupted".to_string());
+    sweep.context.bugs.clone_from(&args.bug);
+    sweep.context.first_seed = seeds.start;
+    sweep.context.incomplete.clone_from(&sweep.cut_short);
     sweep.rechecked = if args.output.recheck { done } else { 0 };
     sweep.columns = columns();
     if let Runs::Together(write) = runs {
@@ -310,36 +269,28 @@ fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &A
 /// Runs one of many seeds. True when the others need not be run.
 fn one_of_many(plan: &Plan, source: &str, seed: u64, args: &Args, systems: &Systems, (totals, runs): (&Mutex<Totals>, Runs)) -> bool {
     let output = &args.output;
-    let judged = output.once(plan, systems).and_then(|judged| {
-        if output.recheck {
-            recheck(plan, &judged, output, systems)?;
-        }
-        Ok(judged)
-    });
+    let job =
+        Seed { source: source.to_string(), reports: output.reports.clone().into(), fail_fast: output.fail_fast, recheck: output.recheck };
+    let result = job.run(plan, systems);
     let mut totals = totals.lock().expect("no worker panics under the lock");
-    let judged = match judged {
-        Ok(judged) => judged,
+    let SeedResult { mut record, finding } = match result {
+        Ok(result) => result,
         Err(failure) => {
             eprintln!("seed {seed}:");
             totals.failure = Some(failure);
             return true;
         }
     };
-    let report = &judged.report;
-    let mut record = Record::of(report, report.canary.as_deref());
     if let Runs::Each(write) = runs {
         print!("{}", write(&record));
     }
-    // A canary's search goes on until the checker that it names has found it.
-    let (meaning, mut violation) = (record.meaning(), false);
-    if meaning != Meaning::Met {
-        violation = record.verdict != Ending::Unknown || meaning == Meaning::Caught;
-        let kept = kept(plan, Some(source), &judged, &output.reports);
-        record.kept = kept.as_ref().ok().map(|dir| dir.display().to_string());
-        let cpu_s = totals.records.values().map(|r| r.cpu_s).sum::<f64>() + report.cpu_s;
-        let (names, replay) = (report.violated().join(", "), kept.map_or_else(not_kept, |dir| replay_command(&dir)));
-        let text = format!("seed {seed}: {} ({names}) after {cpu_s:.1} CPU-seconds\n  {replay}", report.verdict());
-        totals.worst.insert(seed, (violation, exit_of(report), text));
+    // A canary's search continues until the checker that it names has found it.
+    let violation = finding.is_some() && (record.verdict != Ending::Unknown || record.meaning() == Meaning::Caught);
+    if let Some(finding) = finding {
+        record.kept = finding.saved_in;
+        let cpu_s = totals.records.values().map(|r| r.cpu_s).sum::<f64>() + record.cpu_s;
+        let text = format!("seed {seed}: {} after {cpu_s:.1} CPU-seconds\n  {}", finding.verdict, finding.replay);
+        totals.worst.insert(seed, (violation, finding.exit, text));
     }
     totals.records.insert(seed, record);
     violation

@@ -1,15 +1,16 @@
 //! `squall seed`: one run of a sweep, in a process of its own. Not for people: it prints one record.
 
+use super::run::jobs::save_plan;
 use crate::{
     Exit, Systems,
     artifacts::{keep, place},
-    failure::Failure,
+    failure::{Failure, write_unlocked},
     fork_server,
     session::{Loaded, load, run_once},
 };
 use clap::Parser as _;
 use squall_history::write_jsonl;
-use squall_report::{Ending, Meaning, Record};
+use squall_report::{Canary, Ending, Meaning, Record};
 use squall_scenario::plan;
 use std::{
     fs,
@@ -75,9 +76,21 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 
 /// Makes the run, and prints its record.
 fn record(args: &Args, systems: &Systems) -> Result<Ending, Failure> {
+    let started = cpu_time::ProcessTime::now();
     let Loaded { scenario, source } = load(&args.scenario, &args.bug, systems)?;
     let plan = plan(&scenario, args.seed.unwrap_or(0));
-    let judged = run_once(&plan, systems)?;
+    let judged = match run_once(&plan, systems) {
+        Err(Failure::Aborted(aborted)) => {
+            let mut record = aborted.record(&plan.name, plan.seed.as_deref().unwrap_or_default());
+            record.canary = plan.expect.checker().map(|checker| Canary { checker: checker.to_string(), caught: false });
+            record.cpu_s = started.elapsed().as_secs_f64();
+            let saved = args.keep.as_ref().and_then(|dir| save_plan(&plan, place(dir, &plan)).ok());
+            record.kept = saved.map(|dir| dir.display().to_string());
+            write_unlocked(std::io::stdout(), &format!("\n{}\n", record.to_line())).map_err(Failure::io(Path::new("standard output")))?;
+            return Ok(record.verdict);
+        }
+        judged => judged?,
+    };
     if let Some(path) = &args.history {
         let mut file = std::io::BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
         write_jsonl(&judged.run.history, &mut file).and_then(|()| file.flush()).map_err(Failure::io(path))?;

@@ -7,11 +7,12 @@
 mod errors;
 mod runner;
 
+use super::trials::{SaveTraced, Violation};
 use crate::{
     Exit, Systems,
-    artifacts::keep,
     failure::Failure,
-    session::{Judged, breaks, load, run_once, run_traced},
+    isolate::{Job, this_program},
+    session::{Judged, load, run_once},
 };
 use errors::CandidateErrors;
 use runner::Runner;
@@ -74,12 +75,6 @@ pub(crate) struct Wanted {
     pub(crate) kind: &'static str,
 }
 
-impl Wanted {
-    pub(crate) fn is_in(&self, judged: &Judged) -> bool {
-        judged.report.verdicts.iter().any(|(name, v)| matches!(v, Verdict::Invalid(w) if *name == self.checker && w.kind == self.kind))
-    }
-}
-
 /// The seed of another world: always the same ones.
 pub(crate) fn fresh(i: u64) -> u64 {
     stream(i, "a fresh world seed").bits() >> 1
@@ -138,21 +133,24 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
     }
     let path = plan_path(&args.plan);
     let plan = load_plan(&path, systems)?;
+    // The first run is made in this process, and a sweep shrinks one failure after another.
+    static HAS_RUN: AtomicBool = AtomicBool::new(false);
+    if args.to_stderr && HAS_RUN.swap(true, Ordering::Relaxed) && !systems.get(&plan.system)?.may_share_process() {
+        let status =
+            this_program().args(["shrink", "--"]).arg(&args.plan).stdout(std::io::stderr()).status().map_err(Failure::io(&path))?;
+        return Ok(if status.success() { Exit::Ok } else { Exit::Harness });
+    }
     let judged = run_once(&plan, systems)?;
     let Some((wanted, at)) = wanted(&plan, &judged) else {
         return Err(Failure::Usage(format!("{} does not fail: there is nothing to shrink", path.display())));
     };
-    let errors = CandidateErrors::default();
+    let (errors, violation) = (CandidateErrors::default(), Violation::new(wanted.checker, wanted.kind));
     let fails = |plan: &Plan, world: u64| {
-        errors.attempt(&plan.with_world_seed(world), |plan| breaks(plan, (wanted.checker, wanted.kind), systems)).unwrap_or_default()
+        errors.attempt(&plan.with_world_seed(world), |plan| violation.is_in_candidate(plan, systems)).unwrap_or_default()
     };
     let worlds = std::iter::once(plan.world_seed()).chain((1_001..).take(TRIALS - 1).map(fresh)).collect();
     let mut runner = Runner::new(&fails, worlds, (args.budget.as_secs_f64() - judged.report.cpu_s, args.jobs as usize), interrupted);
-    let replay = |plan: &Plan, world: u64| {
-        let judged = errors.attempt(&plan.with_world_seed(world), |plan| run_once(plan, systems))?;
-        let at = broken(&judged).find(|(name, witness)| *name == wanted.checker && witness.kind == wanted.kind)?.1.at;
-        Some((judged.run.history, at))
-    };
+    let replay = |plan: &Plan, world: u64| errors.attempt(&plan.with_world_seed(world), |plan| violation.locate(plan, systems))?;
     runner.replay = Some(&replay);
     let small = shrink(&plan, &judged.run.history, at, &mut runner);
     let (runs, spent, stopped) = (runner.runs + 1, runner.spent + judged.report.cpu_s, runner.is_spent());
@@ -183,9 +181,7 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
     if args.out.is_none() {
         // The shortest way to what is wrong: the small run, with what was said in it.
         let from = SimTime(0) + (small.duration.saturating_sub(MESSAGES));
-        let judged = run_traced(&small, (from, SimTime(u64::MAX)), systems)?;
-        let dir = path.with_file_name(SMALL);
-        keep(&small, None, &judged, &dir)?;
+        SaveTraced { from, dir: path.with_file_name(SMALL).into() }.run(&small, systems)?;
     }
     errors.report(&out.with_extension("error.yaml"))?;
     Ok(if was_interrupted { Exit::Interrupted } else { Exit::Ok })

@@ -3,11 +3,10 @@
 use crate::{
     Systems,
     commands::shrink::{Wanted, fresh, in_parallel},
-    session::{StopAt, run_otherwise},
+    commands::trials::Violation,
     terminal::Progress,
 };
 use squall_history::SimTime;
-use squall_judge::unexplained;
 use squall_run::Otherwise;
 use squall_scenario::Plan;
 use std::{
@@ -76,13 +75,8 @@ impl Lab<'_> {
             if self.is_closed() {
                 break;
             }
-            let (systems, wanted) = (self.systems, &self.wanted);
-            // What is certain is not run to its end.
-            let run = |(plan, otherwise): &(Plan, Otherwise)| {
-                let stop_at = Some(StopAt::violation(wanted.checker, wanted.kind));
-                unexplained(|| run_otherwise(plan, *otherwise, stop_at, systems))
-                    .map_or((false, 0.0), |judged| (wanted.is_in(&judged), judged.report.cpu_s))
-            };
+            let (systems, violation) = (self.systems, Violation::new(self.wanted.checker, self.wanted.kind));
+            let run = |(plan, otherwise): &(Plan, Otherwise)| violation.is_in_variant(plan, *otherwise, systems).unwrap_or_default();
             for (yes, cost) in in_parallel(some, self.jobs, run) {
                 failed.push(yes);
                 self.spent += cost;
