@@ -8,7 +8,7 @@ use squall_history::SimTime;
 const SHRUNK_FAULTS_MAX: usize = 5;
 const UNSHRUNK_FAULTS_MAX: usize = 3;
 
-/// What the reports show for one failure.
+/// The evidence that reports show for one failure.
 pub(crate) struct Diagnosis<'s> {
     /// The violation in the shrunk run, or else in the example run. `None` if the run has no violation or was not saved.
     pub(crate) violation: Option<&'s Violation>,
@@ -48,7 +48,7 @@ impl Diagnosis<'_> {
         !self.is_shrunk && self.violation.is_some_and(|violation| violation.faults_seem_unrelated)
     }
 
-    /// Says what the listed faults are, and how certain that is.
+    /// Explains how the listed faults were chosen.
     pub(crate) fn faults_note(&self) -> String {
         let (all, listed) = (self.violation.map_or(0, |violation| violation.faults), self.faults().len());
         match (self.is_shrunk, all) {
@@ -67,7 +67,7 @@ impl Diagnosis<'_> {
 }
 
 impl Suspect {
-    /// Says when the fault was active.
+    /// Formats the interval in which the fault was active.
     pub(crate) fn period(&self) -> String {
         let from = seconds(SimTime(self.from_ns));
         match self.to_ns {
