@@ -9,12 +9,16 @@ use crate::{
     raft::{LogStore, StateMachine},
     wal::{Wal, WalError},
 };
+use futures_util::future::select_all;
 use squall_env::Env;
 use squall_rpc::Channel;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 /// The pause before space is looked for again.
 pub(super) const LOOK_FOR_SPACE: Duration = Duration::from_millis(500);
+
+/// The pause before a peer is polled for the membership again.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What the disk holds, if it is this member's.
 pub(super) async fn open<E: Env>(
@@ -36,20 +40,22 @@ pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError>
     Ok(known.is_none() && Wal::<E>::is_new(disk).await.map_err(WalError::Io)?)
 }
 
-/// Whether this member votes in the cluster that these are of, or has acknowledged anything to its leader. Asks until
-/// the leader answers, confirmed by a quorum.
+/// Returns whether this member is a voter, or has acknowledged anything to the leader. Waits until a leader that a quorum confirms responds.
+///
+/// The peers are polled concurrently, because some may be down or still starting. `others` must not be empty.
 pub(super) async fn had_data<E: Env>(net: &E::Net, config: &NodeConfig, others: &[SocketAddr]) -> bool {
-    let (id, round_trip) = (config.id, round_trip_timeout(config.election_timeout_min));
-    let options = || channel_options(config.cluster_id, round_trip, round_trip);
-    let mut peers: Vec<_> = others.iter().map(|addr| PeerClient::new(Channel::<E>::new(net.clone(), *addr, options()))).collect();
-    loop {
-        for peer in &mut peers {
-            if let Ok(reply) = peer.members(MembersRequest { confirmed: true }).await
-                && reply.get_ref().leads
-            {
-                return reply.get_ref().voters.contains(&id) || reply.get_ref().replicated.contains(&id);
+    let round_trip = round_trip_timeout(config.election_timeout_min);
+    let poll_peer = |addr: &SocketAddr| {
+        let mut peer =
+            PeerClient::new(Channel::<E>::new(net.clone(), *addr, channel_options(config.cluster_id, round_trip, 2 * round_trip)));
+        Box::pin(async move {
+            loop {
+                match peer.members(MembersRequest { confirmed: true }).await.map(tonic::Response::into_inner) {
+                    Ok(reply) if reply.leads => return reply.voters.contains(&config.id) || reply.replicated.contains(&config.id),
+                    Ok(_) | Err(_) => E::sleep(POLL_INTERVAL).await,
+                }
             }
-        }
-        E::sleep(Duration::from_millis(200)).await;
-    }
+        })
+    };
+    select_all(others.iter().map(poll_peer)).await.0
 }

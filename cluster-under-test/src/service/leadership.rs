@@ -45,6 +45,11 @@ impl<E: Env> Replica<E> {
         self.raft.metrics().borrow_watched().last_quorum_acked.is_some_and(|at| at.elapsed() < within)
     }
 
+    /// Returns false until this node has founded a cluster or been contacted by a leader.
+    pub(crate) fn has_joined(&self) -> bool {
+        self.leader().is_some() || self.raft.server_metrics().borrow_watched().membership_config.nodes().next().is_some()
+    }
+
     /// Whether Raft has not ended.
     pub(crate) fn runs(&self) -> bool {
         self.raft.metrics().borrow_watched().running_state.is_ok()

@@ -217,7 +217,8 @@ impl<E: Env> Replica<E> {
             if !nobody_leads_there(&why) {
                 return Err(why);
             }
-            if E::now() + LOOK_AGAIN >= until {
+            // No election gives a leader to a node that was never added, so its clients should move on.
+            if E::now() + LOOK_AGAIN >= until || !self.has_joined() {
                 return Err(no_leader());
             }
             _ = timeout_at::<E, _>((E::now() + pause).min(until - LOOK_AGAIN), self.other_leader(known)).await;

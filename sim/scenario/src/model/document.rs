@@ -1,7 +1,7 @@
 //! A scenario as it is written: its keys, in order, and what does not go together.
 
 use super::{
-    clients::ClientOptions,
+    clients::{ClientOptions, Sticky},
     cluster::{Cluster, Disk, Network, Zones},
     demands::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites, Violation},
     limits::{CLIENTS_MAX, DURATION_MAX},
@@ -121,6 +121,10 @@ arguments! {
         if it.available.is_some() && it.clients.sticky.is_some() {
             let text = "`available` cannot be measured with `sticky` clients, which never try another node";
             check.wrong("available", text).help = Some("remove `available` or `sticky`".to_string());
+        }
+        if it.quorum_writes.is_some() && matches!(it.clients.sticky, Some(Sticky::To(_))) {
+            let text = "`quorum_writes` cannot be checked if all clients use one node";
+            check.wrong("quorum_writes", text).help = Some("use `sticky: each`, or remove `sticky`".to_string());
         }
         if let Some(text) = it.prompt.as_ref().and_then(|prompt| prompt.misfit(&it.liveness)) {
             check.wrong("prompt", text);

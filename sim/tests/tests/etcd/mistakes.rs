@@ -442,6 +442,8 @@ const CASES: &[(&str, &str)] = &[
     ("available: {", "available: [] #"),
     ("max_gap: 3s, ", ""),
     ("during: faults", "during: lunch"),
+    ("expect: valid", "quorum_writes: { within: 0s }\nexpect: valid"),
+    ("expect: valid", "quorum_writes: { within: 5s }\nclients: { sticky: n1 }\nexpect: valid"),
     ("expect: valid", "prompt: []\nexpect: valid"),
     ("expect: valid", "prompt: { lasts: 5s }\nexpect: valid"),
     ("expect: valid", "prompt: { within: 0s }\nexpect: valid"),
