@@ -105,7 +105,9 @@ impl Kind for Full {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let leaves = Bytes(*draws.pick(&[0, 0, 4 << 10, 100 << 10]));
-        Full { target: target(draws, &MOST), leaves, lasts: LASTS }
+        // Clients only see a full disk if no quorum has space.
+        let targets = [Target::One, Target::LEADER, Target::Majority, Target::All, Target::All];
+        Full { target: target(draws, &targets), leaves, lasts: LASTS }
     }
 }
 
