@@ -16,6 +16,7 @@ use squall_cluster::{
     read_identity, url_addr,
 };
 use squall_env::real::RealDisk;
+use squall_input::units;
 use squall_rpc::{Channel, ChannelOptions};
 use std::{collections::BTreeMap, io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
@@ -47,11 +48,11 @@ pub struct Flags {
     /// Tells clusters of the same members apart
     #[arg(long, default_value = "squall-cluster")]
     pub initial_cluster_token: String,
-    /// How often a leader tells that it lives, in milliseconds
-    #[arg(long, alias = "heartbeat-interval", default_value_t = 100)]
+    /// The time between a leader's heartbeats; a bare number is milliseconds
+    #[arg(long, alias = "heartbeat-interval", value_name = "TIME", default_value_t = 100, value_parser = units::millis)]
     pub heartbeat_ms: u64,
-    /// After how long without a leader another member stands for election at the earliest, in milliseconds
-    #[arg(long, alias = "election-timeout", default_value_t = 1000)]
+    /// The shortest time without a leader before a member starts an election; a bare number is milliseconds
+    #[arg(long, alias = "election-timeout", value_name = "TIME", default_value_t = 1000, value_parser = units::millis)]
     pub election_ms: u64,
     /// A snapshot is taken each time that this many entries were applied
     #[arg(long, alias = "snapshot-every", default_value_t = 10_000)]
@@ -353,6 +354,12 @@ mod tests {
     fn founded(members: &str, stored: Option<(u64, u64)>) -> Founded {
         let flags = Flags::parse_from(["squall-node", "--name", "a", "--initial-cluster", members]);
         flags.founded(&flags.initial_cluster(|url| with_scheme(url, "http://")).unwrap(), stored).unwrap()
+    }
+
+    #[test]
+    fn timing_flags_take_milliseconds_or_a_duration() {
+        let flags = Flags::parse_from(["squall-node", "--heartbeat-interval", "50", "--election-timeout", "1.5 s"]);
+        assert_eq!((flags.heartbeat_ms, flags.election_ms), (50, 1500));
     }
 
     const BARE: &str = "a=127.0.0.1:1,b=127.0.0.1:2";

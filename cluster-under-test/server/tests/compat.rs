@@ -217,3 +217,13 @@ fn released_flags_are_accepted() {
         assert_eq!(parse(wrong).status.code(), Some(2), "{wrong}");
     }
 }
+
+#[test]
+fn load_takes_bare_numbers_durations_and_sizes() {
+    // Values are parsed before `--help` takes effect.
+    let code = |flag: &str, value: &str| Command::new(CTL).args(["load", flag, value, "--help"]).output().unwrap().status.code();
+    for (flag, values, wrong) in [("--seconds", ["5", "1.5s", "2 min"], "5MB"), ("--size", ["256", "4KiB", "1.5 MB"], "5s")] {
+        assert_eq!(values.map(|value| code(flag, value)), [Some(0); 3], "{flag}");
+        assert_eq!(code(flag, wrong), Some(2), "{flag}");
+    }
+}

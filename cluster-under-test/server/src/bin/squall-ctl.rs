@@ -13,6 +13,7 @@ use squall_cluster::{
     slot_of, url_addr,
 };
 use squall_env::{Env, LocalInstant};
+use squall_input::units;
 use squall_rpc::{Channel, ChannelOptions};
 use squall_server::{ServerEnv, ServerNet, Tls, TlsFiles};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
@@ -63,11 +64,11 @@ enum Command {
         /// How many clients, each on a connection of its own, spread over the endpoints
         #[arg(long, default_value_t = 1)]
         clients: u64,
-        /// For how long, in seconds
-        #[arg(long, default_value_t = 5)]
-        seconds: u64,
-        /// How long each value that is put is, in bytes
-        #[arg(long, default_value_t = 256)]
+        /// For how long; a bare number is seconds
+        #[arg(long, value_name = "TIME", default_value = "5s", value_parser = units::seconds)]
+        seconds: Duration,
+        /// The size of each value; a bare number is bytes
+        #[arg(long, value_name = "SIZE", default_value_t = 256, value_parser = parse_size)]
         size: usize,
         /// How many requests a second, of all clients together [default: as many as are answered]
         #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
@@ -92,6 +93,11 @@ enum Command {
         /// By this name
         name: String,
     },
+}
+
+fn parse_size(text: &str) -> Result<usize, String> {
+    let bytes = Some(units::bytes(text)?).filter(|bytes| *bytes <= 1 << 30).ok_or("a value can have at most 1GiB")?;
+    Ok(bytes as usize)
 }
 
 fn parse_range(text: &str) -> Result<(u64, u64), String> {
@@ -334,8 +340,7 @@ async fn run(cli: Cli) -> Result<(), String> {
             println!("{}", Table::new(shown.map(placed)).with(Style::psql()));
         }
         Command::MoveShard { of, group } => move_shard(first, &of, group).await?,
-        Command::Load { what, clients, seconds, size, rate } => {
-            let lasts = Duration::from_secs(seconds);
+        Command::Load { what, clients, seconds: lasts, size, rate } => {
             let pace = rate.map_or(Duration::ZERO, |rate| Duration::from_secs(clients).div_f64(rate as f64));
             load(&cli.to, clients, lasts, Asked { what, size, pace, until: ServerEnv::now() + lasts }).await?
         }
