@@ -3,9 +3,9 @@
 use crate::{CommandLine, Ending, Record, Selected, Sweep};
 
 impl Sweep {
-    /// Returns the command that replays the saved run of `record`, or `None` if no plan was saved.
+    /// Returns the command that replays the saved run of `record`, or `None` if there is none or a replay would not fail.
     pub fn replay_command(&self, record: &Record) -> Option<CommandLine> {
-        // A nondeterministic run saves its two histories, but no plan.
+        // A single replay cannot show that two runs differ.
         record.kept.as_ref().filter(|_| record.verdict != Ending::NonDeterministic).map(CommandLine::replay)
     }
 

@@ -1,19 +1,21 @@
-//! `squall merge`: the parts of a sweep, from wherever they ran, as if one machine had run them.
+//! `squall merge`: combines the shards of a sweep into the result that one machine would have produced.
 
 use crate::{
     Exit,
     artifacts::new_directory,
     bundle::unzip,
     commands::sweep::{
-        item::{Item, expected, items},
+        finish,
+        item::{Chosen, expected, items},
         legacy,
-        report::{Output, exit, report, small},
-        state::{Asked, record, record_files},
+        report::{Output, small},
+        state::{Asked, MergedShard, record, record_files},
+        with_junit,
     },
     failure::Failure,
     terminal::columns,
 };
-use squall_report::{Added, Record, Sweep};
+use squall_report::{Added, CommandLine, Record, Sweep};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -25,12 +27,15 @@ use tempfile::TempDir;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The directories that sweeps wrote, or directories and .zip files that hold them
+    /// Sweep directories, or directories and .zip files that contain them
     #[arg(required = true)]
     parts: Vec<PathBuf>,
-    /// Where the whole is kept
-    #[arg(long, default_value = "reports")]
+    /// Directory for the merged result
+    #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
+    /// Accept shards from different builds of a custom harness if they ran at the same commit
+    #[arg(long)]
+    trust_commit: bool,
     #[command(flatten)]
     output: Output,
 }
@@ -76,16 +81,41 @@ impl Part {
         Ok(Part { dir, asked, files, first })
     }
 
-    /// Why this cannot be a part of the same sweep as that one.
-    fn differs(&self, other: &Part) -> Option<&'static str> {
+    /// Describes the difference that prevents merging this shard with `other`.
+    fn differs(&self, other: &Part, trust_commit: bool) -> Option<&'static str> {
         let (a, b) = (&self.asked, &other.asked);
+        // Machines may keep the same scenario at different paths.
+        let contents = |asked: &Asked| -> (Vec<String>, Vec<Chosen>) {
+            let unnamed = |one: &Chosen| {
+                let mut one = one.clone();
+                (one.path, one.expected.file.0) = Default::default();
+                one
+            };
+            (asked.files.iter().map(|(_, hash)| hash.clone()).collect(), asked.scenarios.iter().map(unnamed).collect())
+        };
+        let (same_build, same_commit) = (a.source_sha256 == b.source_sha256, a.commit.is_some() && a.commit == b.commit);
         match () {
-            () if a.commit != b.commit || (a.commit.is_none() && a.source_sha256 != b.source_sha256) => Some("other code"),
-            () if a.scenarios != b.scenarios || a.files != b.files => Some("other scenarios"),
-            () if a.bugs != b.bugs => Some("other planted bugs"),
-            () if a.seeds != b.seeds => Some("other seeds"),
+            () if !same_build && !same_commit => Some("different code"),
+            () if !same_build && !trust_commit => Some(
+                "different builds of one commit. Build the harness once for all shards, or pass --trust-commit if the sources were identical",
+            ),
+            () if contents(a) != contents(b) => Some("different scenarios"),
+            () if a.bugs != b.bugs => Some("different planted bugs"),
+            () if a.seeds != b.seeds => Some("different seeds"),
             () => None,
         }
+    }
+
+    /// Returns the shards in this directory, which has `records` records. `is_sharded` is true if any input is a single shard.
+    fn shards(&self, records: usize, is_sharded: bool) -> Vec<MergedShard> {
+        let Asked { shard, ended, ended_after, merged, .. } = &self.asked;
+        // Stopping early does not excuse records that were lost afterwards.
+        let is_intact = ended_after.is_none_or(|runs| records >= runs);
+        // Release 6ceb66f copied one shard's `ended` to the merged result, where it would excuse all shards.
+        let is_old_merge = is_sharded && shard.is_none() && ended_after.is_none();
+        let own = [MergedShard { shard: *shard, ended: ended.clone().filter(|_| !is_old_merge) }];
+        let all = if merged.is_empty() { &own[..] } else { &merged[..] };
+        all.iter().map(|one| MergedShard { shard: one.shard, ended: one.ended.clone().filter(|_| is_intact) }).collect()
     }
 }
 
@@ -104,6 +134,10 @@ fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Failure> {
 }
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+    with_junit(&args.output, || merge_all(args))
+}
+
+fn merge_all(args: &Args) -> Result<Exit, Failure> {
     let (mut found, mut unpacked): (Vec<PathBuf>, Vec<TempDir>) = Default::default();
     for given in &args.parts {
         let dir = if given.is_dir() && given.ancestors().any(Path::is_symlink) {
@@ -118,55 +152,58 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         let before = found.len();
         find(&dir, DEPTH, &mut found)?;
         if found.len() == before {
-            return Err(Failure::Usage(format!("{}: there is no sweep in it (no sweep.json)", given.display())));
+            return Err(Failure::Usage(format!("{} contains no sweep: no sweep.json was found", given.display())));
         }
     }
     let mut parts = found.into_iter().map(Part::read).collect::<Result<Vec<_>, _>>()?;
     parts.sort_by(|a, b| (a.asked.shard, &a.first).cmp(&(b.asked.shard, &b.first)));
     complete_legacy_parts(&mut parts)?;
     let one = &parts[0];
-    if let Some((other, what)) = parts.iter().find_map(|part| Some((part, part.differs(one)?))) {
+    if let Some((other, what)) = parts.iter().find_map(|part| Some((part, part.differs(one, args.trust_commit)?))) {
         return Err(Failure::Usage(format!(
-            "{} and {} ran {what}: they are no parts of one sweep",
+            "{} and {} are not shards of one sweep: they ran {what}",
             one.dir.display(),
             other.dir.display()
         )));
     }
     let dir = new_directory(&args.reports)?;
-    let (asked, parts_there) = (&one.asked, parts.iter().filter_map(|part| part.asked.shard).collect::<BTreeSet<_>>());
-    asked.of_all_parts().save(&dir)?;
     let path = dir.join("records.jsonl");
     let mut out = BufWriter::new(fs::File::create_new(&path).map_err(Failure::io(&path))?);
-    let mut sweep = Sweep::default();
+    let (mut sweep, mut shards) = (Sweep::default(), BTreeSet::new());
+    let is_sharded = parts.iter().any(|part| part.asked.shard.is_some());
     for part in &parts {
-        merge(part, &dir, &mut sweep, &mut out)?;
+        let records = merge(part, &dir, &mut sweep, &mut out)?;
+        shards.extend(part.shards(records, is_sharded));
     }
     out.flush().map_err(Failure::io(&path))?;
-    let all = items(&asked.scenarios, asked.seeds.0..asked.seeds.1, None);
-    sweep.selected = expected(&all);
-    // A part that ended as it was told to has left nothing out; of what it did not run nothing is expected.
-    let mut ended: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (part, why) in parts.iter().filter_map(|part| Some((part, part.asked.ended.as_deref()?))) {
-        ended.entry(why).or_default().extend(part.asked.shard.map(|(i, n)| format!("{i}/{n}")));
-    }
-    let is_excused = |item: &Item<'_>| parts.iter().any(|part| part.asked.ended.is_some() && item.is_in(part.asked.shard));
-    let mut missing: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for item in &all {
+    // Only the shards that stopped early are excused when this result is merged again, not the whole sweep.
+    let mut asked = one.asked.clone();
+    (asked.shard, asked.ended, asked.ended_after, asked.merged) = (None, None, Some(sweep.runs()), shards.into_iter().collect());
+    asked.save(&dir)?;
+    let all = || items(&asked.scenarios, asked.seeds.0..asked.seeds.1, None);
+    let mut missing: BTreeMap<&str, Missing> = BTreeMap::new();
+    for item in all().filter(|item| !asked.merged.iter().any(|part| part.ended.is_some() && item.is_in(part.shard))) {
         let seed = item.seed_text();
-        // A canary needs to fail once.
         let is_caught = item.of.expected.canary.is_some() && sweep.is_caught(item.scenario());
-        if !(is_caught || is_excused(item) || sweep.has(item.scenario(), &seed)) {
-            missing.entry(item.scenario()).or_default().push(seed);
+        if !(is_caught || sweep.has(item.scenario(), &seed)) {
+            let missing = missing.entry(item.scenario()).or_default();
+            missing.count += 1;
+            missing.first.extend((missing.count <= NAMED).then_some(seed));
         }
     }
-    let ended =
-        ended.into_iter().map(|(why, parts)| if parts.is_empty() { why.to_string() } else { format!("{why} (part {})", parts.join(", ")) });
-    let told: Vec<String> = told_missing(&missing, &parts_there).into_iter().chain(ended).collect();
-    sweep.cut_short = (!told.is_empty()).then(|| told.join("; "));
+    let mut ended: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (part, why) in asked.merged.iter().filter_map(|part| Some((part, part.ended.as_deref()?))) {
+        ended.entry(why).or_default().extend(part.shard.map(|(i, n)| format!("{i}/{n}")));
+    }
+    let ended = ended
+        .into_iter()
+        .map(|(why, parts)| if parts.is_empty() { why.to_string() } else { format!("{why} (shard {})", parts.join(", ")) });
+    (sweep.selected, sweep.context) = (expected(all()), asked.context());
+    (sweep.context.strict, sweep.context.incomplete) = (args.output.strict, describe_missing(&missing, &asked.merged));
+    let reasons: Vec<String> = sweep.context.incomplete.clone().into_iter().chain(ended).collect();
+    sweep.cut_short = (!reasons.is_empty()).then(|| reasons.join("; "));
     (sweep.small, sweep.columns) = (small(&sweep), columns());
-    report(&args.output, &sweep, &dir)?;
-    let exit = exit(&sweep, None, args.output.strict);
-    Ok(if exit == Exit::Ok && !missing.is_empty() { Exit::Inconclusive } else { exit })
+    finish(&args.output, &sweep, &dir, None)
 }
 
 /// Lines, and the records that they are.
@@ -194,12 +231,14 @@ fn read(file: &Path, over: &SyncSender<Batch>) -> Result<(), Failure> {
     }
 }
 
-/// Adds the records of a part; what was kept of their runs goes with them.
-fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Result<(), Failure> {
+/// Adds the records of a shard and copies its saved runs. Returns the number of records.
+fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Result<usize, Failure> {
     std::thread::scope(|scope| {
         let (over, batches) = sync_channel::<Batch>(4);
         let reads = scope.spawn(move || part.files.iter().try_for_each(|file| read(file, &over)));
+        let mut count = 0;
         for (mut line, mut record) in batches.iter().flatten() {
+            count += 1;
             if legacy::upgrade(&mut record, &part.asked.scenarios) {
                 line = record.to_line().into_bytes();
             }
@@ -215,7 +254,8 @@ fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Re
                 out.write_all(&line).map_err(Failure::io(dir))?;
             }
         }
-        reads.join().unwrap_or_else(|_| Err(Failure::Run(squall_run::RunError::Harness("reading records panicked".to_string()))))
+        reads.join().unwrap_or_else(|_| Err(Failure::Run(squall_run::RunError::Harness("reading records panicked".to_string()))))?;
+        Ok(count)
     })
 }
 
@@ -240,11 +280,24 @@ fn kept_here(record: &Record, part: &Part, dir: &Path) -> Result<Option<String>,
 /// The same record, kept elsewhere.
 fn with_kept(line: &[u8], kept: &str) -> Result<Vec<u8>, Failure> {
     let read = serde_json::from_slice::<Record>(line);
-    let record = read.map_err(|e| Failure::Usage(format!("a record that was read once cannot be read again: {e}")))?;
+    let record = read.map_err(|e| Failure::Usage(format!("invalid record: {e}")))?;
     Ok(Record { kept: Some(kept.to_string()), ..record }.to_line().into_bytes())
 }
 
-/// Copies a directory. What people read there names the place where it was.
+/// Returns `text` with the paths in its `replay` commands changed from `was` to `is`. `escape` is the encoding of the file's format.
+fn relocate(text: &str, (was, is): (&str, &str), escape: fn(&str) -> String) -> String {
+    // The last word of the command, which has the suffix inside its quotes.
+    let word = |dir: &str, suffix: &str| {
+        let command = CommandLine::replay(format!("{dir}{suffix}")).to_string();
+        escape(&command[CommandLine::new("replay").to_string().len()..])
+    };
+    let (old, new) = (word(was, ""), word(is, ""));
+    let small = word(was, "/small");
+    let pieces = text.split(&small).map(|piece| piece.replace(&old, &new));
+    pieces.collect::<Vec<_>>().join(&word(is, "/small"))
+}
+
+/// Copies a saved run, and updates the commands in its reports.
 fn copy(from: &Path, to: &Path, (was, is): (&str, &str)) -> std::io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
@@ -253,7 +306,9 @@ fn copy(from: &Path, to: &Path, (was, is): (&str, &str)) -> std::io::Result<()> 
         if kind.is_dir() {
             copy(&entry.path(), &to, (was, is))?;
         } else if kind.is_file() && to.extension().is_some_and(|e| e == "html" || e == "txt") {
-            fs::write(to, fs::read_to_string(entry.path())?.replace(was, is))?;
+            let html = |text: &str| text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
+            let escape: fn(&str) -> String = if to.extension().is_some_and(|e| e == "html") { html } else { str::to_string };
+            fs::write(to, relocate(&fs::read_to_string(entry.path())?, (was, is), escape))?;
         } else if kind.is_file() {
             fs::copy(entry.path(), to)?;
         }
@@ -261,19 +316,29 @@ fn copy(from: &Path, to: &Path, (was, is): (&str, &str)) -> std::io::Result<()> 
     Ok(())
 }
 
-/// What is not there, in words.
-fn told_missing(missing: &BTreeMap<&str, Vec<String>>, there: &BTreeSet<(u64, u64)>) -> Option<String> {
-    let count: usize = missing.values().map(Vec::len).sum();
+/// The runs of one scenario that no shard recorded.
+#[derive(Default)]
+struct Missing {
+    count: usize,
+    /// The first few seeds.
+    first: Vec<String>,
+}
+
+/// Describes the missing runs and shards, if there are any.
+fn describe_missing(missing: &BTreeMap<&str, Missing>, present: &[MergedShard]) -> Option<String> {
+    let count: usize = missing.values().map(|missing| missing.count).sum();
     if count == 0 {
         return None;
     }
-    let n = there.iter().map(|(_, n)| *n).max().unwrap_or(1);
-    let parts: Vec<String> = (1..=n).filter(|i| n > 1 && !there.contains(&(*i, n))).map(|i| format!("{i}/{n}")).collect();
-    let parts = if parts.is_empty() { String::new() } else { format!("; nothing came from part {}", parts.join(", ")) };
-    let of = |(scenario, seeds): (&&str, &Vec<String>)| {
-        let more = seeds.len().saturating_sub(NAMED);
+    let present: BTreeSet<(u64, u64)> = present.iter().filter_map(|part| part.shard).collect();
+    let n = present.iter().map(|(_, n)| *n).max().unwrap_or(1);
+    let absent: Vec<String> = (1..=n).filter(|i| n > 1 && !present.contains(&(*i, n))).map(|i| format!("{i}/{n}")).collect();
+    let absent = if absent.is_empty() { String::new() } else { format!("; no results from shard {}", absent.join(", ")) };
+    let describe = |(scenario, missing): (&&str, &Missing)| {
+        let more = missing.count - missing.first.len();
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        format!("{scenario} {}{more}", seeds[..seeds.len().min(NAMED)].join(", "))
+        format!("{scenario} {}{more}", missing.first.join(", "))
     };
-    Some(format!("{count} runs are missing: {}{parts}", missing.iter().map(of).collect::<Vec<_>>().join("; ")))
+    let runs = if count == 1 { "run is" } else { "runs are" };
+    Some(format!("{count} {runs} missing: {}{absent}", missing.iter().map(describe).collect::<Vec<_>>().join("; ")))
 }

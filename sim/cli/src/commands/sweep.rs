@@ -1,6 +1,7 @@
-//! `squall sweep`: many seeds of many scenarios, in processes with limits; what is done is kept.
+//! `squall sweep`: runs many seeds of many scenarios in supervised processes, and records each result.
 
 mod args;
+mod budget;
 pub(crate) mod item;
 pub(crate) mod legacy;
 mod part;
@@ -11,18 +12,21 @@ pub(crate) mod state;
 
 use crate::{
     Exit, Systems,
-    artifacts::new_directory,
+    artifacts::{machine, new_directory},
     failure::Failure,
+    session::load,
     supervise::Limits,
-    terminal::{columns, wall_s},
+    terminal::{columns, wall_ms},
 };
 pub(crate) use args::Args;
+use budget::{Options, millis};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use item::{expected, items};
-use report::{exit, report, shrink_each, small, write_page};
-use running::{Running, Stop};
+use item::{Item, expected, items};
+use report::{Output, exit, report, shrink_each, small, write_page};
+use running::{BUDGET_SPENT, Running, Stop};
 use select::Selection;
 pub(crate) use select::{files, selected};
+use squall_report::{CommandLine, Format, Sweep};
 use state::{Asked, State};
 use std::{
     fs,
@@ -34,40 +38,97 @@ use std::{
     },
 };
 
-/// Each run is planned ahead, in memory.
-const SEEDS_MAX: u64 = 2_000_000;
+/// The list of runs is held in memory.
+pub(crate) const SEEDS_MAX: u64 = 2_000_000;
 
-/// How many seeds, when nobody says.
+/// The default number of seeds.
 const COUNT: u64 = 20;
 
+/// The JUnit report of a shard without runs.
+const EMPTY_JUNIT: &str =
+    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
+
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+    with_junit(&args.output, || sweep(args, systems))
+}
+
+/// Runs `command`, and ensures that the `--junit` file is red unless it succeeds, even if the process is killed.
+pub(crate) fn with_junit(output: &Output, command: impl FnOnce() -> Result<Exit, Failure>) -> Result<Exit, Failure> {
+    let write_error = |message: &str| {
+        let mut sweep = Sweep::default();
+        sweep.context.incomplete = Some(message.to_string());
+        write_junit(output, &sweep)
+    };
+    // If the file cannot be written, the final report returns that error.
+    _ = write_error("the sweep did not finish");
+    command().inspect(|exit| _ = (*exit == Exit::Nothing).then(|| write_error("nothing was run"))).inspect_err(|failure| {
+        _ = write_error(failure.to_string().trim());
+    })
+}
+
+fn write_junit(output: &Output, sweep: &Sweep) -> Result<(), Failure> {
+    let Some(path) = &output.junit else { return Ok(()) };
+    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(Failure::io(path))?;
+    fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Failure::io(path))
+}
+
+/// Prints and writes the reports, and returns the exit code. A verdict takes precedence over a report that could not be written.
+pub(crate) fn finish(output: &Output, sweep: &Sweep, dir: &Path, stop: Option<Stop>) -> Result<Exit, Failure> {
+    let exit = match exit(sweep, stop, sweep.context.strict) {
+        Exit::Ok if !sweep.passed() => Exit::Inconclusive,
+        exit => exit,
+    };
+    match report(output, sweep, dir) {
+        Err(failure) if exit == Exit::Ok => return Err(failure),
+        Err(failure) => eprint!("{failure}"),
+        Ok(()) => {}
+    }
+    Ok(exit)
+}
+
+fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let (mut asked, dir) = match &args.resume {
         Some(dir) => resume(dir, args)?,
         None => (ask(args, systems)?, PathBuf::new()),
     };
-    asked.ended = None;
+    let is_budget_spent = args.time_budget.is_none() && asked.ended.as_deref() == Some(BUDGET_SPENT);
+    let options = options(args, asked.options.take().unwrap_or_default());
+    (asked.options, asked.ended, asked.ended_after, asked.merged) = (Some(options.clone()), None, None, vec![]);
     asked.scenarios = Selection::new(&asked, systems)?.chosen(systems);
     if asked.seeds.1 - asked.seeds.0 > SEEDS_MAX {
-        return Err(Failure::Usage(format!("a sweep has at most {SEEDS_MAX} seeds: give it parts")));
+        return Err(Failure::Usage(format!("a sweep can have at most {SEEDS_MAX} seeds: split the range into several sweeps")));
     }
-    let items = items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard);
+    let mut items: Vec<Item<'_>> = items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard).collect();
     if items.is_empty() && (asked.scenarios.is_empty() || asked.seeds.0 == asked.seeds.1) {
-        eprintln!("nothing is selected: no scenario, or no seed");
+        eprintln!("nothing is selected: no scenario was found");
         return Ok(Exit::Nothing);
+    }
+    let selected = expected(items.iter().copied());
+    if args.dry_run {
+        selected.iter().for_each(|one| println!("{}\t{}\t{}", one.scenario, one.seeds, CommandLine::quote(&one.file.0)));
+        return Ok(Exit::Ok);
     }
     let dir = if args.resume.is_some() { dir } else { new_directory(&args.reports)? };
     asked.save(&dir)?;
-    let state = State::open(&dir)?;
+    let mut state = State::open(&dir)?;
     if let (true, Some((i, n))) = (items.is_empty(), asked.shard) {
-        println!("part {i} of {n} has nothing to do: others have it all\nrecords: {}", dir.display());
-        return Ok(Exit::Ok);
+        println!("shard {i} of {n} has nothing to do: the other shards have all runs\nrecords: {}", dir.display());
+        return args
+            .output
+            .junit
+            .as_ref()
+            .map_or(Ok(()), |path| fs::write(path, EMPTY_JUNIT).map_err(Failure::io(path)))
+            .map(|()| Exit::Ok);
     }
-    // Whoever began this may be at it still: the other end is not what it does next. Canaries keep their order, since the first to fail ends them.
-    let selected = expected(&items);
-    let mut items = items;
-    if state.is_joined() {
-        let singles = items.iter().take_while(|item| item.of.within_seeds.is_none()).count();
-        items[..singles].reverse();
+    // Another process may still be running this sweep, so successive processes start at opposite ends.
+    if state.number.is_multiple_of(2) {
+        let first = items.iter().take_while(|item| !item.is_ordinary()).count();
+        items[first..].reverse();
+    }
+    let remaining = |budget: u64| if is_budget_spent { 0 } else { budget.saturating_sub(state.usage.busy_ms(options.budget_since)) };
+    let remaining = options.time_budget_ms.map(remaining);
+    if remaining == Some(0) && args.resume.is_some() {
+        eprintln!("note: the time budget is spent; to run more seeds, resume with a new --time-budget");
     }
     let interrupted = crate::interrupt::interrupted().clone();
     let plain = !std::io::stderr().is_terminal();
@@ -81,15 +142,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         selected,
         state: Mutex::new(state),
         next: AtomicUsize::new(0),
-        interrupted,
+        interrupted: interrupted.clone(),
         stop: Mutex::new(None),
-        begun: wall_s(),
-        limits: Limits { timeout: args.timeout, memory: args.memory_limit },
-        recheck: args.recheck,
-        max_fail: args.max_fail,
-        until_quiet: args.until_quiet,
-        news: Mutex::default(),
-        time_budget: args.time_budget,
+        deadline: remaining.map(|remaining| wall_ms().saturating_add(remaining)),
+        limits: Limits { timeout: options.timeout(), memory: options.memory_limit },
+        options: options.clone(),
         dir: dir.clone(),
         bugs: asked.bugs.clone(),
         own: own_binary()?,
@@ -99,37 +156,48 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     };
     let jobs = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |n| n.get() as u64));
     let worked: Vec<Result<(), Failure>> = std::thread::scope(|scope| {
-        // What stops one stops all; what is done is reported all the same.
+        // An error stops all workers. The completed runs are still reported.
         let work = || running.work().inspect_err(|_| running.halt(Stop::Failed));
         let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
         let panicked = || Err(Failure::Run(squall_run::RunError::Harness("a worker of the sweep panicked".to_string())));
         workers.into_iter().map(|w| w.join().unwrap_or_else(|_| panicked())).collect()
     });
     running.bar.finish_and_clear();
-    let stop = *running.stop.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-    let interrupted = running.interrupted.clone();
+    let worked = worked.into_iter().collect::<Result<(), Failure>>();
+    let stop = if worked.is_ok() { *running.stop.lock().unwrap_or_else(std::sync::PoisonError::into_inner) } else { Some(Stop::Failed) };
     let mut sweep = running.swept(stop);
-    sweep.columns = columns();
-    if matches!(stop, Some(Stop::Failures | Stop::Time | Stop::Quiet)) {
-        asked.ended.clone_from(&sweep.cut_short);
-        asked.save(&dir)?;
+    (sweep.columns, sweep.context) = (columns(), asked.context());
+    sweep.context.strict = options.strict;
+    match stop {
+        Some(Stop::Failures | Stop::Time | Stop::Quiet) => {
+            (asked.ended, asked.ended_after) = (sweep.cut_short.clone(), Some(sweep.runs()));
+            asked.save(&dir)?;
+        }
+        Some(Stop::Interrupt | Stop::Failed) => sweep.context.incomplete.clone_from(&sweep.cut_short),
+        None => {}
     }
-    let reported = report(&args.output, &sweep, &dir);
-    worked.into_iter().collect::<Result<(), Failure>>()?;
-    if args.shrink && stop != Some(Stop::Interrupt) {
+    if options.shrink && sweep.context.incomplete.is_none() && !sweep.failures().is_empty() {
+        // A job that is killed while shrinking still has its reports. `finish` writes them again and handles errors.
+        _ = (write_page(&sweep, &dir), write_junit(&args.output, &sweep));
         shrink_each(&sweep, systems, &interrupted);
         sweep.small = small(&sweep);
-        write_page(&sweep, &dir)?;
     }
-    let exit = exit(&sweep, stop, args.output.strict);
-    // A verdict outranks a file that could not be written.
-    match reported {
-        Err(failure) if exit == Exit::Ok => Err(failure),
-        Err(failure) => {
-            eprint!("{failure}");
-            Ok(exit)
-        }
-        Ok(()) => Ok(exit),
+    let exit = finish(&args.output, &sweep, &dir, stop);
+    worked.and(exit)
+}
+
+/// Overrides the stored or default options with those on the command line.
+fn options(args: &Args, stored: Options) -> Options {
+    Options {
+        time_budget_ms: args.time_budget.map(millis).or(stored.time_budget_ms),
+        budget_since: if args.time_budget.is_some() && args.resume.is_some() { wall_ms() } else { stored.budget_since },
+        until_quiet: args.until_quiet.or(stored.until_quiet),
+        max_fail: args.max_fail.unwrap_or(stored.max_fail),
+        recheck_percent: args.recheck.unwrap_or(stored.recheck_percent),
+        timeout_ms: args.timeout.map_or(stored.timeout_ms, millis),
+        memory_limit: args.memory_limit.unwrap_or(stored.memory_limit),
+        shrink: args.shrink || stored.shrink,
+        strict: args.output.strict || stored.strict,
     }
 }
 
@@ -155,19 +223,21 @@ fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
     Asked::new(&select::files(&paths)?, seeds, args.shard, &args.bug)
 }
 
-/// Each scenario that says how it bites, with that change, in a file of its own.
+/// Writes each scenario that has a `bites` section, with that section applied, to a file below `dir`.
 fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBuf>, Failure> {
-    fs::create_dir_all(dir).map_err(Failure::io(dir))?;
     let mut written = Vec::new();
     for file in files {
-        let text = fs::read_to_string(file).map_err(Failure::io(file))?;
-        // Mistakes are told with their places.
-        let scenario = squall_scenario::parse(&file.display().to_string(), &text, &systems.vocabulary())
-            .map_err(|d| Failure::Scenario(Box::new(d)))?;
-        let Some(bitten) = scenario.bitten else { continue };
-        let path = dir.join(file.file_name().unwrap_or_default());
-        fs::write(&path, bitten.to_yaml_text()).map_err(Failure::io(&path))?;
+        let Some(bitten) = load(file, &[], systems)?.scenario.bitten else { continue };
+        let text = bitten.to_yaml_text();
+        // Naming the directory after the contents separates files of the same name, and keeps the commands of earlier sweeps valid.
+        let dir = dir.join(format!("{:010x}", select::first_seed(&text)));
+        let (path, fresh) = (dir.join(file.file_name().unwrap_or_default()), dir.join(format!(".{}-{}", machine(), std::process::id())));
+        let write = || fs::create_dir_all(&dir).and_then(|()| fs::write(&fresh, &text)).and_then(|()| fs::rename(&fresh, &path));
+        write().map_err(Failure::io(&path))?;
         written.push(path);
+    }
+    if written.len() < files.len() {
+        eprintln!("note: skipped {} of {} scenarios, which have no `bites` section", files.len() - written.len(), files.len());
     }
     Ok(written)
 }
@@ -181,7 +251,7 @@ fn resume(dir: &str, args: &Args) -> Result<(Asked, PathBuf), Failure> {
         || args.no_regressions
         || !args.bug.is_empty()
     {
-        let text = "--resume goes on with what was asked for then: give no scenarios, seeds, part or bugs beside it";
+        let text = "--resume uses the scenarios, seeds, shard and bugs of the original sweep: remove those arguments";
         return Err(Failure::Usage(text.to_string()));
     }
     let dir = if dir.is_empty() { args.reports.join("latest") } else { PathBuf::from(dir) };

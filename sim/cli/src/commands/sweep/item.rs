@@ -31,8 +31,13 @@ pub(crate) struct Item<'c> {
     place: u64,
 }
 
-impl Item<'_> {
-    pub(crate) fn scenario(&self) -> &str {
+impl<'c> Item<'c> {
+    /// Returns whether this is a seed of an ordinary scenario, rather than a plan or a seed of a canary.
+    pub(super) fn is_ordinary(&self) -> bool {
+        self.seed.is_some() && self.of.within_seeds.is_none()
+    }
+
+    pub(crate) fn scenario(&self) -> &'c str {
         &self.of.expected.scenario
     }
 
@@ -46,29 +51,36 @@ impl Item<'_> {
     }
 }
 
-/// Every run of this part, or of all of them: plans once, then all scenarios seed by seed, then canaries.
-pub(crate) fn items(chosen: &[Chosen], seeds: Range<u64>, part: Option<(u64, u64)>) -> Vec<Item<'_>> {
+/// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries, then all other scenarios seed by seed.
+///
+/// Canaries come early so that a sweep that stops on a budget has still decided them.
+pub(crate) fn items(chosen: &[Chosen], seeds: Range<u64>, part: Option<(u64, u64)>) -> impl Iterator<Item = Item<'_>> {
     let (plans, scenarios): (Vec<_>, Vec<_>) = chosen.iter().partition(|one| one.plan.is_some());
     let (canaries, others): (Vec<_>, Vec<_>) = scenarios.into_iter().partition(|one| one.within_seeds.is_some());
-    let plans = plans.into_iter().map(|of| (of, None));
-    let seeded = seeds.clone().flat_map(|seed| others.iter().map(move |of| (*of, Some(seed))));
-    let single = plans.chain(seeded).zip(0..).map(|((of, seed), place)| Item { of, seed, place });
-    // A canary has as many seeds as it says, however many others have, and belongs to one part whole: it ends with its first failure.
-    let first = seeds.start;
-    let whole = canaries
-        .iter()
-        .zip(0..)
-        .flat_map(|(of, place)| (0..of.within_seeds.unwrap_or(0)).map(move |k| Item { of, seed: Some(first.saturating_add(k)), place }));
-    single.chain(whole).filter(|item| item.is_in(part)).collect()
+    let (first, after_plans, width) = (seeds.start, plans.len() as u64, others.len() as u64);
+    let plans = plans.into_iter().zip(0..).map(|(of, place)| Item { of, seed: None, place });
+    // A canary has its own number of seeds. They all belong to one shard, because the first violation makes the rest unnecessary.
+    let longest = canaries.iter().filter_map(|of| of.within_seeds).max().unwrap_or(0);
+    let rounds = (0..longest).flat_map(move |k| {
+        let active = canaries.iter().copied().zip(0..).filter(|(of, _)| of.within_seeds > Some(k));
+        active.map(|(of, place)| Item { of, seed: Some(first.saturating_add(k)), place }).collect::<Vec<_>>()
+    });
+    let seeded = (0..seeds.end.saturating_sub(first).saturating_mul(width)).map(move |n| Item {
+        of: others[(n % width) as usize],
+        seed: Some(first + n / width),
+        place: after_plans + n,
+    });
+    plans.chain(rounds).chain(seeded).filter(move |item| item.is_in(part))
 }
 
 /// What is expected of those that have a run among these.
-pub(crate) fn expected(items: &[Item<'_>]) -> Vec<Selected> {
+pub(crate) fn expected<'c>(items: impl Iterator<Item = Item<'c>>) -> Vec<Selected> {
     let mut all: Vec<Selected> = Vec::new();
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for item in items {
-        *counts.entry(item.scenario()).or_default() += 1;
-        if counts[item.scenario()] == 1 {
+        let count = counts.entry(item.scenario()).or_default();
+        *count += 1;
+        if *count == 1 {
             all.push(item.of.expected.clone());
         }
     }

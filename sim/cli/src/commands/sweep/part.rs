@@ -28,7 +28,7 @@ pub(super) fn part(text: &str) -> Result<Part, String> {
                 let (i, n) = text.strip_prefix("slice:").unwrap_or(text).split_once('/')?;
                 in_range(i.parse().ok()?, n.parse().ok()?)
             };
-            parse().ok_or_else(|| format!("`{text}` is not a part such as 1/4, nor `auto`"))
+            parse().ok_or_else(|| format!("`{text}` is not a shard such as 1/4, or `auto`"))
         }
     }
 }
@@ -41,12 +41,11 @@ fn in_range(i: u64, n: u64) -> Option<Part> {
 fn scheduled(says: impl Fn(&str) -> Option<String>) -> Result<Part, String> {
     let Some(Scheduler { name, index: (index, first), count }) = SCHEDULERS.iter().find(|s| says(s.index.0).is_some()) else {
         let known: Vec<&str> = SCHEDULERS.iter().map(|s| s.index.0).collect();
-        return Err(format!("no scheduler says which task this is: none of {} is set", known.join(", ")));
+        return Err(format!("cannot detect the shard: none of {} is set", known.join(", ")));
     };
     let number = |variable: &str| {
-        let value =
-            says(variable).ok_or_else(|| format!("{index} is set, and {variable} is not: it is to say how many tasks there are"))?;
-        value.trim().parse::<u64>().map_err(|_| format!("{variable} is `{value}`, which is no number"))
+        let value = says(variable).ok_or_else(|| format!("{index} is set, but {variable} is not: set it to the number of tasks"))?;
+        value.trim().parse::<u64>().map_err(|_| format!("{variable} is `{value}`, which is not a number"))
     };
     let (mut at, n) = (number(index)?, number(count)?);
     let mut first = *first;
@@ -56,14 +55,14 @@ fn scheduled(says: impl Fn(&str) -> Option<String>) -> Result<Part, String> {
         let step = says("SLURM_ARRAY_TASK_STEP").and_then(|step| step.trim().parse().ok()).unwrap_or(1).max(1);
         if at < first || !(at - first).is_multiple_of(step) {
             return Err(format!(
-                "task {at} is in no range with steps of {step} from {first} on: give the array as a range, as in --array=1-8"
+                "task {at} is not in a range from {first} with step {step}: give the array as a range, such as --array=1-8"
             ));
         }
         (at, first) = ((at - first) / step, 0);
     }
     at.checked_sub(first)
         .and_then(|at| in_range(at + 1, n))
-        .ok_or_else(|| format!("{name} says that this is task {at} of {n} (the first is {first})"))
+        .ok_or_else(|| format!("{name} reports task {at} of {n}, which is out of range (the first is {first})"))
 }
 
 #[cfg(test)]
@@ -91,7 +90,7 @@ mod tests {
             ("JOB_COMPLETION_INDEX=0", "SQUALL_SHARDS is not"),
             ("CI_NODE_INDEX=0 CI_NODE_TOTAL=2", "task 0 of 2"),
             ("CI_NODE_INDEX=x CI_NODE_TOTAL=2", "CI_NODE_INDEX is `x`"),
-            ("SLURM_ARRAY_TASK_ID=7 SLURM_ARRAY_TASK_MIN=1 SLURM_ARRAY_TASK_STEP=4 SLURM_ARRAY_TASK_COUNT=3", "in no range"),
+            ("SLURM_ARRAY_TASK_ID=7 SLURM_ARRAY_TASK_MIN=1 SLURM_ARRAY_TASK_STEP=4 SLURM_ARRAY_TASK_COUNT=3", "not in a range"),
         ] {
             let said = told(set).unwrap_err();
             assert!(said.contains(expect), "{set}: {said}");

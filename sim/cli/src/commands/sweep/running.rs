@@ -1,19 +1,18 @@
 //! A sweep that is under way: its workers take one run after another, in child processes.
 
-use super::{item::Item, select::first_seed, state::State};
+use super::{budget::Options, item::Item, select::first_seed, state::State};
 use crate::{
     artifacts::{code, machine},
     commands::run::parting,
     failure::Failure,
     fork_server::ForkServer,
     supervise::{self, Ended, Limits, Output},
-    terminal::{wall_ms, wall_s},
+    terminal::wall_ms,
 };
 use indicatif::ProgressBar;
 use squall_history::{Dialect, read_jsonl};
-use squall_report::{Canary, Ending, Made, Meaning, Record, Selected, Sweep};
+use squall_report::{Canary, CommandLine, Ending, Made, Meaning, Record, Selected, Sweep};
 use std::{
-    collections::BTreeSet,
     ffi::OsString,
     fs, io,
     path::{Path, PathBuf},
@@ -22,7 +21,6 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
-    time::Duration,
 };
 
 /// Why no more runs are started.
@@ -37,33 +35,8 @@ pub(crate) enum Stop {
     Failed,
 }
 
-/// What was seen so far of what runs can show.
-#[derive(Default)]
-pub(super) struct News {
-    seen: BTreeSet<String>,
-    /// What was new last, and how many runs there were since.
-    last: String,
-    since: u64,
-}
-
-impl News {
-    /// Takes one more run; for how many now there was nothing new.
-    fn has(&mut self, record: &Record) -> u64 {
-        self.since += 1;
-        let events = record.events.iter().filter(|(_, n)| **n > 0).map(|(event, _)| format!("the event {event}"));
-        let faults = record.faults.keys().map(|fault| format!("the fault {fault}"));
-        let failure = record.fingerprint.iter().map(|kind| format!("the failure {kind}"));
-        for what in events.chain(faults).chain(failure) {
-            let what = format!("{what} in {}", record.scenario);
-            if !self.seen.contains(&what) {
-                self.last = format!("{what}, seed {}", record.seed);
-                self.seen.insert(what);
-                self.since = 0;
-            }
-        }
-        self.since
-    }
-}
+/// The reason that is reported and stored for [`Stop::Time`].
+pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
 
 /// What the workers share.
 pub(super) struct Running<'s> {
@@ -74,13 +47,10 @@ pub(super) struct Running<'s> {
     pub(super) next: AtomicUsize,
     pub(super) interrupted: Arc<AtomicBool>,
     pub(super) stop: Mutex<Option<Stop>>,
-    pub(super) begun: u64,
+    /// When the time budget runs out, in milliseconds since 1970.
+    pub(super) deadline: Option<u64>,
     pub(super) limits: Limits,
-    pub(super) recheck: u64,
-    pub(super) max_fail: u64,
-    pub(super) until_quiet: Option<u64>,
-    pub(super) news: Mutex<News>,
-    pub(super) time_budget: Option<Duration>,
+    pub(super) options: Options,
     pub(super) dir: PathBuf,
     pub(super) bugs: Vec<String>,
     pub(super) own: PathBuf,
@@ -98,9 +68,6 @@ impl Running<'_> {
             if self.interrupted.load(Ordering::Relaxed) {
                 self.halt(Stop::Interrupt);
             }
-            if self.time_budget.is_some_and(|budget| wall_s().saturating_sub(self.begun) >= budget.as_secs().max(1)) {
-                self.halt(Stop::Time);
-            }
             if self.stop.lock().expect("no panic under this lock").is_some() {
                 return Ok(());
             }
@@ -108,15 +75,38 @@ impl Running<'_> {
             let Some(item) = self.items.get(at) else { return Ok(()) };
             {
                 let mut state = self.state.lock().expect("no panic under this lock");
-                state.hear()?;
-                // A canary needs to fail once.
-                if state.has(item) || (item.of.expected.canary.is_some() && state.sweep.is_caught(item.scenario())) {
+                // Reading the directory for each run that is already recorded would make resuming slow.
+                let is_done =
+                    |state: &State| state.has(item) || (item.of.expected.canary.is_some() && state.sweep.is_caught(item.scenario()));
+                if is_done(&state) {
                     continue;
+                }
+                state.hear()?;
+                if is_done(&state) {
+                    continue;
+                }
+                if let Some(why) = self.limit_reached(&state, item, at) {
+                    self.halt(why);
+                    return Ok(());
                 }
             }
             if let Some(record) = self.one(item, at, &mut server)? {
                 self.took(item, record)?;
             }
+        }
+    }
+
+    /// Returns the limit that forbids starting `item`, the run at index `at`.
+    fn limit_reached(&self, state: &State, item: &Item<'_>, at: usize) -> Option<Stop> {
+        if state.sweep.failures().len() as u64 >= self.options.max_fail {
+            Some(Stop::Failures)
+        } else if (at > 0 || state.sweep.runs() > 0) && self.deadline.is_some_and(|deadline| wall_ms() >= deadline) {
+            // However small the budget is, the first run starts.
+            Some(Stop::Time)
+        } else {
+            // Each scenario runs at least once, whatever happened in the others.
+            let may_skip = item.is_ordinary() && state.sweep.runs_of(item.scenario()) > 0;
+            self.options.until_quiet.filter(|runs| may_skip && state.usage.quiet_runs >= *runs).map(|_| Stop::Quiet)
         }
     }
 
@@ -129,7 +119,7 @@ impl Running<'_> {
     fn one(&self, item: &Item<'_>, at: usize, server: &mut Option<ForkServer>) -> Result<Option<Record>, Failure> {
         // By a hash, so that no scenario is left out; and the first one always.
         let luck = first_seed(&format!("recheck {} {}", item.scenario(), item.seed_text())) % 100;
-        let twice = self.recheck > 0 && (at == 0 || luck < self.recheck);
+        let twice = self.options.recheck_percent > 0 && (at == 0 || luck < self.options.recheck_percent);
         // Another process may run the same seed.
         let own = |which: char| self.dir.join(format!(".{which}-{}-{}.jsonl", std::process::id(), at));
         let (first, second) = (own('a'), own('b'));
@@ -153,7 +143,6 @@ impl Running<'_> {
                     return Ok(None);
                 }
             }
-            self.state.lock().expect("no panic under this lock").rechecked += 1;
         }
         let _ = (fs::remove_file(&first), fs::remove_file(&second));
         let took_s = wall_ms().saturating_sub(begun) as f64 / 1e3;
@@ -166,10 +155,11 @@ impl Running<'_> {
         let kept = self.dir.join(item.scenario()).join(format!("{}-twice", item.seed_text()));
         let moved = fs::create_dir_all(&kept)
             .and_then(|()| fs::rename(traces[0], kept.join("a.jsonl")))
-            .and_then(|()| fs::rename(traces[1], kept.join("b.jsonl")));
+            .and_then(|()| fs::rename(traces[1], kept.join("b.jsonl")))
+            .and_then(|()| fs::write(kept.join("plan.yaml"), self.plan_text(item)?));
         let parting = match moved {
             Ok(()) => two_traces(&kept).unwrap_or_else(|e| e),
-            Err(e) => format!("the traces could not be kept: {e}"),
+            Err(e) => format!("the histories could not be saved: {e}"),
         };
         let why = format!("the same plan gave two runs, {} and {}; {parting}", first.digest, again.digest);
         let mut record = Record::of_no_run(item.scenario(), &item.seed_text(), Ending::NonDeterministic, why);
@@ -179,11 +169,26 @@ impl Running<'_> {
         record
     }
 
+    fn plan_text(&self, item: &Item<'_>) -> io::Result<Vec<u8>> {
+        let output = self.program("plan").args(self.plan_arguments(item)).output()?;
+        if output.status.success() { Ok(output.stdout) } else { Err(io::Error::other(String::from_utf8_lossy(&output.stderr))) }
+    }
+
+    /// Returns the arguments that determine the plan of `item`.
+    fn plan_arguments(&self, item: &Item<'_>) -> Vec<OsString> {
+        let mut arguments = vec![argument(&item.of.path)];
+        if let Some(seed) = item.seed {
+            arguments.extend(["--seed".into(), seed.to_string().into()]);
+        }
+        self.bugs.iter().for_each(|bug| arguments.extend(["--bug".into(), bug.into()]));
+        arguments
+    }
+
     /// This program, to run something of the sweep.
     fn program(&self, what: &str) -> Command {
         let mut command = Command::new(&self.own);
         // What it writes tells how to run it again.
-        std::os::unix::process::CommandExt::arg0(&mut command, squall_report::program());
+        std::os::unix::process::CommandExt::arg0(&mut command, CommandLine::program());
         command.arg(what);
         command
     }
@@ -215,13 +220,10 @@ impl Running<'_> {
         history: Option<&PathBuf>,
         server: Option<&mut Option<ForkServer>>,
     ) -> Result<Option<Record>, Failure> {
-        let mut arguments: Vec<OsString> = vec![(&item.of.path).into(), "--keep".into(), (&self.dir).into()];
-        if let Some(seed) = item.seed {
-            arguments.extend(["--seed".into(), seed.to_string().into()]);
-        }
-        self.bugs.iter().for_each(|bug| arguments.extend(["--bug".into(), bug.into()]));
+        let mut arguments = self.plan_arguments(item);
+        arguments.extend(["--keep".into(), argument(&self.dir)]);
         if let Some(history) = history {
-            arguments.extend(["--history".into(), history.into()]);
+            arguments.extend(["--history".into(), argument(history)]);
         }
         let output = self.process(&arguments, item.of.may_share_process, server).map_err(Failure::io(&item.of.path))?;
         let canary = item.of.expected.canary.clone().map(|checker| Canary { checker, caught: false });
@@ -232,12 +234,12 @@ impl Running<'_> {
             Ended::Interrupted => None,
             Ended::TimedOut => none(Ending::TimedOut, format!("it took longer than {:?}", self.limits.timeout)),
             Ended::OutOfMemory => none(Ending::OutOfMemory, format!("it took more than {} MiB", self.limits.memory >> 20)),
-            Ended::Signal => none(Ending::Crashed, format!("its process died by a signal: {}", output.stderr.trim())),
+            Ended::Signal => none(Ending::Crashed, format!("its process was killed by a signal: {}", output.stderr.trim())),
             Ended::Exit(0) => match serde_json::from_str(last_line(&output.stdout)) {
                 Ok(record) => Some(record),
-                Err(e) => none(Ending::Crashed, format!("its process said nothing that makes sense: {e}: {}", output.stderr.trim())),
+                Err(e) => none(Ending::Crashed, format!("its process printed no valid record: {e}: {}", output.stderr.trim())),
             },
-            Ended::Exit(code) => none(Ending::Crashed, format!("its process ended with exit code {code}: {}", output.stderr.trim())),
+            Ended::Exit(code) => none(Ending::Crashed, format!("its process exited with code {code}: {}", output.stderr.trim())),
         })
     }
 
@@ -253,21 +255,13 @@ impl Running<'_> {
             );
             if self.plain { eprintln!("{text}") } else { self.bar.println(text) }
         }
-        let is_quiet = self.news.lock().expect("no panic under this lock").has(&record);
         state.add(record)?;
-        if self.until_quiet.is_some_and(|runs| is_quiet >= runs) {
-            self.halt(Stop::Quiet);
-        }
         let (done, failures) = (state.sweep.runs(), state.sweep.failures().len());
         self.bar.set_position(done as u64);
         self.bar.set_message(format!("{failures} failed"));
         // A line for every twentieth part of the work is enough for a log.
         if self.plain && done.is_multiple_of((self.items.len() / 20).max(10)) {
             eprintln!("{done}/{} runs, {failures} failed", self.items.len());
-        }
-        if failures as u64 >= self.max_fail {
-            drop(state);
-            self.halt(Stop::Failures);
         }
         Ok(())
     }
@@ -285,15 +279,14 @@ impl Running<'_> {
             }
         }
         let state = self.state.into_inner().expect("no panic under this lock");
-        let news = self.news.into_inner().expect("no panic under this lock");
-        let quiet = format!("nothing new was seen in {} runs; the last was {}", news.since, news.last);
+        let quiet = format!("nothing new in {} runs; the last was {}", state.usage.quiet_runs, state.usage.last_new);
         let cut_short = stop.map(|why| {
             match why {
-                Stop::Failures => "as many failures as --max-fail allows",
-                Stop::Time => "the time budget is spent",
+                Stop::Failures => "reached --max-fail",
+                Stop::Time => BUDGET_SPENT,
                 Stop::Quiet => &quiet,
-                Stop::Interrupt => "interrupted; --resume goes on",
-                Stop::Failed => "something went wrong with the sweep itself",
+                Stop::Interrupt => "interrupted; continue with --resume",
+                Stop::Failed => "the sweep itself failed",
             }
             .to_string()
         });
@@ -301,6 +294,11 @@ impl Running<'_> {
         (sweep.selected, sweep.cut_short, sweep.rechecked) = (self.selected, cut_short, state.rechecked);
         sweep
     }
+}
+
+/// Returns a path in a form that a child process cannot take for an option.
+fn argument(path: &Path) -> OsString {
+    if path.as_os_str().as_encoded_bytes().starts_with(b"-") { Path::new(".").join(path).into() } else { path.into() }
 }
 
 /// Where two traces of one plan part.

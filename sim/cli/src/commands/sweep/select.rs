@@ -6,7 +6,8 @@ use sha2::{Digest, Sha256};
 use squall_report::Selected;
 use squall_scenario::{Expect, Plan, Scenario};
 use std::{
-    fs,
+    collections::BTreeSet,
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -21,30 +22,29 @@ pub(super) fn regressions() -> Vec<PathBuf> {
     if dir.is_dir() { vec![dir] } else { vec![] }
 }
 
-/// Every file that these paths name: directories are searched for `.yaml`. Sorted, each once.
+/// Returns the files that `paths` name, without duplicates. Directories are searched for `.yaml` and `.yml` files, in any letter case.
 pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut files = Vec::new();
     for path in paths {
-        if !path.is_dir() {
-            files.push(path.clone());
-            continue;
-        }
-        let mut found = Vec::new();
-        search(path, &mut found)?;
-        found.sort();
-        files.extend(found);
+        if path.is_dir() { search(path, &mut BTreeSet::new(), &mut files)? } else { files.push(path.clone()) }
     }
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())));
     Ok(files)
 }
 
-fn search(dir: &Path, into: &mut Vec<PathBuf>) -> Result<(), Failure> {
-    for entry in fs::read_dir(dir).map_err(Failure::io(dir))? {
-        let path = entry.map_err(Failure::io(dir))?.path();
+/// Searches `dir` in sorted order. `visited` prevents a loop of symbolic links from being followed again.
+fn search(dir: &Path, visited: &mut BTreeSet<PathBuf>, into: &mut Vec<PathBuf>) -> Result<(), Failure> {
+    if !visited.insert(fs::canonicalize(dir).map_err(Failure::io(dir))?) {
+        return Ok(());
+    }
+    let entries = fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>());
+    let mut entries = entries.map_err(Failure::io(dir))?;
+    entries.sort();
+    for path in entries {
         if path.is_dir() {
-            search(&path, into)?;
-        } else if path.extension().is_some_and(|e| e == "yaml" || e == "yml") {
+            search(&path, visited, into)?;
+        } else if path.extension().is_some_and(|e| e.eq_ignore_ascii_case("yaml") || e.eq_ignore_ascii_case("yml")) {
             into.push(path);
         }
     }
@@ -80,7 +80,7 @@ impl Selection {
             let twin = scenarios.iter().find(|(_, other)| other.name == scenario.name && !alike(other));
             if let Some((other, _)) = twin {
                 let text = format!(
-                    "{} and {} are both named `{}`: their runs could not be told apart",
+                    "{} and {} are both named `{}`: change the `name` of one, or sweep them separately",
                     other.display(),
                     path.display(),
                     scenario.name

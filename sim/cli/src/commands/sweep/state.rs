@@ -4,13 +4,17 @@
 //! torn line is a run that was not done. Several processes may run one sweep: each hears what the others have done.
 
 use super::{
+    budget::{Options, Usage},
     item::{Chosen, Item, expected, items},
     legacy,
 };
-use crate::{artifacts::code, failure::Failure};
+use crate::{
+    artifacts::{code, machine},
+    failure::Failure,
+};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_report::{Record, Sweep};
+use squall_report::{Added, Record, Sweep, SweepContext};
 use std::{
     collections::BTreeMap,
     fs,
@@ -27,7 +31,7 @@ pub(crate) struct Asked {
     format: u32,
     /// The code that runs: records of two codes are not mixed.
     pub(crate) source_sha256: String,
-    /// Of a program that is not squall itself, what was checked out where it ran: two machines may build two binaries of one commit.
+    /// For a custom harness, the commit that was checked out where it ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) commit: Option<String>,
     /// The files, and what was in them.
@@ -41,6 +45,24 @@ pub(crate) struct Asked {
     /// Why it ended before its end, if that was wanted: what it did not run is not missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ended: Option<String>,
+    /// The number of runs that were recorded when it ended. Fewer records mean that some were lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ended_after: Option<usize>,
+    /// Absent in the sweeps of release 6ceb66f and earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) options: Option<Options>,
+    /// In the result of a merge, the shards that it contains.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) merged: Vec<MergedShard>,
+}
+
+/// A shard that went into a merge.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct MergedShard {
+    /// `None` for a sweep that was not sharded.
+    pub(crate) shard: Option<(u64, u64)>,
+    /// Why it stopped early on purpose, if it did.
+    pub(crate) ended: Option<String>,
 }
 
 fn hash_of(path: &Path) -> Result<String, Failure> {
@@ -51,7 +73,7 @@ fn hash_of(path: &Path) -> Result<String, Failure> {
 impl Asked {
     pub(super) fn new(files: &[PathBuf], seeds: Range<u64>, shard: Option<(u64, u64)>, bugs: &[String]) -> Result<Asked, Failure> {
         if let Some(strange) = files.iter().find(|path| path.to_str().is_none()) {
-            return Err(Failure::Usage(format!("{}: a name that is not UTF-8", strange.display())));
+            return Err(Failure::Usage(format!("{}: scenario paths must be UTF-8; rename the file", strange.display())));
         }
         let files: Result<Vec<_>, Failure> = files.iter().map(|path| Ok((path.clone(), hash_of(path)?))).collect();
         Ok(Asked {
@@ -64,32 +86,43 @@ impl Asked {
             bugs: bugs.to_vec(),
             scenarios: vec![],
             ended: None,
+            ended_after: None,
+            options: None,
+            merged: vec![],
         })
     }
 
     pub(crate) fn save(&self, dir: &Path) -> Result<(), Failure> {
         let path = dir.join("sweep.json");
         let text = serde_json::to_string_pretty(self).expect("it has a JSON form");
-        let fresh = dir.join(".sweep.json");
+        // Other processes, on this machine or another, may save the same sweep at the same time.
+        let fresh = dir.join(format!(".sweep-{}-{}.json", machine(), std::process::id()));
         fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, &path)).map_err(Failure::io(&path))
     }
 
-    /// The same, of all parts together.
-    pub(crate) fn of_all_parts(&self) -> Asked {
-        Asked { shard: None, ..self.clone() }
+    /// Returns what reports need in order to print commands that reproduce this sweep's runs.
+    pub(crate) fn context(&self) -> SweepContext {
+        let mut context = SweepContext::default();
+        context.bugs.clone_from(&self.bugs);
+        context.first_seed = self.seeds.0;
+        context.timeout = self.options.as_ref().map(Options::timeout);
+        context.memory_limit = self.options.as_ref().map(|options| options.memory_limit);
+        let plan = |one: &Chosen| Some(((one.expected.scenario.clone(), one.plan.clone()?), one.path.display().to_string()));
+        context.plan_files = self.scenarios.iter().filter_map(plan).collect();
+        context
     }
 
     /// Reads it back.
     pub(crate) fn read(dir: &Path) -> Result<Asked, Failure> {
         let path = dir.join("sweep.json");
         if !path.exists() {
-            return Err(Failure::Usage(format!("{} is no directory of a sweep: there is no sweep.json in it", dir.display())));
+            return Err(Failure::Usage(format!("{} is not a sweep directory: it has no sweep.json", dir.display())));
         }
         let text = fs::read_to_string(&path).map_err(Failure::io(&path))?;
         let bad = |e: serde_json::Error| Failure::Usage(format!("{}: {e}", path.display()));
         let value: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
         if value["format"].as_u64().is_some_and(|format| format > u64::from(FORMAT)) {
-            return Err(Failure::Usage(format!("{} is of a newer squall: use that one", path.display())));
+            return Err(Failure::Usage(format!("{} has a newer format: use a newer version of Squall", path.display())));
         }
         serde_json::from_value(value).map_err(bad)
     }
@@ -98,12 +131,12 @@ impl Asked {
     pub(super) fn load(dir: &Path) -> Result<Asked, Failure> {
         let asked = Asked::read(dir)?;
         if asked.source_sha256 != code().source {
-            let text = format!("{} was begun by other code: its records and new ones cannot be mixed. Begin a new sweep", dir.display());
+            let text = format!("{} was started by a different build, so it cannot be resumed: start a new sweep", dir.display());
             return Err(Failure::Usage(text));
         }
         for (file, hash) in &asked.files {
             if hash_of(file)? != *hash {
-                let text = format!("{} has changed since the sweep began: begin a new one", file.display());
+                let text = format!("{} has changed since the sweep began: start a new sweep", file.display());
                 return Err(Failure::Usage(text));
             }
         }
@@ -119,6 +152,9 @@ pub(super) struct State {
     others: BTreeMap<PathBuf, u64>,
     pub(super) sweep: Sweep,
     pub(super) rechecked: u64,
+    pub(super) usage: Usage,
+    /// The number of this process's file of records, from 1.
+    pub(super) number: u32,
 }
 
 /// The files of records in a directory, in order.
@@ -139,7 +175,7 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
 pub(crate) fn record(line: &[u8], path: &Path) -> Result<Option<Record>, Failure> {
     match Record::to_count(line) {
         Ok(record) if record.format > squall_report::RECORD_FORMAT => {
-            Err(Failure::Usage(format!("{} is of a newer squall: use that one", path.display())))
+            Err(Failure::Usage(format!("{} has a newer format: use a newer version of Squall", path.display())))
         }
         Ok(record) => Ok(Some(record)),
         Err(_) => Ok(None),
@@ -163,9 +199,9 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
         }
     }
     // Inferred scenarios do not show how the runs were dealt to shards, so every scenario with a record is selected.
-    let mut selected = expected(&items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard.filter(|_| !is_legacy)));
+    let mut selected = expected(items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard.filter(|_| !is_legacy)));
     selected.retain(|one| !is_legacy || sweep.runs_of(&one.scenario) > 0);
-    sweep.selected = selected;
+    (sweep.selected, sweep.context) = (selected, asked.context());
     Ok((asked, sweep))
 }
 
@@ -175,20 +211,24 @@ impl State {
         let name = |n: u32| if n == 1 { "records.jsonl".to_string() } else { format!("records-{n}.jsonl") };
         let mut created = (1..).map(|n| {
             let path = dir.join(name(n));
-            (fs::OpenOptions::new().create_new(true).append(true).open(&path), path)
+            (fs::OpenOptions::new().create_new(true).append(true).open(&path), path, n)
         });
         let taken = |e: &std::io::Error| e.kind() == std::io::ErrorKind::AlreadyExists;
-        let (file, path) = created.find(|(file, _)| !file.as_ref().is_err_and(taken)).expect("there is always one more number");
+        let (file, path, number) = created.find(|(file, ..)| !file.as_ref().is_err_and(taken)).expect("there is always one more number");
         let file = file.map_err(Failure::io(&path))?;
-        let mut state = State { file, path, others: BTreeMap::new(), sweep: Sweep::default(), rechecked: 0 };
+        let mut state =
+            State { file, path, others: BTreeMap::new(), sweep: Sweep::default(), rechecked: 0, usage: Usage::default(), number };
         state.hear()?;
         Ok(state)
     }
 
     /// Reads what others have written since.
     pub(super) fn hear(&mut self) -> Result<(), Failure> {
-        let dir = self.path.parent().unwrap_or(Path::new("."));
-        for path in record_files(dir)?.into_iter().filter(|path| *path != self.path) {
+        let mut paths = record_files(self.path.parent().unwrap_or(Path::new(".")))?;
+        paths.retain(|path| *path != self.path);
+        // Oldest first: records.jsonl, records-2.jsonl, and so on.
+        paths.sort_by_key(|path| path.as_os_str().len());
+        for path in paths {
             let known = self.others.entry(path.clone()).or_default();
             let mut file = fs::File::open(&path).map_err(Failure::io(&path))?;
             if file.metadata().map_err(Failure::io(&path))?.len() == *known {
@@ -201,17 +241,21 @@ impl State {
             *known += whole as u64;
             for line in more[..whole].split(|b| *b == b'\n').filter(|line| !line.is_empty()) {
                 match record(line, &path)? {
-                    Some(record) => _ = self.sweep.add(record),
-                    None => eprintln!("warning: {}: a line is no record, its run is made again", path.display()),
+                    Some(record) => self.count(record),
+                    None => eprintln!("warning: {}: skipped a damaged record; its seed will run again", path.display()),
                 }
             }
         }
         Ok(())
     }
 
-    /// Whether others have written something before.
-    pub(super) fn is_joined(&self) -> bool {
-        !self.others.is_empty()
+    fn count(&mut self, record: Record) {
+        if !self.sweep.has(&record.scenario, &record.seed) {
+            self.usage.add(&record);
+        }
+        let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
+        let is_new = self.sweep.add(record) == Added::New;
+        self.rechecked += u64::from(is_new && is_rechecked);
     }
 
     pub(super) fn has(&self, item: &Item<'_>) -> bool {
@@ -226,7 +270,7 @@ impl State {
             let _ = self.file.write_all(b"\n");
             return Err(Failure::io(&self.path)(e));
         }
-        self.sweep.add(record);
+        self.count(record);
         Ok(())
     }
 }
