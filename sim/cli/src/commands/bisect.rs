@@ -1,4 +1,4 @@
-//! `squall bisect`: the commit with which a plan began to fail. git chooses what to try, in a worktree of its own.
+//! `squall bisect`: finds the first commit at which a plan fails. It runs `git bisect` in a temporary worktree.
 
 use crate::{
     Exit, Systems,
@@ -16,12 +16,12 @@ use tempfile::TempDir;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A report directory (its plan.min.yaml, or else its plan.yaml), a plan, or what `export` wrote
+    /// A saved run (its plan.min.yaml, or else its plan.yaml), a plan, or an exported zip
     plan: PathBuf,
-    /// A commit at which it does not fail
+    /// A commit at which the plan passes
     #[arg(long, value_name = "REV")]
     good: String,
-    /// A commit at which it does
+    /// A commit at which the plan fails
     #[arg(long, value_name = "REV", default_value = "HEAD")]
     bad: String,
     /// The command that builds the program at each commit [default: a release build of the project here]
@@ -32,15 +32,23 @@ pub(crate) struct Args {
     binary: Option<PathBuf>,
 }
 
-/// What git runs at each commit: 0 is good, 1 is bad, 125 says nothing (it does not build, or does not know what the plan asks for).
-const STEP: &str = r#"eval "$BUILD" || exit 125
-"$BINARY" replay "$PLAN"
+/// Builds the program and replays the plan. It exits with the replay's code, or with 125 if the build fails.
+const REPLAY: &str = r#"(eval "$BUILD") || exit 125; "$BINARY" replay "$PLAN""#;
+
+/// The exit codes of `replay` that count as a failure: a violation, nondeterminism and a crash of the harness.
+const FAILURES: [i32; 3] = [1, 5, 70];
+
+/// The script for `git bisect run`. A commit is bad only if it fails with the same exit code as the bad end; other results are skipped.
+const STEP: &str = r#"sh -c "$REPLAY"
 case $? in
-0) exit 0 ;;
-1 | 5 | 70) exit 1 ;;
-130) exit 255 ;;
-*) exit 125 ;;
+0) result=0 ;;
+"$FAILURE") result=1 ;;
+130) result=255 ;;
+*) result=125 ;;
 esac
+# A build that changed a tracked file would block the next checkout.
+git reset --quiet --hard
+exit $result
 "#;
 
 /// A worktree that goes with its directory.
@@ -89,36 +97,62 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     if args.build.is_none() {
         project::require_sources("bisect")?;
     }
-    let known = |commit: &str| {
-        git(Path::new("."), &["rev-parse", "--verify", "--quiet", &format!("{commit}^{{commit}}")])
-            .map_err(|_| Failure::Usage(format!("git knows no commit `{commit}` here")))
+    // In the worktree, HEAD is a different commit. Resolve each name once, here.
+    let resolve = |name: &str| {
+        git(Path::new("."), &["rev-parse", "--verify", "--quiet", "--end-of-options", &format!("{name}^{{commit}}")])
+            .map_err(|_| Failure::Usage(format!("`{name}` is not a commit of this repository")))
     };
-    if known(&args.good)? == known(&args.bad)? {
-        return Err(Failure::Usage(format!("{} and {} are one commit: there is nothing between them", args.good, args.bad)));
+    let (good, bad) = (resolve(&args.good)?, resolve(&args.bad)?);
+    if good == bad {
+        return Err(Failure::Usage(format!("--good {} and --bad {} are the same commit", args.good, args.bad)));
     }
-    let tree = Tree::at(&args.bad)?;
+    if git(Path::new("."), &["merge-base", "--is-ancestor", &bad, &good]).is_ok() {
+        return Err(Failure::Usage(format!("--bad {} is an ancestor of --good {}: swap them", args.bad, args.good)));
+    }
+    let tree = Tree::at(&bad)?;
     let plan = tree.dir.path().join("plan.yaml");
     fs::copy(&path, &plan).map_err(Failure::io(&path))?;
     let project = Project::here();
     let binary = args.binary.clone().unwrap_or_else(|| project.binary());
     let binary = if binary.components().count() == 1 { Path::new(".").join(binary) } else { binary };
     let dir = tree.path();
-    git(&dir, &["bisect", "start", &args.bad, &args.good])?;
-    let status = Command::new("git")
-        .args(["bisect", "run", "sh", "-c", STEP])
-        .current_dir(&dir)
-        .env("BUILD", args.build.as_deref().unwrap_or(project.build))
-        .env("BINARY", &binary)
-        .env("PLAN", &plan)
-        // What the runs say is no result of this.
-        .stdout(Stdio::from(std::io::stderr()))
-        .status()
-        .map_err(Failure::io(Path::new("git")))?;
-    if interrupted.load(std::sync::atomic::Ordering::Relaxed) {
+    let execute = |command: &mut Command| {
+        command.current_dir(&dir).env("BUILD", args.build.as_deref().unwrap_or(project.build)).env("BINARY", &binary).env("PLAN", &plan);
+        // Standard output is reserved for the result.
+        command.env("REPLAY", REPLAY).stdout(Stdio::from(std::io::stderr())).status().map_err(Failure::io(Path::new("sh")))
+    };
+    let is_interrupted = || interrupted.load(std::sync::atomic::Ordering::Relaxed);
+    // git trusts both ends, and would blame an innocent commit if either were wrong.
+    let mut failure = 0;
+    for (flag, name, commit) in [("--bad", &args.bad, &bad), ("--good", &args.good, &good)] {
+        git(&dir, &["checkout", "--quiet", "--force", "--detach", commit])?;
+        let code = execute(Command::new("sh").args(["-c", REPLAY]))?.code().unwrap_or(-1);
+        if is_interrupted() {
+            return Ok(Exit::Interrupted);
+        }
+        let problem = match (commit == &bad, code) {
+            (true, code) if FAILURES.contains(&code) => {
+                failure = code;
+                continue;
+            }
+            (false, 0) => continue,
+            (true, 0) => "the plan passes there. Choose a commit at which it fails".to_string(),
+            (false, code) if FAILURES.contains(&code) => "the plan already fails there. Choose an earlier commit".to_string(),
+            (_, 125) => "the build failed. Choose another commit, or fix --build".to_string(),
+            (_, 126 | 127) => format!("cannot run {} after the build. Check --binary", binary.display()),
+            (_, code) => format!("the replay gave no verdict (exit code {code}). Choose another commit"),
+        };
+        return Err(Failure::Usage(format!("{flag} {name}: {problem}")));
+    }
+    git(&dir, &["checkout", "--quiet", "--force", "--detach", &bad])?;
+    git(&dir, &["bisect", "start", &bad, &good])?;
+    let status = execute(Command::new("git").args(["bisect", "run", "sh", "-c", STEP]).env("FAILURE", failure.to_string()))?;
+    if is_interrupted() {
         return Ok(Exit::Interrupted);
     }
     if status.success() {
-        println!("it fails since {}", git(&dir, &["log", "-1", "--format=%H %s", "refs/bisect/bad"])?);
+        let commit = git(&dir, &["log", "-1", "--format=%H %s", "refs/bisect/bad"])?;
+        println!("first failing commit: {}", commit.replace(char::is_control, " "));
         Ok(Exit::Ok)
     } else {
         println!("no single commit was found:\n{}", git(&dir, &["bisect", "log"])?);
