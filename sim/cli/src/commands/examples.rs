@@ -35,6 +35,6 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     println!("{}: {written} files written, {unchanged} up to date, {edited} edited and left unchanged", args.dir.display());
     let first = args.dir.join("tutorial/01-no-faults.yaml");
-    println!("next: {} run {}", squall_report::program(), squall_build::shell_quote(&first.display().to_string()));
+    println!("next: {}", squall_report::CommandLine::new("run").path(&first));
     Ok(Exit::Ok)
 }

@@ -21,6 +21,6 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     named.reverse();
     let out = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.zip", named.join("-"))));
     let files = pack(&args.dir, &out)?;
-    println!("{files} files; on another machine:\n{} replay {}", squall_report::program(), out.display());
+    println!("{files} files; on another machine:\n{}", squall_report::CommandLine::replay(&out));
     Ok(Exit::Ok)
 }
