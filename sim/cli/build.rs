@@ -67,6 +67,7 @@ fn record_sources(package: &Path, origin: &Origin) -> io::Result<()> {
     println!("cargo::rerun-if-changed={}", lock.display());
     println!("cargo::rustc-env=SQUALL_SOURCE={}", hex(sha.finalize()));
     println!("cargo::rustc-env=SQUALL_LOCK={}", hex(Sha256::hash(&fs::read(lock).unwrap_or_default())));
+    println!("cargo::rustc-env=SQUALL_ORIGIN_URL={}", origin.url.as_deref().unwrap_or_default());
     println!("cargo::rustc-env=SQUALL_COMMIT={}", origin.commit.as_deref().unwrap_or("unknown"));
     Ok(())
 }

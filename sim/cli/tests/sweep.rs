@@ -66,7 +66,7 @@ fn failures_are_grouped_kept_and_counted_and_the_exit_code_says_so() {
     let out =
         squall(dir.path(), &["sweep", "hopeful.yaml", "--count", "6", "--max-fail", "2", "--jobs", "1", "--github", "--junit", "j.xml"]);
     let shown = ends(&out, 1);
-    assert!(shown.contains("cut short: as many failures as --max-fail allows"), "{shown}");
+    assert!(shown.contains("cut short: reached --max-fail"), "{shown}");
     let replay = shown.lines().find(|l| l.trim().starts_with("squall replay ")).unwrap_or_else(|| panic!("{shown}"));
     let kept = replay.trim().strip_prefix("squall replay ").unwrap();
     assert!(shown.contains("::error file=hopeful.yaml,line=1,title=") && text(&out.stderr).contains("hopeful seed "), "{shown}");
@@ -194,6 +194,7 @@ fn two_runs_of_one_plan_that_differ_are_shown_where_they_part() {
     assert!(why.contains("they part at entry") && why.matches("\"hash\":").count() == 2, "{why}");
     let twice = dir.path().join("reports/latest/coins/0-twice");
     assert_ne!(fs::read(twice.join("a.jsonl")).unwrap(), fs::read(twice.join("b.jsonl")).unwrap());
+    assert!(fs::read_to_string(twice.join("plan.yaml")).unwrap().contains("world_seed"));
 }
 
 /// Waits until the sweep in `dir` has begun and has recorded `count` runs, or until `child` has exited.
@@ -382,13 +383,13 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     fs::create_dir(dir.path().join("empty")).unwrap();
     let cases: [(&[&str], i32, &str); 9] = [
         (&["sweep", "empty"], 3, "nothing is selected"),
-        (&["sweep", "quick.yaml", "--seeds", "0..4", "--shard", "auto"], 2, "no scheduler says which task this is"),
+        (&["sweep", "quick.yaml", "--seeds", "0..4", "--shard", "auto"], 2, "cannot detect the shard"),
         (&["sweep", "quick.yaml", "twin.yaml"], 2, "are both named `quick`"),
-        (&["sweep", "quick.yaml", "--shard", "3/2"], 2, "`3/2` is not a part such as 1/4"),
-        (&["sweep", "quick.yaml", "--recheck", "5"], 2, "`5` is not a share such as 5%"),
-        (&["sweep", "quick.yaml", "--memory-limit", "1GB"], 2, "not an amount of memory"),
-        (&["sweep", "quick.yaml", "--timeout", "5"], 2, "`5` is not a duration"),
-        (&["sweep", "quick.yaml", "--resume"], 2, "give no scenarios"),
+        (&["sweep", "quick.yaml", "--shard", "3/2"], 2, "`3/2` is not a shard such as 1/4"),
+        (&["sweep", "quick.yaml", "--recheck", "5"], 2, "`5` is not a whole percentage"),
+        (&["sweep", "quick.yaml", "--memory-limit", "1MiB"], 2, "at least 16MiB"),
+        (&["sweep", "quick.yaml", "--timeout", "soon"], 2, "soon"),
+        (&["sweep", "quick.yaml", "--resume"], 2, "remove those arguments"),
         (&["sweep", "nowhere.yaml"], 2, "nowhere.yaml: No such file"),
     ];
     for (args, code, expect) in cases {
@@ -397,7 +398,7 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
         assert!(text(&out.stderr).contains(expect), "{args:?}: {}", text(&out.stderr));
     }
     let idle = ends(&squall(dir.path(), &["sweep", "quick.yaml", "--count", "1", "--shard", "2/2"]), 0);
-    assert!(idle.contains("part 2 of 2 has nothing to do"), "others have it all: {idle}");
+    assert!(idle.contains("shard 2 of 2 has nothing to do"), "others have it all: {idle}");
     write(dir.path(), "quiet.yaml", &quick("quiet", "sometimes: [outcome-unknown]\n"));
     let shown = ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--strict"]), 4);
     assert!(shown.contains("quiet: `outcome-unknown` never happened, although the scenario says sometimes"), "{shown}");
@@ -470,52 +471,154 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
     let whole_text = fs::read_to_string(&torn).unwrap();
     fs::write(&torn, &whole_text[..whole_text.len() - 40]).unwrap();
     let said = ends(&squall(dir.path(), &["merge", "parts/1", "parts/2"]), 1);
-    assert!(said.contains("runs are missing: ") && said.contains("nothing came from part 3/3"), "{said}");
+    assert!(said.contains("runs are missing: ") && said.contains("no results from shard 3/3"), "{said}");
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));
     json(&sweep(&["--reports", "other"]), 1);
     let out = merge(&["parts", "other"]);
     ends(&out, 2);
-    assert!(text(&out.stderr).contains("ran other scenarios: they are no parts of one sweep"), "{}", text(&out.stderr));
+    assert!(text(&out.stderr).contains("are not shards of one sweep: they ran different scenarios"), "{}", text(&out.stderr));
+}
+
+/// Runs `squall` with space-separated arguments.
+fn words(dir: &Path, args: &str) -> std::process::Output {
+    squall(dir, &args.split(' ').collect::<Vec<_>>())
+}
+
+fn json(dir: &Path, args: &str, code: i32) -> serde_json::Value {
+    serde_json::from_str(&ends(&words(dir, &format!("{args} --json")), code)).unwrap()
+}
+
+fn junit_is_red(dir: &Path) -> bool {
+    let junit = fs::read_to_string(dir.join("junit.xml")).unwrap();
+    junit.contains("<failure") || junit.contains("<error")
 }
 
 #[test]
-fn a_scheduler_gets_files_that_run_and_nothing_is_overwritten() {
-    let dir = tempfile::tempdir().unwrap();
-    write(dir.path(), "quick.yaml", &quick("quick", ""));
-    let init = |engine: &str, more: &[&str]| {
-        let binary = binary().to_str().unwrap();
-        squall(dir.path(), &[&["night", "init", "--engine", engine, "--mode", "pr", "--binary", binary, "quick.yaml"], more].concat())
+fn canaries_run_before_a_budget_can_stop_the_sweep() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    write(dir, "quick.yaml", &quick("quick", ""));
+    write(dir, "z.yaml", &broken_store("canary", "expect: { violation: tickets, within_seeds: 20 }\n"));
+    let sweep = "sweep quick.yaml z.yaml --count 100000 --jobs 1 --recheck 0% --junit junit.xml";
+    // The first run starts whatever the budget is.
+    let swept = json(dir, &format!("{sweep} --time-budget 1ms"), 0);
+    assert_eq!((&swept["scenarios"][0]["scenario"], &swept["runs"]), (&"canary".into(), &1.into()));
+    assert!(!junit_is_red(dir));
+    // `quick` never ran, which a strict sweep does not accept.
+    json(dir, &format!("{sweep} --time-budget 1ms --strict"), 4);
+    assert!(junit_is_red(dir));
+    json(dir, "merge reports/latest --strict", 4);
+
+    // The runs of a canary do not count as quiet.
+    write(dir, "z.yaml", &quick("canary", "expect: { violation: tickets, within_seeds: 3 }\n"));
+    let swept = json(dir, &format!("{sweep} --until-quiet 1"), 1);
+    assert!(swept["mute_canaries"][0] == "canary" && swept["cut_short"].as_str().unwrap().starts_with("nothing new in 1 runs"), "{swept}");
+}
+
+#[test]
+fn an_error_replaces_an_earlier_green_junit_report() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    write(dir, "invalid.yaml", "format: 1\n");
+    fs::create_dir(dir.join("empty")).unwrap();
+    for (args, code) in [("sweep invalid.yaml", 65), ("sweep nowhere.yaml", 2), ("sweep empty", 3), ("merge empty", 2)] {
+        write(dir, "junit.xml", "<testsuites/>");
+        ends(&words(dir, &format!("{args} --junit junit.xml")), code);
+        assert!(junit_is_red(dir), "{args}");
+    }
+}
+
+#[test]
+fn resuming_keeps_the_budget_and_the_options() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    write(dir, "quick.yaml", &quick("quick", ""));
+    assert_eq!(json(dir, "sweep quick.yaml --count 3 --jobs 1 --time-budget 1ms --recheck 0%", 0)["runs"], 1);
+    // A killed sweep has not recorded why it ended. Its records still show how much of the budget it used.
+    let state = dir.join("reports/latest/sweep.json");
+    let mut stored: serde_json::Value = serde_json::from_str(&fs::read_to_string(&state).unwrap()).unwrap();
+    stored.as_object_mut().unwrap().remove("ended").unwrap();
+    fs::write(&state, stored.to_string()).unwrap();
+    // These also save the state at the same time.
+    for resumed in in_parallel(0..6, |_| json(dir, "sweep --resume", 0)) {
+        assert_eq!((&resumed["runs"], &resumed["cut_short"]), (&1.into(), &"the time budget is spent".into()));
+    }
+    let extended = json(dir, "sweep --resume --time-budget 1h", 0);
+    assert_eq!((&extended["runs"], &extended["rechecked"], extended["cut_short"].is_null()), (&3.into(), &0.into(), true));
+}
+
+#[test]
+fn a_lost_shard_stays_lost_however_often_it_is_merged() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    write(dir, "quick.yaml", &quick("quick", ""));
+    let shard = |i: u32| {
+        json(dir, &format!("sweep quick.yaml --count 9 --jobs 1 --recheck 0% --time-budget 1ms --shard {i}/2 --reports parts/{i}"), 0)
     };
-    for (engine, file) in [
-        ("slurm", "squall-pr.sbatch"),
-        ("kubernetes", "squall-pr.yaml"),
-        ("gitlab", "squall-pr.gitlab-ci.yml"),
-        ("github", ".github/workflows/squall-pr.yml"),
-    ] {
-        let said = ends(&init(engine, &["--out", engine]), 0);
-        let written = fs::read_to_string(dir.path().join(engine).join(file)).unwrap();
-        assert!(said.contains(file) && written.contains("quick.yaml"), "{written}");
-        let left = written.split('@').find(|name| !name.is_empty() && name.chars().all(|c| c.is_ascii_uppercase()));
-        assert_eq!(left, None, "a value is missing in {file}");
+    shard(1);
+    for input in ["parts", "parts", "parts/merged/latest"] {
+        let merged = json(dir, &format!("merge {input} --reports parts/merged --junit junit.xml"), 4);
+        assert!(merged["cut_short"].as_str().unwrap().contains("no results from shard 2/2") && junit_is_red(dir), "{merged}");
     }
-    ends(&init("cron", &["--out", "cron"]), 0);
-    assert!(text(&init("cron", &["--out", "cron"]).stderr).contains("is there already"));
-    for (wrong, said) in [
-        (&["a; rm -rf b"][..], "scripts would have to quote"),
-        (&["quick.yaml", "--tasks", "3"], "cron runs on one machine"),
-        (&["nowhere"], "nowhere is not here"),
-        (&["quick.yaml", "--out", "/elsewhere"], "go below this directory"),
-    ] {
-        let out = squall(dir.path(), &[&["night", "init", "--engine", "cron"], wrong].concat());
-        ends(&out, 2);
-        assert!(text(&out.stderr).contains(said), "{}", text(&out.stderr));
+    shard(2);
+    json(dir, "merge parts --reports whole", 0);
+    json(dir, "merge whole", 0);
+    // Stopping on the budget does not excuse records that were lost afterwards.
+    write(dir, "parts/2/latest/records.jsonl", "");
+    json(dir, "merge parts/1 parts/2", 4);
+}
+
+#[test]
+fn different_builds_of_one_commit_are_not_merged() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    write(dir, "quick.yaml", &quick("quick", ""));
+    for i in 1..=2 {
+        json(dir, &format!("sweep quick.yaml --count 2 --recheck 0% --shard {i}/2 --reports parts/{i}"), 0);
     }
-    // The script runs where it was written, from wherever it is called.
-    let script = dir.path().join("cron/squall-pr.sh");
-    let fewer = fs::read_to_string(&script).unwrap().replace("--count 100000 --time-budget 10m", "--count 100000 --until-quiet 9 --jobs 1");
-    fs::write(&script, fewer).unwrap();
-    let out = Command::new(&script).output().unwrap();
-    assert!(ends(&out, 0).contains("cut short: nothing new was seen in 9 runs; the last was "), "{}", text(&out.stdout));
+    // A custom harness records the commit that is checked out, and the hash of its binary.
+    let set = |i: u32, commit: &str, build: &str| {
+        let path = dir.join(format!("parts/{i}/latest/sweep.json"));
+        let mut stored: serde_json::Value = serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
+        (stored["commit"], stored["source_sha256"]) = (commit.into(), build.into());
+        fs::write(path, stored.to_string()).unwrap();
+    };
+    set(1, "c1", "clean");
+    set(2, "c1", "edited");
+    let rejected = words(dir, "merge parts");
+    ends(&rejected, 2);
+    assert!(text(&rejected.stderr).contains("different builds of one commit"), "{}", text(&rejected.stderr));
+    json(dir, "merge parts --trust-commit", 0);
+    set(2, "c2", "edited");
+    ends(&words(dir, "merge parts --trust-commit"), 2);
+}
+
+#[test]
+fn directories_are_searched_for_every_spelling_of_the_extension() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    for (file, name) in [("a.yml", "a"), ("B.YAML", "b"), ("c.Yml", "c"), ("d.txt", "d")] {
+        write(dir, file, &quick(name, ""));
+    }
+    std::os::unix::fs::symlink(".", dir.join("loop")).unwrap();
+    assert_eq!(ends(&words(dir, "sweep . --count 5 --dry-run"), 0), "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\n");
+    assert!(ends(&words(dir, "lint ."), 0).contains("3 files"));
+    assert!(!dir.join("reports").exists());
+}
+
+#[test]
+fn bites_keeps_scenarios_that_share_a_file_name() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    let classic = fs::read_to_string(scenario("classics/a-leader-that-never-left.yaml")).unwrap();
+    for name in ["one", "two"] {
+        fs::create_dir(dir.join(name)).unwrap();
+        let renamed: Vec<String> =
+            classic.lines().map(|line| if line.starts_with("name:") { format!("name: {name}") } else { line.into() }).collect();
+        write(dir, &format!("{name}/same.yaml"), &renamed.join("\n"));
+    }
+    let listed = ends(&words(dir, "sweep one two --bites --dry-run"), 0);
+    assert_eq!(listed.lines().map(|line| &line[..3]).collect::<Vec<_>>(), ["one", "two"], "{listed}");
 }
 
 #[test]
@@ -528,7 +631,7 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
         ends(&squall(dir.path(), &["night", "add", "--commit", commit, "--issues", "issues"]), expect)
     };
     let good = quick("store", "");
-    assert!(night(&good, "one", 0).contains("nothing was ever found"));
+    assert!(night(&good, "one", 0).contains("no findings so far"));
     let said = night(&bad, "two", 1);
     assert!(said.contains("new") && said.contains("issues/store-tickets-"), "{said}");
     let issue = fs::read_to_string(dir.path().join(said.lines().last().unwrap())).unwrap();
@@ -537,13 +640,16 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
         "{issue}"
     );
     assert!(night(&bad, "three", 1).contains("ongoing"));
+    // A crash while appending leaves a torn line, which later nights must survive.
+    let history = fs::read_to_string(dir.path().join("nights.jsonl")).unwrap();
+    write(dir.path(), "nights.jsonl", &format!("{history}{}", &history[..40]));
     // Every run failed: none of four is proof.
     assert!(night(&good, "four", 0).contains("resolved"));
     assert!(night(&bad, "five", 1).contains("regressed"));
     // What somebody knows of is no news, and the same night counts once.
     let finding = said.lines().find(|line| line.contains("tickets/")).unwrap().split_whitespace().next().unwrap();
     let know = ["night", "know", finding, "--link", "https://example.org/7", "--until"];
-    assert!(text(&squall(dir.path(), &[&know[..], &["soon"]].concat()).stderr).contains("is not a day such as"));
+    assert!(text(&squall(dir.path(), &[&know[..], &["soon"]].concat()).stderr).contains("is not a date such as"));
     ends(&squall(dir.path(), &[&know[..], &["2999-01-01"]].concat()), 0);
     let again = squall(dir.path(), &["night", "add", "--commit", "five"]);
     assert!(ends(&again, 0).contains("https://example.org/7") && text(&again.stderr).contains("already"));
@@ -581,8 +687,22 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
         squall(dir.path(), &range)
     };
     assert!(ends(&find("HEAD~6"), 0).contains(" 4: bad"), "{}", text(&find("HEAD~6").stderr));
-    assert!(text(&find("nowhere").stderr).contains("git knows no commit `nowhere`"));
-    assert!(text(&find("HEAD").stderr).contains("are one commit"));
+    assert!(text(&find("nowhere").stderr).contains("`nowhere` is not a commit"));
+    assert!(text(&find("HEAD").stderr).contains("are the same commit"));
+    let between = |good: &str, bad: &str| {
+        squall(dir.path(), &["bisect", "plan.yaml", "--good", good, "--bad", bad, "--build", "sh build", "--binary", "program"])
+    };
+    // Both revisions are relative to the user's HEAD, not to that of the worktree.
+    assert!(ends(&between("HEAD~3", "HEAD~2"), 0).contains(" 4: bad"));
+    for (good, bad, expected) in [
+        ("HEAD~6", "HEAD~3", "--bad HEAD~3: the plan passes there"),
+        ("HEAD~2", "HEAD", "--good HEAD~2: the plan already fails there"),
+        ("HEAD~6", "HEAD~4", "--bad HEAD~4: the build failed"),
+        ("HEAD", "HEAD~1", "swap them"),
+    ] {
+        let output = between(good, bad);
+        assert!(ends(&output, 2).is_empty() && text(&output.stderr).contains(expected), "{}", text(&output.stderr));
+    }
     assert_eq!(git(&["worktree", "list"]).lines().count(), 1, "nothing is left");
 }
 

@@ -1,8 +1,11 @@
-//! `squall night`: sweeps that go on night after night: who runs them, and what they found so far.
+//! `squall night`: generates scheduled jobs, and tracks what their sweeps find over time.
 
 mod drafts;
 mod history;
 mod init;
+mod kubernetes;
+mod setup;
+mod template;
 
 use crate::{Exit, failure::Failure};
 
@@ -14,13 +17,14 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum What {
-    /// Write the files for a scheduler
+    /// Generate a scheduled job for cron, GitHub, GitLab, Kubernetes or Slurm
     Init(init::Args),
-    /// Take a sweep into the history of nights, and say what is new, ongoing, resolved or back
+    /// Add a sweep to the history, and report which findings are new, ongoing, resolved or regressed
     Add(history::Add),
-    /// Say where a finding is dealt with: until a day it is no news
+    /// Acknowledge a finding until a date, with a link to its issue
+    #[command(visible_alias = "acknowledge")]
     Know(history::Know),
-    /// Write a page of all nights
+    /// Render the history as an HTML page
     Page(history::Page),
 }
 

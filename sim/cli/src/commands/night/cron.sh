@@ -1,12 +1,28 @@
 #!/usr/bin/env bash
-# A sweep on one machine. For each night, in a crontab:  @MINUTE@ 1 * * * /path/to/@OUT@squall-@MODE@.sh
-# Its exit code is the verdict, reports/latest/report.html its page, and nights.html that of all nights.
+# Sweeps new seeds on this machine, with the files that are checked out here. The exit code is the result.
+# It writes reports/latest/report.html and reports/junit.xml.
+%if SCHEDULED
+# The history is in nights.jsonl and nights.html, and drafts for new findings are in issues/.
+%end
 set -euo pipefail
 cd "$(dirname "$0")@UP@"
-@BUILD@
-night="$(date -u +%Y-%m-%d)-$(git rev-parse --short HEAD 2>/dev/null || echo no-commit)"
-verdict=0
-@BINARY@ sweep @SCENARIOS@ --seeds-from "$night" @ARGUMENTS@ --shrink --strict --junit reports/junit.xml || verdict=$?
-@NIGHT@@BINARY@ night add reports/latest --issues issues || true
-@NIGHT@@BINARY@ night page
-exit "$verdict"
+mkdir -p reports
+exec 9>reports/.squall-@MODE@.lock
+flock --nonblock 9 || { echo "error: the previous sweep is still running" >&2; exit 2; }
+rm -f reports/junit.xml
+@TOOLCHAIN@
+%if BUILD
+# A compiler cache that outlives the build must not hold the lock.
+@BUILD@ 9>&-
+%end
+@SET_PATH@
+
+status=0
+@PROGRAM@ sweep @SELECTION@ \
+  --seeds-from "$(date -u +%FT%T)-$$" --strict --junit reports/junit.xml || status=$?
+%if SCHEDULED
+if ! { @PROGRAM@ night add reports/latest --issues issues --exit-zero && @PROGRAM@ night page; }; then
+  [ "$status" != 0 ] || status=2
+fi
+%end
+exit "$status"

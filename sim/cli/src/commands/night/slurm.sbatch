@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# One part of a sweep: squall-@MODE@-slurm.sh starts as many as there are.
+# Runs one shard of a sweep. It is submitted by squall-@MODE@-slurm.sh.
 #SBATCH --job-name=squall-@MODE@
 #SBATCH --ntasks=1
 #SBATCH --cpus-per-task=1
@@ -7,9 +7,11 @@
 #SBATCH --requeue
 #SBATCH --open-mode=append
 set -euo pipefail
-night=$1 part=$2/$SLURM_ARRAY_TASK_ID
-# `exec`, so that the program itself is told when it is to end. After a node has died, its task goes on where it was.
+@SET_PATH@
+run=$1 part=$2/parts/$SLURM_ARRAY_TASK_ID
+# A requeued task resumes with the rest of its budget. With `exec`, the program receives Slurm's signals.
 if [ -e "$part/latest/sweep.json" ]; then
-  exec @BINARY@ sweep --resume "$part/latest" --shrink --jobs 1
+  exec @PROGRAM@ sweep --resume "$part/latest" --jobs 1
 fi
-exec @BINARY@ sweep @SCENARIOS@ --shard auto --seeds-from "$night" @ARGUMENTS@ --shrink --jobs 1 --reports "$part"
+exec @PROGRAM@ sweep @SELECTION@ \
+  --seeds-from "$run" --shard "$SLURM_ARRAY_TASK_ID/@TASKS@" --jobs 1 --reports "$part"

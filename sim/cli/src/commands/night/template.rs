@@ -1,0 +1,61 @@
+//! Renders the job templates.
+//!
+//! `@NAME@` is replaced by a value. The lines between `%if NAME` and `%end` are kept only if that value is not empty; `%else` is supported.
+
+/// The values of a template's placeholders.
+pub(super) type Values = Vec<(&'static str, String)>;
+
+/// Renders `template`. Each further line of a value gets the placeholder's indentation, and a line with only an empty value is dropped.
+///
+/// # Panics
+/// Panics if the template names an unknown value.
+pub(super) fn render(template: &str, values: &Values) -> String {
+    let value = |name: &str| &values.iter().find(|(known, _)| *known == name).unwrap_or_else(|| panic!("no value for {name}")).1;
+    let (mut out, mut conditions) = (String::new(), Vec::new());
+    for line in template.lines() {
+        if let Some(name) = line.strip_prefix("%if ") {
+            conditions.push(!value(name).is_empty());
+        } else if line == "%else" {
+            let condition = conditions.last_mut().expect("%else follows %if");
+            *condition = !*condition;
+        } else if line == "%end" {
+            conditions.pop();
+        } else if conditions.iter().all(|holds| *holds) {
+            let newline = format!("\n{}", &line[..line.len() - line.trim_start().len()]);
+            let (mut filled, mut rest) = (String::new(), line);
+            // Values are not searched for placeholders.
+            while let Some((before, after)) = rest.split_once('@') {
+                filled.push_str(before);
+                match after
+                    .split_once('@')
+                    .filter(|(name, _)| !name.is_empty() && name.bytes().all(|b| b.is_ascii_uppercase() || b == b'_'))
+                {
+                    Some((name, tail)) => {
+                        filled.push_str(&value(name).replace('\n', &newline));
+                        rest = tail;
+                    }
+                    None => {
+                        filled.push('@');
+                        rest = after;
+                    }
+                }
+            }
+            filled.push_str(rest);
+            if line.is_empty() || !filled.trim().is_empty() {
+                out.push_str(&filled);
+                out.push('\n');
+            }
+        }
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn values_are_indented_and_never_expanded() {
+        let values = vec![("A", "@B@\nsecond".to_string()), ("B", String::new())];
+        let template = "x@1 @A@\n  @A@\n  @B@\n\n%if B\nno\n%else\n%if A\nyes\n%end\n%end\n";
+        assert_eq!(super::render(template, &values), "x@1 @B@\nsecond\n  @B@\n  second\n\nyes\n");
+    }
+}

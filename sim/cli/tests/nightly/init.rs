@@ -1,0 +1,94 @@
+//! The defaults and errors of `night init`, and Squall's own workflow.
+
+use super::{
+    gitlab,
+    site::{Program, Site},
+};
+use crate::support::{ends, quick, squall, text};
+use std::{fs, path::Path};
+
+fn site(program: Program) -> Site {
+    let site = Site::new(program);
+    site.write("scenarios/quick.yaml", &quick("quick", ""));
+    site
+}
+
+fn init(site: &Site, args: &str) -> std::process::Output {
+    site.squall(&["night", "init"].into_iter().chain(args.split(' ')).collect::<Vec<_>>())
+}
+
+#[test]
+fn the_committed_workflow_is_up_to_date() {
+    let (root, out) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."), tempfile::tempdir().unwrap());
+    ends(&squall(&root, &["night", "init", "--engine", "github", "--out", out.path().to_str().unwrap()]), 0);
+    let read = |dir: &Path| fs::read_to_string(dir.join(".github/workflows/squall-night.yml")).unwrap();
+    assert_eq!(read(&root), read(out.path()), "run `squall night init --engine github --force`");
+}
+
+#[test]
+fn an_installed_binary_is_installed_from_its_own_origin() {
+    let site = site(Program::Installed);
+    let output = init(&site, "--engine github");
+    let (url, commit) = (env!("SQUALL_ORIGIN_URL"), env!("SQUALL_COMMIT"));
+    if url.is_empty() {
+        ends(&output, 2);
+        return assert!(text(&output.stderr).contains("pass --git URL"));
+    }
+    ends(&output, 0);
+    let workflow = site.read(".github/workflows/squall-night.yml");
+    assert!(
+        workflow.contains(url) && workflow.contains(&format!("--rev {commit} squall")) && !workflow.contains("cargo build"),
+        "{workflow}"
+    );
+    assert_eq!(text(&output.stderr).contains("exists only on this machine"), url.starts_with("file://"));
+    ends(&init(&site, "--engine github --force --git https://user:secret@example.org/squall"), 0);
+    assert!(site.read(".github/workflows/squall-night.yml").contains("--git https://example.org/squall "));
+}
+
+#[test]
+fn gitlab_jobs_ignore_pushes_and_stay_within_its_limits() {
+    let site = site(Program::Checkout);
+    ends(&init(&site, "--engine gitlab --tasks 200"), 0);
+    assert!(gitlab::pipeline(&site, 1, "push").is_none());
+    let jobs = gitlab::jobs(&site);
+    assert_eq!(jobs[1].1["parallel"], 200);
+    assert!(jobs[2].1["needs"].is_null(), "`needs` is limited to 50 jobs");
+}
+
+#[test]
+fn a_job_that_could_not_run_is_not_written() {
+    let site = site(Program::Checkout);
+    site.write("twins/a.yaml", &quick("twin", ""));
+    site.write("twins/b.yaml", &quick("twin", ""));
+    site.write("invalid.yaml", "format: 1\n");
+    for (args, code, expected) in [
+        ("--engine cron twins", 2, "are both named `twin`"),
+        ("--engine cron invalid.yaml", 65, "no job was written"),
+        ("--engine cron nowhere", 2, "nowhere does not exist"),
+        ("--engine cron --tasks 3", 2, "remove --tasks"),
+        ("--engine cron --out /elsewhere", 2, "below this directory"),
+        ("--engine cron --image rust", 2, "--image applies only"),
+        ("--engine cron --binary x --git y", 2, "--git and --rev install Squall"),
+        ("--engine gitlab --tasks 201", 2, "at most 200"),
+        ("--engine github --time-budget 6h", 2, "at most 315m"),
+        ("--engine github ${{x}}", 2, "job files cannot hold"),
+    ] {
+        let output = init(&site, args);
+        ends(&output, code);
+        assert!(text(&output.stderr).contains(expected), "{args}: {}", text(&output.stderr));
+    }
+    assert!(!site.project.join("squall-night.sh").exists());
+    site.write("squall-night.sh", "edited");
+    ends(&init(&site, "--engine cron"), 2);
+    assert_eq!(site.read("squall-night.sh"), "edited");
+}
+
+#[test]
+fn the_printed_crontab_line_runs_a_script_in_a_subdirectory() {
+    let site = site(Program::Installed);
+    let printed = ends(&site.squall(&["night", "init", "--engine", "cron", "--count", "1", "--out", "ci/100% jobs"]), 0);
+    let command = printed.lines().last().unwrap().splitn(6, ' ').last().unwrap();
+    assert!(!command.replace("\\%", "").contains('%'), "cron would cut {command}");
+    let exit = site.execute("cron", site.command("sh", &site.path("home")).args(["-c", &command.replace("\\%", "%")]));
+    assert!(exit == 0 && site.project.join("nights.html").exists(), "{}", site.take_log());
+}

@@ -1,0 +1,202 @@
+//! A user's project, and the clean machines on which its jobs run.
+
+use crate::support::{binary, ends, files_below, text};
+use serde_json::Value;
+use squall_report::CommandLine;
+use std::{
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+    process::{Command, Output, Stdio},
+    sync::Mutex,
+};
+use tempfile::TempDir;
+
+/// Where the program under test comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Program {
+    /// `cargo install`. The project has only scenarios.
+    Installed,
+    /// The project is a checkout of Squall.
+    Checkout,
+    /// The project was written by `squall init`.
+    Harness,
+}
+
+/// What a nightly run left for the user.
+pub struct Outcome {
+    /// The exit code of the step that gives the result.
+    pub exit: i32,
+    pub junit: PathBuf,
+    /// The directory with `nights.jsonl`, `nights.html` and `issues`.
+    pub history: PathBuf,
+}
+
+/// Files by their relative paths, as in an artifact or a cache.
+pub type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+/// Stands in for cargo, whose builds would take minutes. It accepts only the three documented commands, each in its kind of project.
+const CARGO: &str = r#"#!/bin/bash
+set -eu
+case "${RUSTFLAGS-unset}: $*" in
+  "--cfg madsim: install --locked --root squall-install --git https://example.org/squall.git --rev 0123abc squall")
+    program=squall-install/bin/squall ;;
+  "unset: build --release --locked")
+    ls sim/cli/Cargo.toml; program=target/release/squall ;;
+  "unset: build --release --locked --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml")
+    ls harness/Cargo.toml harness/.cargo/config.toml; program=harness/target/release/harness ;;
+  *) echo "unexpected command: cargo $*" >&2; exit 101 ;;
+esac
+mkdir -p "${program%/*}"
+cp "$HOME/built" "$program"
+"#;
+
+/// The search path of a machine without Rust or Squall.
+pub const MINIMAL_PATH: &str = "/usr/bin:/bin";
+
+pub struct Site {
+    root: TempDir,
+    program: Program,
+    /// A git repository.
+    pub project: PathBuf,
+    log: Mutex<String>,
+}
+
+impl Site {
+    pub fn new(program: Program) -> Site {
+        let root = tempfile::tempdir().unwrap();
+        let site = Site { project: root.path().join("it's my project"), root, program, log: Mutex::default() };
+        fs::create_dir(&site.project).unwrap();
+        site.install("home/.cargo/bin/cargo", CARGO);
+        site.install("home/built", &format!("#!/bin/bash\nexec -a squall {} \"$@\"\n", CommandLine::quote(binary())));
+        match program {
+            Program::Installed => {}
+            Program::Checkout => site.write("sim/cli/Cargo.toml", ""),
+            Program::Harness => {
+                let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+                ends(&site.squall(&["init", ".", "--path", checkout.to_str().unwrap()]), 0);
+                // The stand-in harness is Squall, which does not know the example service.
+                fs::remove_dir_all(site.project.join("scenarios")).unwrap();
+            }
+        }
+        site.git(&["init", "--quiet"]);
+        site
+    }
+
+    /// Returns a path outside the project.
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.root.path().join(name)
+    }
+
+    /// Writes an executable outside the project.
+    pub fn install(&self, name: &str, script: &str) {
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, script).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    pub fn write(&self, name: &str, text: &str) {
+        unpack(&Files::from([(name.into(), text.into())]), &self.project);
+    }
+
+    pub fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.project.join(name)).unwrap_or_else(|e| panic!("{name}: {e}"))
+    }
+
+    /// Returns a command whose only environment variables are `HOME` and a minimal `PATH`.
+    pub fn command(&self, program: impl AsRef<std::ffi::OsStr>, dir: &Path) -> Command {
+        let mut command = Command::new(program);
+        command.env_clear().env("HOME", self.path("home")).env("PATH", MINIMAL_PATH).current_dir(dir).stdin(Stdio::null());
+        command
+    }
+
+    /// Returns the search path of a CI runner or an image that has Rust.
+    pub fn rust_path(&self) -> String {
+        format!("{}:{MINIMAL_PATH}", self.path("home/.cargo/bin").display())
+    }
+
+    /// Runs a command, logs its output and returns its exit code.
+    pub fn execute(&self, what: &str, command: &mut Command) -> i32 {
+        let output = command.output().unwrap();
+        *self.log.lock().unwrap() += &format!("--- {what}: {}\n{}{}", output.status, text(&output.stdout), text(&output.stderr));
+        output.status.code().unwrap_or(-1)
+    }
+
+    pub fn take_log(&self) -> String {
+        std::mem::take(&mut self.log.lock().unwrap())
+    }
+
+    fn git(&self, args: &[&str]) {
+        ends(
+            &self.command("git", &self.project).args(["-c", "user.name=x", "-c", "user.email=x@example.org"]).args(args).output().unwrap(),
+            0,
+        );
+    }
+
+    /// Commits the project, without the output of jobs that ran in it.
+    pub fn commit(&self) {
+        self.git(&["add", "."]);
+        self.git(&["commit", "--quiet", "--allow-empty", "--message", "Change the scenarios"]);
+    }
+
+    /// Clones the project into `dir`, which must be empty.
+    pub fn clone_into(&self, dir: &Path) {
+        self.git(&["clone", "--quiet", ".", dir.to_str().unwrap()]);
+    }
+
+    /// Returns a new, empty directory.
+    pub fn fresh_directory(&self) -> PathBuf {
+        tempfile::tempdir_in(self.root.path()).unwrap().keep()
+    }
+
+    pub fn squall(&self, args: &[&str]) -> Output {
+        self.command(binary(), &self.project).args(args).output().unwrap()
+    }
+
+    /// Generates a short nightly job with two shards.
+    pub fn generate(&self, engine: &str) {
+        let count = super::SEEDS.to_string();
+        let mut args = vec!["night", "init", "--engine", engine, "--count", &count, "--force"];
+        if engine != "cron" {
+            args.extend(["--tasks", "2"]);
+        }
+        if self.program == Program::Installed && !["cron", "slurm"].contains(&engine) {
+            args.extend(["--git", "https://example.org/squall.git", "--rev", "0123abc"]);
+        }
+        ends(&self.squall(&args), 0);
+    }
+
+    /// Parses the YAML documents of a file in the project.
+    pub fn documents(&self, name: &str) -> Vec<Value> {
+        let text = self.read(name);
+        serde_yaml::Deserializer::from_str(&text).map(|document| serde::Deserialize::deserialize(document).unwrap()).collect()
+    }
+}
+
+/// Returns a scalar as text.
+pub fn scalar(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_string)
+}
+
+/// Returns the items of a list, of a single scalar, or of a missing value.
+pub fn list(value: &Value) -> Vec<Value> {
+    value.as_array().cloned().unwrap_or_else(|| if value.is_null() { vec![] } else { vec![value.clone()] })
+}
+
+/// Reads the files at or below `paths`, which are relative to `dir`.
+pub fn collect(dir: &Path, paths: &[String]) -> Files {
+    let existing = paths.iter().map(|path| dir.join(path)).filter(|path| path.exists());
+    let files = existing.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] });
+    files.map(|file| (file.strip_prefix(dir).unwrap().to_path_buf(), fs::read(&file).unwrap())).collect()
+}
+
+/// Writes files below `dir`, without permission to execute them.
+pub fn unpack(files: &Files, dir: &Path) {
+    for (name, bytes) in files {
+        let path = dir.join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, bytes).unwrap();
+    }
+}
