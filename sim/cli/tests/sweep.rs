@@ -604,6 +604,13 @@ fn directories_are_searched_for_every_spelling_of_the_extension() {
     assert_eq!(ends(&words(dir, "sweep . --count 5 --dry-run"), 0), "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\n");
     assert!(ends(&words(dir, "lint ."), 0).contains("3 files"));
     assert!(!dir.join("reports").exists());
+    assert!(Command::new("gzip").arg(dir.join("a.yml")).status().unwrap().success());
+    assert!(ends(&words(dir, "sweep . --dry-run"), 0).contains("a\t20\t./a.yml.gz"));
+    // Child processes cannot read the sweep's standard input, so it is saved first.
+    let mut piped = Command::new(binary());
+    piped.args(["sweep", "-", "--count", "1"]).stdin(fs::File::open(dir.join("d.txt")).unwrap()).current_dir(dir);
+    ends(&piped.output().unwrap(), 0);
+    assert_eq!(records(&dir.join("reports/latest"))[0]["scenario"], "d");
 }
 
 #[test]

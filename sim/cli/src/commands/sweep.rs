@@ -216,9 +216,10 @@ fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
         }
     };
     let mut paths = if args.no_regressions { vec![] } else { select::regressions() };
-    paths.extend(args.paths.iter().cloned());
+    let given = crate::input::persisted(&args.paths, &args.reports)?;
+    paths.extend(given.iter().cloned());
     if args.bites {
-        paths = bitten(&select::files(&args.paths)?, &args.reports.join("bites"), systems)?;
+        paths = bitten(&select::files(&given)?, &args.reports.join("bites"), systems)?;
     }
     Asked::new(&select::files(&paths)?, seeds, args.shard, &args.bug)
 }
@@ -231,7 +232,9 @@ fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBu
         let text = bitten.to_yaml_text();
         // Naming the directory after the contents separates files of the same name, and keeps the commands of earlier sweeps valid.
         let dir = dir.join(format!("{:010x}", select::first_seed(&text)));
-        let (path, fresh) = (dir.join(file.file_name().unwrap_or_default()), dir.join(format!(".{}-{}", machine(), std::process::id())));
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let (path, fresh) =
+            (dir.join(name.strip_suffix(".gz").unwrap_or(&name)), dir.join(format!(".{}-{}", machine(), std::process::id())));
         let write = || fs::create_dir_all(&dir).and_then(|()| fs::write(&fresh, &text)).and_then(|()| fs::rename(&fresh, &path));
         write().map_err(Failure::io(&path))?;
         written.push(path);

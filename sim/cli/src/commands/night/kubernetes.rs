@@ -7,7 +7,6 @@ use super::{
 use crate::{commands::sweep::files, failure::Failure};
 use squall_report::CommandLine;
 use std::{
-    fs,
     path::{Component, Path, PathBuf},
     process::Command,
 };
@@ -36,7 +35,7 @@ pub(super) fn sources(setup: &Setup, repository: Option<&str>, in_image: bool, s
                     file.display()
                 )));
             }
-            data.push(format!("file-{i}: {}", json(&fs::read_to_string(file).map_err(Failure::io(file))?)));
+            data.push(format!("file-{i}: {}", json(&crate::input::read(file)?)));
             items.push(format!("- {{ key: file-{i}, path: {} }}", json(&format!("project/{}", path.display()))));
         }
         if data.is_empty() {

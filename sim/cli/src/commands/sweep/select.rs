@@ -22,7 +22,7 @@ pub(super) fn regressions() -> Vec<PathBuf> {
     if dir.is_dir() { vec![dir] } else { vec![] }
 }
 
-/// Returns the files that `paths` name, without duplicates. Directories are searched for `.yaml` and `.yml` files, in any letter case.
+/// Returns the files that `paths` name, without duplicates. Directories are searched for scenario files.
 pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut files = Vec::new();
     for path in paths {
@@ -31,6 +31,13 @@ pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())));
     Ok(files)
+}
+
+/// Returns whether a name ends in `.yaml` or `.yml`, in any letter case and optionally followed by `.gz`.
+fn is_scenario_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let name = Path::new(name.strip_suffix(".gz").unwrap_or(&name));
+    name.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
 /// Searches `dir` in sorted order. `visited` prevents a loop of symbolic links from being followed again.
@@ -44,7 +51,7 @@ fn search(dir: &Path, visited: &mut BTreeSet<PathBuf>, into: &mut Vec<PathBuf>) 
     for path in entries {
         if path.is_dir() {
             search(&path, visited, into)?;
-        } else if path.extension().is_some_and(|e| e.eq_ignore_ascii_case("yaml") || e.eq_ignore_ascii_case("yml")) {
+        } else if is_scenario_file(&path) {
             into.push(path);
         }
     }
@@ -110,7 +117,7 @@ pub(crate) fn selected(s: &Scenario, path: &Path, seeds: u64) -> Selected {
     let canary = s.expect.checker().map(str::to_string);
     let sometimes = s.sometimes.iter().map(|e| e.name().to_string()).collect();
     let named = s.faults.iter().map(|f| f.id.clone().unwrap_or_else(|| f.fault.kind().to_string()));
-    let drawn = s.swarm.iter().flat_map(|swarm| swarm.candidates()).map(|kind| kind.name.to_string());
+    let drawn = s.applicable_swarm_kinds().into_iter().map(str::to_string);
     let mut faults: Vec<String> = named.chain(drawn).collect();
     faults.sort_unstable();
     faults.dedup();
