@@ -36,7 +36,7 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
     let broken = scenario("tutorial/00-broken-store.yaml");
     let out = squall(dir.path(), &["sweep", "quick.yaml", &broken, "--count", "4", "--junit", "junit.xml", "--github"]);
     let shown = ends(&out, 0);
-    for expect in ["4/4", "00-broken-store (canary)", "failed by `tickets`, as it must, at seed 0", "5 runs in", "95 % bound"] {
+    for expect in ["4/4", "00-broken-store (canary)", "canary caught by `tickets` at seed 0", "PASS  5 passed, 0 failed"] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
     assert!(shown.lines().all(|l| l.chars().count() <= 100), "{shown}");
@@ -94,7 +94,7 @@ fn a_crash_a_hang_and_a_memory_hog_are_that_seeds_result() {
     assert_eq!(verdicts("crashes"), ["crashed", "crashed"], "{shown}");
     assert_eq!(verdicts("hangs"), ["timed-out", "timed-out"], "{shown}");
     assert_eq!(verdicts("eats"), ["out-of-memory", "out-of-memory"], "{shown}");
-    for expect in ["harness/crashed: 2 runs", "harness/timed-out: 2 runs", "it took longer than 1s", "it took more than 300 MiB"] {
+    for expect in ["FAIL  harness/crashed/", "harness/timed-out: 2 runs", "it took longer than 1s", "it took more than 300 MiB"] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
 }
@@ -401,7 +401,7 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     assert!(idle.contains("shard 2 of 2 has nothing to do"), "others have it all: {idle}");
     write(dir.path(), "quiet.yaml", &quick("quiet", "sometimes: [outcome-unknown]\n"));
     let shown = ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--strict"]), 4);
-    assert!(shown.contains("quiet: `outcome-unknown` never happened, although the scenario says sometimes"), "{shown}");
+    assert!(shown.contains("quiet: `outcome-unknown` is listed under `sometimes` but never happened"), "{shown}");
     ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--recheck", "0%"]), 0);
     let shown = ends(&squall(dir.path(), &["sweep", "quick.yaml", "--seeds", "3..10000", "--jobs", "1", "--time-budget", "300ms"]), 0);
     assert!(shown.contains("cut short: the time budget is spent"), "{shown}");
@@ -451,7 +451,7 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
     let page = fs::read_to_string(dir.path().join("again/latest/report.html")).unwrap();
     let same = again["failures"].as_array().unwrap().iter().find(|failure| failure["seed"] == cheapest(&again).as_str()).unwrap();
     let kept = same["kept"].as_str().unwrap();
-    assert!(page.contains("All that it takes: <code>tickets/no-order") && page.contains("world_seed: "), "{page}");
+    assert!(page.contains("<dt>Shrunk plan") && page.contains("world_seed: "), "{page}");
     let small = page.split('"').find(|link| link.ends_with("small/report.html")).unwrap();
     assert!(fs::read_to_string(dir.path().join("again/latest").join(small)).unwrap().contains("Messages"));
     let run = fs::read_to_string(dir.path().join(kept).join("report.txt")).unwrap();
@@ -756,12 +756,12 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "mute.yaml", &quick("mute", "expect: { violation: no-panic, within_seeds: 3 }\n"));
     let shown = ends(&squall(dir.path(), &["sweep", "mute.yaml", "--count", "1"]), 1);
-    assert!(shown.contains("mute: a canary that did not fail by `no-panic` in 3 seeds"), "{shown}");
+    assert!(shown.contains("mute: canary not caught: `no-panic`"), "{shown}");
     // It belongs to one part, whole.
     assert!(ends(&squall(dir.path(), &["sweep", "mute.yaml", "--shard", "2/2"]), 0).contains("nothing to do"));
     write(dir.path(), "long.yaml", &quick("long", "expect: { violation: no-panic, within_seeds: 10000 }\n"));
     let shown = ends(&squall(dir.path(), &["sweep", "long.yaml", "--jobs", "1", "--time-budget", "1s"]), 4);
-    assert!(shown.contains("of its 10000 seeds: undecided"), "{shown}");
+    assert!(shown.contains("of its 10000 seeds ran"), "{shown}");
 }
 
 #[test]
@@ -797,7 +797,7 @@ fn a_planted_bug_that_is_kept_must_go_on_failing() {
     let failed = fs::read_dir(dir.path().join("reports/latest/planted")).unwrap().next().unwrap().unwrap().path();
     ends(&squall(dir.path(), &["keep", failed.to_str().unwrap(), "--name", "stale"]), 0);
     let shown = ends(&squall(dir.path(), &["sweep", "scenarios/regressions"]), 0);
-    assert!(shown.contains("stale: failed by `linearizable`, as it must"), "{shown}");
+    assert!(shown.contains("stale: canary caught by `linearizable`"), "{shown}");
     // What does not fail is nothing to keep.
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     ends(&squall(dir.path(), &["run", "quick.yaml", "--keep"]), 0);

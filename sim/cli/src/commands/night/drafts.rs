@@ -83,7 +83,7 @@ fn issue(finding: &Finding<'_>, history: &NightHistory) -> String {
         text.push_str(&format!("To replay the saved run:\n\n{}\n", fenced("sh", &CommandLine::replay(kept).to_string())));
     }
     let plan = ["plan.min.yaml", "plan.yaml"].into_iter().find_map(|name| fs::read_to_string(kept.join(name)).ok());
-    let timeline = ["small/story.txt", "timeline.txt"].into_iter().find_map(|name| fs::read_to_string(kept.join(name)).ok());
+    let timeline = ["small/story.txt", "story.txt", "timeline.txt"].into_iter().find_map(|name| fs::read_to_string(kept.join(name)).ok());
     for (what, kind, found) in [("The plan", "yaml", plan), ("The run", "", timeline)] {
         if let Some(found) = found {
             text.push_str(&format!("{what}:\n\n{}\n", fenced(kind, &found)));
