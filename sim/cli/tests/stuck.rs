@@ -15,7 +15,7 @@ fn squall(dir: &Path, system: &str, watchdog: &str, args: &[&str]) -> (Option<i3
 #[test]
 fn tasks_that_never_wait_end_the_run_and_its_replay() {
     let dir = tempfile::tempdir().unwrap();
-    for args in [&["run", "s.yaml"][..], &["replay", "reports/latest/s/0"]] {
+    for args in [&["run", "s.yaml"][..], &["replay", "reports/latest/s/0"], &["sweep", "s.yaml", "--count", "1"]] {
         let (code, output) = squall(dir.path(), "yields", "0.2", args);
         assert!(code == Some(7) && output.contains("no progress: n1, n2, n3 at ") && output.contains("without sleeping"), "{output}");
     }
@@ -31,4 +31,14 @@ fn an_endless_loop_ends_the_run() {
 fn an_invalid_watchdog_limit_is_reported() {
     let (code, output) = squall(tempfile::tempdir().unwrap().path(), "loops", "soon", &["run", "s.yaml"]);
     assert!(code == Some(70) && output.contains("SQUALL_WATCHDOG is \"soon\""), "{output}");
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_a_killed_run_reports_its_cpu_time() {
+    let dir = tempfile::tempdir().unwrap();
+    let (code, output) = squall(dir.path(), "loops", "0", &["sweep", "s.yaml", "--count", "1", "--timeout", "2s"]);
+    let records = fs::read_to_string(dir.path().join("reports/latest/records.jsonl")).unwrap();
+    let record: serde_json::Value = serde_json::from_str(&records).unwrap();
+    assert!(code == Some(70) && record["verdict"] == "timed-out" && record["cpu_s"].as_f64() > Some(0.0), "{output}\n{record}");
 }

@@ -31,7 +31,7 @@ impl Project {
 fn an_unsupported_call_has_its_own_exit_code_in_every_command() {
     let project = Project::new("thread");
     for args in
-        ["run s.yaml", "replay reports/latest/s/0", "run s.yaml --seeds 0..3", "replay reports/latest/s/0"]
+        ["run s.yaml", "replay reports/latest/s/0", "run s.yaml --seeds 0..3", "sweep s.yaml --count 1", "replay reports/latest/s/0"]
     {
         let output = project.expect(args, 6, &["unsupported: n2 at ", "pthread_create", "squall_host::task::spawn_blocking"]);
         assert!(!output.contains("panicked"), "{output}");
@@ -79,4 +79,11 @@ fn addresses_are_the_same_in_every_process() {
     let (project, code) = (Project::new("addresses"), if can_fix { 0 } else { 5 });
     project.expect("sweep s.yaml --count 1 --recheck 100%", code, &[]);
     project.expect("run s.yaml --recheck --fail-fast", code, &[]);
+}
+
+#[test]
+fn nondeterminism_names_causes_and_can_be_replayed() {
+    let project = Project::new("pid");
+    project.expect("sweep s.yaml --count 1", 5, &["likely causes"]);
+    project.expect("replay reports/latest/s/0-twice", 5, &["likely causes", "the same plan gave two runs"]);
 }

@@ -13,7 +13,7 @@ pub(crate) mod state;
 use crate::{
     Exit, Systems,
     artifacts::{machine, new_directory},
-    failure::Failure,
+    failure::{Aborted, Failure, NONDETERMINISM_CAUSES},
     session::load,
     supervise::Limits,
     terminal::{columns, wall_ms},
@@ -62,7 +62,10 @@ pub(crate) fn with_junit(output: &Output, command: impl FnOnce() -> Result<Exit,
     // If the file cannot be written, the final report returns that error.
     _ = write_error("the sweep did not finish");
     command().inspect(|exit| _ = (*exit == Exit::Nothing).then(|| write_error("nothing was run"))).inspect_err(|failure| {
-        _ = write_error(failure.to_string().trim());
+        // Aborted runs are in the report that has been written already.
+        if !matches!(failure, Failure::Aborted(_)) {
+            _ = write_error(failure.to_string().trim());
+        }
     })
 }
 
@@ -83,7 +86,10 @@ pub(crate) fn finish(output: &Output, sweep: &Sweep, dir: &Path, stop: Option<St
         Err(failure) => eprint!("{failure}"),
         Ok(()) => {}
     }
-    Ok(exit)
+    if exit == Exit::NonDeterminism {
+        eprintln!("{NONDETERMINISM_CAUSES}");
+    }
+    Aborted::refine(exit, sweep)
 }
 
 fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {

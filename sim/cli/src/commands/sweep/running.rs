@@ -228,7 +228,11 @@ impl Running<'_> {
         let output = self.process(&arguments, item.of.may_share_process, server).map_err(Failure::io(&item.of.path))?;
         let canary = item.of.expected.canary.clone().map(|checker| Canary { checker, caught: false });
         let none = |ending, why: String| {
-            Some(Record { canary: canary.clone(), ..Record::of_no_run(item.scenario(), &item.seed_text(), ending, why) })
+            Some(Record {
+                canary: canary.clone(),
+                cpu_s: output.cpu.as_secs_f64(),
+                ..Record::of_no_run(item.scenario(), &item.seed_text(), ending, why)
+            })
         };
         Ok(match output.ended {
             Ended::Interrupted => None,
