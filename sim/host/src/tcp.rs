@@ -38,7 +38,9 @@ pub fn set_user_timeout(stream: &TcpStream, timeout: Option<Duration>) -> io::Re
         crate::net::Socket::Real(stream) => stream,
     };
     #[cfg(target_os = "linux")]
-    return SockRef::from(stream).set_tcp_user_timeout(timeout);
+    {
+        SockRef::from(stream).set_tcp_user_timeout(timeout)
+    }
     #[cfg(not(target_os = "linux"))]
     {
         let _ = (stream, timeout);

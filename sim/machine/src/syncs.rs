@@ -1,4 +1,4 @@
-//! What happens to a host's disk and network when a sync completes, or when its process dies during a blocking sync.
+//! Completes syncs, and interrupts the blocking syncs of a process that dies. Both affect the host's disk and its network.
 
 use crate::{
     ids::HostId,

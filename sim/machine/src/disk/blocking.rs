@@ -32,7 +32,7 @@ impl DiskState {
         }
     }
 
-    /// Records that the process goes on ahead of this sync. Returns false if it is already ahead of a later one, which covers it.
+    /// Records that the process runs ahead of this sync. Returns false if it is already ahead of a later one, which covers it.
     pub(super) fn block_on(&mut self, ticket: u64) -> bool {
         let is_latest = self.blocking.back().is_none_or(|last| last.ticket < ticket);
         if is_latest {

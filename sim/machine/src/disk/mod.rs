@@ -85,7 +85,7 @@ impl Sync {
 /// A blocking sync in flight, and what the process did to the disk after starting it.
 struct Blocking {
     ticket: u64,
-    /// The number of name changes, and the next ticket, when the process went on ahead of the sync.
+    /// The number of name changes, and the next ticket, when the process began to run ahead of the sync.
     changes: u64,
     next_ticket: u64,
     /// How to revert each later change to a file, oldest first.

@@ -458,3 +458,24 @@ fn end_of_file_in_the_middle_of_a_response_is_an_unknown_outcome() {
     });
     assert_eq!((status.code(), classify(&status, &Refusals::NONE)), (tonic::Code::Unavailable, Certainty::Unknown), "{status:?}");
 }
+
+#[test]
+fn a_channel_gives_up_on_unacknowledged_data_after_the_user_timeout() {
+    let (status, took) = on_machine(8, |machine| async move {
+        boot_server(&machine);
+        sleep(&machine, 10).await;
+        let (addr, network) = (machine.addr(n(&machine, 2), 80), machine.clone());
+        run_on(&machine, 1, move || async move {
+            // Neither a deadline nor a ping ends the call.
+            let options = ChannelOptions { default_deadline: None, ping_after: Duration::from_secs(3600), ..Default::default() };
+            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, options);
+            call(&channel).await.unwrap();
+            cut_both(&network);
+            let began = SimEnv::now();
+            let result = channel.call(grpc_request("POST", addr, "/test.Slow/Call").body(Body::empty()).unwrap()).await;
+            (result.map(drop).unwrap_err(), SimEnv::now().since(began))
+        })
+        .await
+    });
+    assert_eq!((classify(&status, &Refusals::NONE), took.as_secs_f64().round()), (Certainty::Unknown, 20.0), "{status:?}");
+}

@@ -1,7 +1,7 @@
 //! Linux behaviour that a test cannot provoke on a real kernel: power loss, partitions and other hosts.
 
 use crate::support::{boot, n, on_machine, on_node, result_of, sleep};
-use squall_effect::PowerLoss;
+use squall_effect::{DiskChange, PowerLoss, Span};
 use squall_host::{fs, net, rpc, tcp};
 use squall_machine::Machine;
 use std::{
@@ -231,4 +231,31 @@ fn axum_serves_on_a_simulated_listener() {
         response
     });
     assert!(response.starts_with("HTTP/1.1 200 OK") && response.ends_with("\r\n\r\nworld"), "{response}");
+}
+
+/// A sync on another thread must not delay the acknowledgement, or it would hide this bug.
+#[test]
+fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
+    for awaits_the_job in [false, true] {
+        let found = on_machine(1, move |machine| async move {
+            machine.worsen_disk(n(&machine, 1), DiskChange::Slow(Span::millis(100, 100)));
+            boot(&machine, 1, move || async move {
+                let listener = net::TcpListener::bind("n1:1").await.unwrap();
+                let mut log = fs::File::create("log").unwrap();
+                sync(".").unwrap();
+                let (mut stream, _) = listener.accept().await.unwrap();
+                let job = squall_host::task::spawn_blocking(move || log.write_all(b"entry").and_then(|()| log.sync_data()));
+                tokio::time::sleep(Duration::from_millis(5)).await;
+                if awaits_the_job {
+                    job.await.unwrap().unwrap();
+                }
+                stream.write_u8(1).await.unwrap();
+                std::future::pending::<()>().await;
+            });
+            result_of(&machine, 2, || async { net::TcpStream::connect("n1:1").await.unwrap().read_u8().await.unwrap() }).await;
+            machine.end(n(&machine, 1), Some(PowerLoss::Everything));
+            result_of(&machine, 1, || async { fs::read_to_string("log").unwrap() }).await
+        });
+        assert_eq!(found, if awaits_the_job { "entry" } else { "" });
+    }
 }
