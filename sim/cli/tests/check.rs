@@ -272,15 +272,15 @@ fn mistakes_say_what_to_do() {
     let (code, text) = check(dir.path(), "a.log", STALE, &[]);
     assert!(code == 2 && text.contains("this jepsen-log history requires --model"), "{code} {text}");
     let (code, text) = check(dir.path(), "b.log", &STALE.replace(":ok\t:write\t2", ":okay\t:write\t2"), &["--model", "register"]);
-    assert!(code == 2 && text.contains("line 4: `:okay`: expected :invoke, :ok, :fail or :info"), "{code} {text}");
+    assert!(code == 2 && text.contains("line 4: expected an event of the form"), "{code} {text}");
     let (code, text) = check(dir.path(), "c.log", STALE, &["--model", "queue"]);
     assert!(code == 2 && text.contains("this model takes enqueue or dequeue"), "{code} {text}");
     let (code, text) = check(dir.path(), "d.edn", "{:process 0, :type :invoke, :f :read :value", &["--model", "register"]);
     assert!(code == 2 && text.contains("line 1"), "{code} {text}");
     let (code, text) = check(dir.path(), "e.txt", "hello\n", &["--model", "register"]);
-    assert!(code == 2 && text.contains("this is no history"), "{code} {text}");
+    assert!(code == 2 && text.contains("this is not a history"), "{code} {text}");
     let (code, text) = check(dir.path(), "g.log", STALE, &["--model", "register", "--independent"]);
-    assert!(code == 2 && text.contains("line 1: `1` is no `[key value]`, as --independent says that it is"), "{code} {text}");
+    assert!(code == 2 && text.contains("line 1: --independent expects values of the form `[key value]`, found `1`"), "{code} {text}");
     let (code, text) = told(squall(&["bench", "checker", "--ops", "5"]));
     assert!(code == 2 && text.contains("--generate"), "{code} {text}");
     let (code, text) = told(squall(&["check", "/no/such/file", "--model", "register"]));

@@ -207,6 +207,7 @@ const NAMES_A_SERVICE: &[(&str, &str)] = &[
     ("sim/cli/src/lib.rs", "the feature `etcd`"),
     ("sim/cli/src/commands/mod.rs", "the feature `etcd`"),
     ("sim/cli/src/commands/bench_checker.rs", "behind the feature `etcd`"),
+    ("sim/cli/src/commands/check/source.rs", "the feature `etcd` checks the records of etcd's robustness tests"),
     ("sim/scenario/fuzz/src/main.rs", "a workspace of its own, which fuzzes the language with a real pack"),
     ("sim/packs/primary-backup/src/kv.rs", "a pack that reuses the etcd model's register workload and checkers"),
     ("sim/history/src/entry.rs", "the name in files of a position"),
@@ -247,8 +248,9 @@ fn nobody_but_its_pack_names_a_service() {
     assert!(idle.is_empty(), "these name no service any more: {idle:?}");
 }
 
-/// Where sentences are turned into data: what older histories said, and what a server says on the wire.
-const READS_SENTENCES: &[&str] = &["sim/history/src/legacy.rs", "sim/packs/etcd/src/refusals.rs", "sim/packs/etcd/src/user/line.rs"];
+/// The files that parse message text: that of older histories, of a server's responses, and of Jepsen's log.
+const READS_SENTENCES: &[&str] =
+    &["sim/history/src/legacy.rs", "sim/linear/src/formats/line.rs", "sim/packs/etcd/src/refusals.rs", "sim/packs/etcd/src/user/line.rs"];
 
 /// The literals of several words that a source compares texts with, outside its tests.
 fn compared_sentences(source: &str) -> Vec<String> {

@@ -1,9 +1,8 @@
-//! A history as it is before a model reads it: who did what, from where to where.
+//! A history before a model interprets it: calls with opaque inputs and outputs.
 
-use crate::call::{CallId, NEVER};
-use hashbrown::HashMap;
-use rustc_hash::FxBuildHasher;
+use crate::call::CallId;
 use squall_collections::CollectTree;
+use squall_input::escape;
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 /// A value of an input or an output.
@@ -40,6 +39,7 @@ impl Value {
     }
 }
 
+/// Shows the value on one line: control characters are escaped, and text is cut after 60 characters.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -47,8 +47,8 @@ impl fmt::Display for Value {
             Value::Bool(yes) => write!(f, "{yes}"),
             Value::Int(n) => write!(f, "{n}"),
             Value::Text(text) => match text.char_indices().nth(60) {
-                None => write!(f, "{text}"),
-                Some((at, _)) => write!(f, "{}… ({} bytes)", &text[..at], text.len()),
+                None => f.write_str(&escape(text)),
+                Some((at, _)) => write!(f, "{}… ({} bytes)", escape(&text[..at]), text.len()),
             },
             Value::List(all) => {
                 write!(f, "[")?;
@@ -132,7 +132,7 @@ pub struct Remark {
 impl fmt::Display for Remark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.count, self.what)?;
-        self.line.map_or(Ok(()), |line| write!(f, " (first in line {line})"))
+        self.line.map_or(Ok(()), |line| write!(f, " (first on line {line})"))
     }
 }
 
@@ -145,218 +145,4 @@ impl RawHistory {
         let ascending = || self.calls.binary_search_by_key(&id.0, |call| call.id.0).ok().and_then(|n| self.calls.get(n));
         by_place.or_else(ascending).or_else(|| self.calls.iter().find(named))
     }
-}
-
-/// What an event of a file says, as far as it says it.
-#[derive(Default)]
-pub(crate) struct Event<'t> {
-    pub(crate) process: Option<Value>,
-    pub(crate) kind: Option<&'t str>,
-    pub(crate) key: Option<Value>,
-    pub(crate) value: Option<Value>,
-    pub(crate) time: Option<u64>,
-}
-
-/// How an event of a file ends a call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Type {
-    Invoke,
-    Ok,
-    Fail,
-    Info,
-}
-
-impl Type {
-    pub(crate) fn of(word: &str) -> Option<Type> {
-        match word {
-            "invoke" => Some(Type::Invoke),
-            "ok" => Some(Type::Ok),
-            "fail" => Some(Type::Fail),
-            "info" => Some(Type::Info),
-            _ => None,
-        }
-    }
-}
-
-/// What is passed over, or looks strange: the sentence behind the count.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Odd {
-    Nemesis,
-    InfoWithoutCall,
-    TimesGoBack,
-}
-
-impl Odd {
-    fn sentence(self) -> &'static str {
-        match self {
-            Odd::Nemesis => "events of :nemesis passed over: it is no client",
-            Odd::InfoWithoutCall => "`:info` events of a process that has no call open passed over",
-            Odd::TimesGoBack => "times go back; the order of the lines counts, not the times",
-        }
-    }
-}
-
-/// Puts calls together from events in time order.
-#[derive(Default)]
-pub(crate) struct Builder {
-    calls: Vec<RawCall>,
-    open: HashMap<Value, usize, FxBuildHasher>,
-    kinds: Vec<Arc<str>>,
-    place: usize,
-    last_time: u64,
-    odd: BTreeMap<Odd, (u64, usize)>,
-}
-
-impl Builder {
-    /// With room for every call that a text may begin: growing a long list costs more than to count.
-    pub(crate) fn for_text(text: &str) -> Builder {
-        let begun = memchr::memmem::find_iter(text.as_bytes(), b"invoke").count();
-        Builder { calls: Vec::with_capacity(begun.min(text.len() / 16)), ..Builder::default() }
-    }
-
-    /// Something is passed over; `at`: where, by whatever the reader counts.
-    pub(crate) fn odd(&mut self, odd: Odd, at: usize) {
-        self.odd.entry(odd).or_insert((0, at)).0 += 1;
-    }
-
-    fn kind(&mut self, name: &str) -> Arc<str> {
-        match self.kinds.iter().find(|kind| &***kind == name) {
-            Some(kind) => kind.clone(),
-            None => {
-                let kind: Arc<str> = name.into();
-                self.kinds.push(kind.clone());
-                kind
-            }
-        }
-    }
-
-    fn time(&mut self, time: Option<u64>, at: usize) -> u64 {
-        let Some(time) = time else { return self.place as u64 };
-        if time < self.last_time {
-            self.odd(Odd::TimesGoBack, at);
-        }
-        self.last_time = self.last_time.max(time);
-        time
-    }
-
-    /// A call begins.
-    ///
-    /// # Errors
-    /// When its process has one open: it cannot wait for two.
-    pub(crate) fn invoke(
-        &mut self,
-        process: Value,
-        kind: &str,
-        key: Option<Value>,
-        input: Value,
-        time: Option<u64>,
-        at: usize,
-    ) -> Result<(), String> {
-        let begun = self.time(time, at);
-        let place = self.place;
-        self.place += 1;
-        if let Some(before) = self.open.insert(process.clone(), self.calls.len()) {
-            let before = &self.calls[before];
-            return Err(format!(
-                "process {process} begins `{kind}` while its `{}` (call {}) is open: end that one first, with ok, fail or info",
-                before.kind, before.id
-            ));
-        }
-        let (id, kind) = (CallId(self.calls.len() as u64 + 1), self.kind(kind));
-        let times = (begun, u64::MAX);
-        self.calls.push(RawCall { id, process, kind, key, input, end: RawEnd::Unknown, invoked: place, returned: NEVER, times });
-        Ok(())
-    }
-
-    /// The call that a process has open.
-    pub(crate) fn open(&self, process: &Value) -> Option<&RawCall> {
-        self.open.get(process).map(|i| &self.calls[*i])
-    }
-
-    /// False when the process has nothing open.
-    pub(crate) fn end(&mut self, process: &Value, end: RawEnd, time: Option<u64>, at: usize) -> bool {
-        let ended = self.time(time, at);
-        let place = self.place;
-        self.place += 1;
-        let Some(i) = self.open.remove(process) else { return false };
-        let call = &mut self.calls[i];
-        if end != RawEnd::Unknown {
-            call.returned = place;
-            call.times.1 = ended;
-        }
-        call.end = end;
-        true
-    }
-
-    /// An event in Jepsen's words: `value` is what was asked, or what was answered.
-    ///
-    /// # Errors
-    /// When it cannot be: a process that asks twice, an end of nothing, an end of something else.
-    pub(crate) fn jepsen(&mut self, event: Event<'_>, kind: Type, at: usize) -> Result<(), String> {
-        let process = event.process.ok_or("it has no :process")?;
-        if kind == Type::Invoke {
-            let call = event.kind.ok_or("it has no :f, and what a call does must be told where it begins")?;
-            return self.invoke(process, call, event.key, event.value.unwrap_or(Value::Nil), event.time, at);
-        }
-        let Some(open) = self.open(&process) else {
-            if kind == Type::Info {
-                self.odd(Odd::InfoWithoutCall, at);
-                return Ok(());
-            }
-            return Err(format!("process {process} has no call open that could end"));
-        };
-        let asked = || format!("`{}{}` (call {})", open.kind, shown(&open.input), open.id);
-        if let Some(call) = event.kind.filter(|call| *call != &*open.kind) {
-            return Err(format!("process {process} has {} open, and this ends a `{call}`", asked()));
-        }
-        if let (Some(theirs), Some(ours)) = (&event.key, &open.key)
-            && theirs != ours
-        {
-            return Err(format!("process {process} has {} of key {ours} open, and this ends one of key {theirs}", asked()));
-        }
-        let end = match kind {
-            Type::Info => RawEnd::Unknown,
-            // A swap that failed is told apart by whoever tells why.
-            Type::Fail => RawEnd::Failed(None),
-            Type::Ok | Type::Invoke => {
-                let value = event.value.unwrap_or(Value::Nil);
-                let answers = answers(&open.kind);
-                match () {
-                    () if answers => RawEnd::Ok(Some(value)),
-                    // What was asked, once more.
-                    () if value == open.input => RawEnd::Ok(None),
-                    () if value == Value::Nil || matches!(value, Value::Bool(_)) || !changes(&open.kind) => RawEnd::Ok(Some(value)),
-                    () => return Err(format!("process {process} asked for {}, and{} is acknowledged", asked(), shown(&value))),
-                }
-            }
-        };
-        self.end(&process, end, event.time, at);
-        Ok(())
-    }
-
-    /// The history. `line` tells where something is, by what the reader counted.
-    pub(crate) fn finish(self, line: impl Fn(usize) -> usize) -> RawHistory {
-        let remarks =
-            self.odd.iter().map(|(odd, (count, at))| Remark { what: odd.sentence().to_string(), count: *count, line: Some(line(*at)) });
-        let mut remarks: Vec<Remark> = remarks.collect();
-        if !self.calls.is_empty() && !self.calls.iter().any(|call| matches!(call.end, RawEnd::Ok(_))) {
-            let what = "calls, and not one of them was acknowledged: whatever the system did, this history allows it".to_string();
-            remarks.push(Remark { what, count: self.calls.len() as u64, line: None });
-        }
-        RawHistory { calls: self.calls, remarks }
-    }
-}
-
-fn shown(value: &Value) -> String {
-    if *value == Value::Nil { String::new() } else { format!(" {value}") }
-}
-
-/// Whether the value at the end of such a call is an answer, whatever was asked.
-fn answers(kind: &str) -> bool {
-    matches!(kind, "read" | "get" | "dequeue" | "drain" | "pop" | "poll" | "txn" | "generate")
-}
-
-/// Whether such a call is told to have done what it was asked, and nothing else.
-fn changes(kind: &str) -> bool {
-    matches!(kind, "write" | "put" | "add" | "remove" | "enqueue" | "push" | "append" | "cas" | "transfer" | "insert" | "offer")
 }

@@ -1,6 +1,7 @@
 //! How a model reads the calls of a file.
 
 use crate::raw::{RawCall, RawEnd, Value};
+use squall_input::excerpt;
 
 /// What a read of nil says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +42,7 @@ pub type Parsed<I, O> = Result<Option<(I, Option<O>)>, Unreadable>;
 
 /// A call that a model cannot read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{kind}` by process {process}: {what}")]
+#[error("`{}` by process {process}: {what}", excerpt(.kind))]
 pub struct Unreadable {
     /// What it does.
     pub kind: String,
@@ -51,20 +52,20 @@ pub struct Unreadable {
     pub what: String,
 }
 
-/// "Expects this as input."
+/// Rejects a call whose kind or input the model does not support. `expects` describes what it does support.
 pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
-    let what = format!("with `{}`; this model takes {expects}", call.input);
+    let what = format!("with `{}`; this model takes {expects}", excerpt(&call.input.to_string()));
     Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what })
 }
 
-/// "Expects this as an answer."
+/// Rejects a call whose result the model does not support. `expects` describes what it does support.
 pub fn bad_answer<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
     let answer = match &call.end {
-        RawEnd::Ok(Some(value)) => format!("answered with `{value}`"),
-        RawEnd::Ok(None) => "answered with nothing".to_string(),
-        RawEnd::Failed(Some(why)) => format!("refused with `{why}`"),
-        RawEnd::Failed(None) => "refused".to_string(),
-        RawEnd::Unknown => "not answered".to_string(),
+        RawEnd::Ok(Some(value)) => format!("answered with `{}`", excerpt(&value.to_string())),
+        RawEnd::Ok(None) => "returned no value".to_string(),
+        RawEnd::Failed(Some(why)) => format!("failed with `{}`", excerpt(&why.to_string())),
+        RawEnd::Failed(None) => "failed".to_string(),
+        RawEnd::Unknown => "did not return".to_string(),
     };
     let what = format!("{answer}; this model takes {expects}");
     Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what })

@@ -1,66 +1,198 @@
-//! Histories as EDN.
+//! Writes a history as EDN that Jepsen's tools and [`read`](super::read) accept.
 
+use super::{
+    event::{is_transaction, repeats_argument, returns_value},
+    keyed::has_keys,
+    pool::Pool,
+};
 use crate::{
     call::NEVER,
     raw::{RawCall, RawEnd, RawHistory, Value},
+    reading::Reads,
 };
 use squall_collections::TinySort;
-use std::fmt::Write;
+use squall_input::escape;
+use std::{collections::BTreeMap, fmt::Write};
 
-/// Writes a history as EDN, an event a line.
-pub fn write(history: &RawHistory) -> String {
-    let mut events: Vec<(usize, bool, &RawCall)> = Vec::new();
-    for call in &history.calls {
-        events.push((call.invoked, false, call));
-        if call.returned != NEVER {
-            events.push((call.returned, true, call));
-        }
-    }
-    events.tiny_sort_by_key(|(at, ..)| *at);
-    let mut out = String::new();
-    for (_, ends, call) in events {
-        let (kind, value) = match (ends, &call.end) {
-            (false, _) => ("invoke", &call.input),
-            (true, RawEnd::Ok(Some(value))) => ("ok", value),
-            (true, RawEnd::Ok(None)) => ("ok", &call.input),
-            (true, RawEnd::Failed(_)) => ("fail", &call.input),
-            (true, RawEnd::Unknown) => ("info", &call.input),
-        };
-        let time = if ends { call.times.1 } else { call.times.0 };
-        let key = call.key.as_ref().map_or(String::new(), |key| format!(", :key {}", written(key)));
-        let (process, value) = (written(&call.process), written(value));
-        let _ = writeln!(out, "{{:process {process}, :type :{kind}, :f :{}{key}, :value {value}, :time {time}}}", call.kind);
-    }
-    // Those of unknown outcome, at the end: they may happen until then.
-    for call in history.calls.iter().filter(|c| c.returned == NEVER) {
-        let key = call.key.as_ref().map_or(String::new(), |key| format!(", :key {}", written(key)));
-        let (process, value) = (written(&call.process), written(&call.input));
-        let _ = writeln!(out, "{{:process {process}, :type :info, :f :{}{key}, :value {value}}}", call.kind);
-    }
-    out
+/// What the text must preserve besides the calls.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Context<'p> {
+    /// The notation of the values, if they were read from a text.
+    pub(super) pool: Option<&'p Pool>,
+    /// What a read of nil means.
+    pub(super) reads: Option<Reads>,
+    /// Whether the source had no invocations. Writing some would invent a real-time order.
+    pub(super) completions_only: bool,
 }
 
-fn written(value: &Value) -> String {
-    match value {
-        Value::Text(text) => {
-            let mut out = String::from("\"");
-            for c in text.chars() {
-                match c {
-                    '"' => out.push_str("\\\""),
-                    '\\' => out.push_str("\\\\"),
-                    '\n' => out.push_str("\\n"),
-                    '\t' => out.push_str("\\t"),
-                    '\r' => out.push_str("\\r"),
-                    c => out.push(c),
-                }
+struct Writer<'p> {
+    out: String,
+    pool: Option<&'p Pool>,
+    /// A field that is yet to be added to the first event.
+    declaration: &'static str,
+}
+
+pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
+    let calls = &history.calls;
+    let returns = |call: &RawCall| call.returned != NEVER && call.end != RawEnd::Unknown;
+    let mut events: Vec<(usize, bool, usize)> = Vec::with_capacity(2 * calls.len());
+    for (index, call) in calls.iter().enumerate() {
+        events.push((call.invoked, false, index));
+        events.extend(returns(call).then_some((call.returned, true, index)));
+    }
+    events.tiny_sort();
+    let declaration = match context.reads.filter(|_| calls.iter().any(returns_nil)) {
+        Some(Reads::NilIsSeen) if !has_keys(calls) => ", :squall/nil-is-seen true",
+        Some(Reads::NilIsUnknown) if has_keys(calls) => ", :squall/nil-is-seen false",
+        _ => "",
+    };
+    let mut writer = Writer { out: String::new(), pool: context.pool, declaration };
+    let number = |call: &RawCall| if let Value::Int(n) = call.process { n } else { 0 };
+    let mut spare_process = calls.iter().map(number).max().unwrap_or(0);
+    let mut processes: Vec<Value> = calls.iter().map(|call| call.process.clone()).collect();
+    let mut open: BTreeMap<Value, usize> = BTreeMap::new();
+    for (_, is_completion, index) in events {
+        let call = &calls[index];
+        if is_completion {
+            open.remove(&processes[index]);
+            writer.completion(&processes[index], call, true);
+            continue;
+        }
+        // A process has one open call at a time. An unknown outcome is reported as late as that allows.
+        match open.get(&call.process) {
+            Some(&other) if !returns(&calls[other]) => writer.completion(&call.process, &calls[other], false),
+            Some(_) => {
+                spare_process = spare_process.wrapping_add(1);
+                processes[index] = Value::Int(spare_process);
             }
-            out + "\""
+            None => {}
         }
-        Value::List(all) => format!("[{}]", all.iter().map(written).collect::<Vec<_>>().join(" ")),
-        Value::Map(all) => {
-            let entry = |(key, value): &(Value, Value)| format!("{} {}", written(key), written(value));
-            format!("{{{}}}", all.iter().map(entry).collect::<Vec<_>>().join(", "))
+        open.insert(processes[index].clone(), index);
+        if !context.completions_only {
+            writer.event(&processes[index], "invoke", call, (Some(&call.input), None), Some(call.times.0));
         }
-        other => other.to_string(),
+    }
+    let mut unknown: Vec<usize> = open.into_values().collect();
+    unknown.tiny_sort();
+    for index in unknown {
+        writer.completion(&processes[index], &calls[index], false);
+    }
+    writer.out
+}
+
+/// Whether a call's result is nil, or has a read of nil in it.
+fn returns_nil(call: &RawCall) -> bool {
+    match &call.end {
+        RawEnd::Ok(Some(Value::List(steps))) => steps.iter().any(|step| matches!(step, Value::List(words) if words.contains(&Value::Nil))),
+        RawEnd::Ok(result) => *result == Some(Value::Nil),
+        RawEnd::Failed(_) | RawEnd::Unknown => false,
+    }
+}
+
+impl Writer<'_> {
+    /// Writes a completion as Jepsen would, with an `:output` for what its `:value` cannot express.
+    fn completion(&mut self, process: &Value, call: &RawCall, returned: bool) {
+        let input = Some(&call.input);
+        let (event_type, values) = match &call.end {
+            _ if !returned => ("info", (input, None)),
+            RawEnd::Unknown => ("info", (input, None)),
+            RawEnd::Failed(why) => ("fail", (input, why.as_ref())),
+            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => ("fail", (input, Some(no))),
+            RawEnd::Ok(result) if returns_value(&call.kind) => ("ok", (result.as_ref(), None)),
+            RawEnd::Ok(Some(result)) if *result != call.input && (*result == Value::Nil || !repeats_argument(&call.kind)) => {
+                ("ok", (Some(result), None))
+            }
+            RawEnd::Ok(result) => ("ok", (input, result.as_ref())),
+        };
+        self.event(process, event_type, call, values, returned.then_some(call.times.1));
+    }
+
+    fn event(&mut self, process: &Value, event_type: &str, call: &RawCall, values: (Option<&Value>, Option<&Value>), time: Option<u64>) {
+        self.out.push_str("{:process ");
+        self.value(process);
+        _ = write!(self.out, ", :type :{event_type}, :f ");
+        self.keyword(&call.kind);
+        if let Some(key) = &call.key {
+            self.out.push_str(", :key ");
+            self.value(key);
+        }
+        self.out.push_str(if values.0.is_some() { ", :value " } else { ", :squall/unknown-result true" });
+        match values.0 {
+            Some(value @ Value::List(steps)) if &*call.kind == "txn" && is_transaction(value) => {
+                self.sequence("[", steps, Writer::step, "]")
+            }
+            Some(value) => self.value(value),
+            None => {}
+        }
+        if let Some(output) = values.1 {
+            self.out.push_str(", :output ");
+            self.value(output);
+        }
+        if let Some(time) = time {
+            _ = write!(self.out, ", :time {time}");
+        }
+        _ = writeln!(self.out, "{}}}", std::mem::take(&mut self.declaration));
+    }
+
+    /// Writes a micro-operation. Elle requires its name to be a keyword, which JSON cannot express.
+    fn step(&mut self, step: &Value) {
+        let words = if let Value::List(words) = step { &words[..] } else { &[] };
+        let [Value::Text(name), rest @ ..] = words else { return self.value(step) };
+        if !matches!(&**name, "r" | "w" | "append") {
+            return self.value(step);
+        }
+        self.sequence(&format!("[:{name} "), rest, Writer::value, "]");
+    }
+
+    /// Writes a keyword, or a string if the name is not valid in one.
+    fn keyword(&mut self, name: &str) {
+        if name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || "-_?!*+./<>=".contains(c)) {
+            _ = write!(self.out, ":{name}");
+        } else {
+            self.string(name);
+        }
+    }
+
+    fn string(&mut self, text: &str) {
+        _ = write!(self.out, "\"{}\"", escape(&text.replace('\\', "\\\\").replace('"', "\\\"")));
+    }
+
+    fn sequence<T>(&mut self, open: &str, items: &[T], mut each: impl FnMut(&mut Self, &T), close: &str) {
+        self.out.push_str(open);
+        for (index, item) in items.iter().enumerate() {
+            self.out.push_str(if index > 0 { " " } else { "" });
+            each(self, item);
+        }
+        self.out.push_str(close);
+    }
+
+    fn value(&mut self, value: &Value) {
+        let prefix = self.pool.map_or("", |pool| pool.prefix(value));
+        self.out.push_str(prefix);
+        match value {
+            Value::Text(text) => match self.pool.and_then(|pool| pool.spelling(text)) {
+                None => self.string(text),
+                Some(spelling) => match spelling.split_once('"').filter(|_| !spelling.starts_with('\\')) {
+                    None => self.out.push_str(spelling),
+                    Some((tag, text)) => {
+                        self.out.push_str(tag);
+                        self.string(text);
+                    }
+                },
+            },
+            Value::List(members) if prefix.ends_with('#') => self.sequence("{", members, Writer::value, "}"),
+            Value::List(items) => self.sequence("[", items, Writer::value, "]"),
+            Value::Map(entries) => {
+                self.out.push('{');
+                for (index, (key, value)) in entries.iter().enumerate() {
+                    self.out.push_str(if index > 0 { ", " } else { "" });
+                    self.value(key);
+                    self.out.push(' ');
+                    self.value(value);
+                }
+                self.out.push('}');
+            }
+            Value::Nil | Value::Bool(_) | Value::Int(_) => _ = write!(self.out, "{value}"),
+        }
     }
 }

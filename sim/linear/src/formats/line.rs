@@ -1,134 +1,156 @@
-//! Lines of Jepsen's words: `history.txt` and `jepsen.log`, which every run directory has, and older logs of one register.
-//!
-//! ```text
-//! 0 :invoke :write 1
-//! INFO  jepsen.util - 4 :invoke :cas [1 2]
-//! 2021-03-04 05:06:07,089{GMT} INFO [jepsen worker 0] jepsen.util: 0 :ok :read 7
-//! ```
+//! Histories with one event per line: Jepsen's `history.txt`, and the logs of Jepsen and Maelstrom.
 
-use super::{ReadError, ReadOptions, edn};
-use crate::raw::{Builder, Event, Odd, RawEnd, RawHistory, Type, Value};
+use super::{
+    builder::Builder,
+    event::{Event, Type, is_nemesis},
+    line_shape::{Prefix, after_any_prefix, is_comment, logged_message, resembles_event, split_event, trim, word},
+    maps,
+    notes::Note,
+    pool::Pool,
+    syntax::{Error, Reader},
+};
+use crate::raw::Value;
+use squall_input::{excerpt, lines};
 
-/// What stands before the event, of each logger.
-const LOGGERS: &[&str] = &["jepsen.util - ", "jepsen.util: ", "jepsen.core - ", "jepsen.core: "];
+const EVENT_SYNTAX: &str = "an event of the form `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`";
 
-/// The part of a line that may be an event, and whether it is of an old log; `None`: it is of another logger.
-fn event(line: &str, logged: bool) -> Option<(&str, bool)> {
-    if !logged {
-        return Some((line.trim(), false));
-    }
-    LOGGERS.iter().find_map(|logger| Some((line.split_once(logger)?.1.trim(), logger.ends_with("- "))))
+/// What a line of `history.txt` is if it is not an event.
+#[derive(Clone, Copy)]
+enum Stray {
+    Banner,
+    ErrorContinuation,
+    Invalid,
 }
 
-/// Whether a line is an event without a logger: a process, a type, a call.
-pub(super) fn is_plain(line: &str) -> bool {
-    let mut words = line.split_whitespace();
-    words.next().is_some() && words.next().and_then(|kind| Type::of(kind.strip_prefix(':')?)).is_some()
+struct Lines<'t, 'a> {
+    text: &'t str,
+    lossy: bool,
+    pool: &'a mut Pool,
+    builder: &'a mut Builder,
+    /// The offset up to which a value that spans several lines was read.
+    consumed: usize,
 }
 
-/// A word, and what is behind it.
-fn word(text: &str) -> Option<(&str, &str)> {
-    let text = text.trim_start();
-    let end = text.find(char::is_whitespace).unwrap_or(text.len());
-    (end > 0).then(|| text.split_at(end))
-}
-
-pub(super) fn read(text: &str, options: ReadOptions, logged: bool) -> Result<RawHistory, ReadError> {
-    let mut builder = Builder::for_text(text);
-    for (i, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
-        let bad = |what: String| ReadError::Line { line: i + 1, what };
-        let Some((rest, old)) = event(line, logged) else { continue };
-        let parts = || {
-            let (process, rest) = word(rest)?;
-            let (kind, rest) = word(rest)?;
-            let (call, rest) = word(rest)?;
-            Some((process, Type::of(kind.strip_prefix(':')?)?, call.strip_prefix(':')?, rest.trim()))
-        };
-        // Other lines of the same logger are about something else: `{:type :info ...}`.
-        let Some((process, kind, call, rest)) = parts() else {
-            let mut words = rest.split_whitespace();
-            let begins = words.next().is_some_and(|process| process.parse::<i64>().is_ok());
-            if let Some(kind) = words.next().filter(|kind| begins && kind.starts_with(':') && Type::of(&kind[1..]).is_none()) {
-                return Err(bad(format!("`{kind}`: expected :invoke, :ok, :fail or :info")));
-            }
-            if logged {
-                continue;
-            }
-            return Err(bad(format!("`{}` is no event: expected `PROCESS :invoke|:ok|:fail|:info :CALL VALUE`", line.trim())));
-        };
-        let process = match process.parse::<i64>() {
-            Ok(n) => Value::Int(n),
-            Err(_) if process == ":nemesis" => {
-                builder.odd(Odd::Nemesis, i);
-                continue;
-            }
-            Err(_) => Value::text(process.strip_prefix(':').unwrap_or(process)),
-        };
-        // What is behind a call that did not happen, or may have, says why; and an error may follow a value.
-        let value = match kind {
-            Type::Fail | Type::Info => None,
-            Type::Invoke | Type::Ok => Some(value(rest, options).map_err(bad)?),
-        };
-        let (key, value) = value.map_or((None, None), |(key, value)| (key, Some(value)));
-        // It came back and said that the value was another one: so the old logs are written. Elsewhere what failed did not happen.
-        if old && kind == Type::Fail && call == "cas" && builder.open(&process).is_some_and(|open| &*open.kind == "cas") {
-            builder.end(&process, RawEnd::Failed(Some(Value::Bool(false))), None, i);
+pub(super) fn read(text: &str, lossy: bool, prefix: Prefix, pool: &mut Pool, builder: &mut Builder) -> Result<(), Error> {
+    let mut this = Lines { text, lossy, pool, builder, consumed: 0 };
+    let (mut stray, mut next_test) = (Stray::Banner, None);
+    for line in lines(text).map(trim) {
+        let at = this.offset(line);
+        if line.is_empty() || at < this.consumed || (prefix == Prefix::None && is_comment(line)) {
             continue;
         }
-        builder.jepsen(Event { process: Some(process), kind: Some(call), key, value, time: None }, kind, i).map_err(bad)?;
+        let message = match prefix {
+            Prefix::None => Some((line, false)),
+            Prefix::Logger => logged_message(line),
+            Prefix::Other => after_any_prefix(line).map(|message| (message, false)),
+        };
+        let Some((message, old_layout)) = message else {
+            if after_any_prefix(line).is_some() || (prefix == Prefix::Other && line.contains(":invoke")) {
+                this.builder.notes.add(Note::EventOutsideLog, at);
+            }
+            continue;
+        };
+        if let Some((process, event_type, rest)) = split_event(message) {
+            if let Some(at) = next_test {
+                return Err((at, "a second test starts here; split the log, or use each test's history.edn".into()));
+            }
+            stray = this.event(process, event_type, rest, old_layout)?;
+            continue;
+        }
+        let invalid = || Err((at, format!("expected {EVENT_SYNTAX}, found `{}`", excerpt(message))));
+        match stray {
+            _ if resembles_event(message) => return invalid(),
+            Stray::ErrorContinuation | Stray::Invalid if prefix == Prefix::Logger && message.starts_with("Running test") => {
+                next_test = next_test.or(Some(at));
+            }
+            _ if prefix != Prefix::None => {}
+            _ if after_any_prefix(line).is_some() => return invalid(),
+            Stray::Banner => this.builder.notes.add(Note::Banner, at),
+            Stray::ErrorContinuation => this.builder.notes.add(Note::ErrorContinuation, at),
+            Stray::Invalid => return invalid(),
+        }
     }
-    Ok(builder.finish(|i| i + 1))
+    Ok(())
 }
 
-fn value(text: &str, options: ReadOptions) -> Result<(Option<Value>, Value), String> {
-    if text.is_empty() || text.starts_with(':') {
-        return Ok((None, Value::Nil));
-    }
-    edn::one_value(text, options).map_err(|why| match options.independent {
-        true => why,
-        false => format!("`{text}` is no value: expected a number, nil or [from to]"),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::call::NEVER;
-
-    const LOG: &str = "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.util - 1\t:invoke\t:read\tnil\n\
-                       INFO  jepsen.util - 0\t:info\t:write\t:timed-out\nINFO  jepsen.util - 1\t:ok\t:read\t1\n\
-                       INFO  jepsen.util - 2\t:invoke\t:cas\t[0 3]\nINFO  jepsen.util - 2\t:fail\t:cas\t[0 3]\n";
-
-    fn logged(text: &str) -> Result<RawHistory, ReadError> {
-        read(text, ReadOptions::default(), true)
+impl<'t> Lines<'t, '_> {
+    /// The offset of a slice of the text.
+    fn offset(&self, slice: &str) -> usize {
+        slice.as_ptr().addr() - self.text.as_ptr().addr()
     }
 
-    #[test]
-    fn calls_and_their_ends() {
-        let calls = logged(LOG).unwrap().calls;
-        assert_eq!((calls[0].end.clone(), calls[0].returned), (RawEnd::Unknown, NEVER));
-        assert_eq!(calls[1].end, RawEnd::Ok(Some(Value::Int(1))));
-        assert_eq!(calls[2].input, Value::list(vec![Value::Int(0), Value::Int(3)]));
-        assert_eq!(calls[2].end, RawEnd::Failed(Some(Value::Bool(false))));
+    /// A reader for a slice of the text.
+    fn reader(&mut self, slice: &'t str) -> Reader<'t, '_> {
+        let start = self.offset(slice);
+        Reader::new(&self.text[..start + slice.len()], start, false, self.lossy, self.pool)
     }
 
-    #[test]
-    fn without_a_logger_and_with_times_it_is_the_same() {
-        let plain = LOG.replace("INFO  jepsen.util - ", "");
-        let now = LOG.replace("INFO  jepsen.util - ", "2021-03-04 05:06:07,089{GMT}\tINFO\t[jepsen worker 0] jepsen.util: ");
-        let mut calls = logged(LOG).unwrap().calls;
-        calls[2].end = RawEnd::Failed(None);
-        assert_eq!(read(&plain, ReadOptions::default(), false).unwrap().calls, calls);
-        assert_eq!(logged(&now).unwrap().calls, calls);
-        assert!(plain.lines().all(is_plain) && !is_plain("INFO jepsen.util - 0 :ok :read 1") && !is_plain("0 1 2"));
+    /// Adds an event, of which `rest` is the part after the type. Returns what a stray line after it would be.
+    fn event(&mut self, process: &'t str, event_type: Type, rest: &'t str, old_layout: bool) -> Result<Stray, Error> {
+        let at = self.offset(process);
+        if is_nemesis(process.trim_matches('"')) {
+            self.builder.notes.add(Note::Nemesis, at);
+            return Ok(Stray::ErrorContinuation);
+        }
+        let (operation, rest) = word(rest);
+        if !operation.starts_with([':', '"']) && operation != "nil" {
+            return Err((at, format!("expected an operation such as `:read` after the event type, found `{}`", excerpt(operation))));
+        }
+        let mut event = Event { kind: self.reader(operation).name()?, ..Event::default() };
+        event.process = Some(match process.parse() {
+            Ok(number) => Value::Int(number),
+            Err(_) => self.reader(process).value()?,
+        });
+        let rest = rest.trim_start();
+        let mut stray = Stray::Invalid;
+        if matches!(event_type, Type::Fail | Type::Info) {
+            // The value may be followed or replaced by an error, which need not be EDN.
+            let after = self.value(rest, &mut event).ok();
+            let repeats_pair = matches!(event.value, Some(Value::List(_))) && after == Some("");
+            if old_layout && event_type == Type::Fail && event.kind.as_deref() == Some("cas") && repeats_pair {
+                self.builder.notes.add(Note::FailedCasIsMismatch, at);
+                event.output = Some(Value::Bool(false));
+            }
+            if !repeats_pair {
+                (event.value, event.is_tuple) = (None, false);
+            }
+            stray = Stray::ErrorContinuation;
+        } else if !rest.is_empty() {
+            let after = self.value(rest, &mut event).or_else(|error| self.multiline_value(rest, &mut event).ok_or(error))?;
+            let extra = after.trim_start();
+            // Jepsen puts a tab before an error. After a single space, a word is more likely a part of the value.
+            let is_error =
+                after.starts_with('\t') || after.starts_with("  ") || (after.starts_with(' ') && extra.starts_with([':', '[', '{']));
+            if event_type == Type::Ok && is_error && after_any_prefix(extra).is_none() {
+                self.builder.notes.add(Note::TextAfterResult, at);
+                stray = Stray::ErrorContinuation;
+            } else if !extra.is_empty() && !extra.starts_with(';') {
+                return Err((
+                    at,
+                    format!("unexpected `{}` after the value; put text in double quotes, and lists in brackets", excerpt(extra)),
+                ));
+            }
+        }
+        self.builder.add(event_type, event, at).map_err(|message| (at, message))?;
+        Ok(stray)
     }
 
-    #[test]
-    fn mistakes_have_their_line() {
-        let told = |log: &str| logged(log).unwrap_err().to_string();
-        assert_eq!(told("INFO  jepsen.util - 0 :ok :read 1"), "line 1: process 0 has no call open that could end");
-        assert_eq!(told("\nINFO  jepsen.util - 0 :invoke :write )"), "line 2: `)` is no value: expected a number, nil or [from to]");
-        let plain = read("0 :invoke :write 1\nhello", ReadOptions::default(), false).unwrap_err().to_string();
-        assert_eq!(plain, "line 2: `hello` is no event: expected `PROCESS :invoke|:ok|:fail|:info :CALL VALUE`");
+    /// Reads the event's value from the start of `slice`, and returns what follows it on the same line.
+    fn value(&mut self, slice: &'t str, event: &mut Event<'_>) -> Result<&'t str, Error> {
+        self.pool.items.clear();
+        let mut reader = self.reader(slice);
+        maps::value(&mut reader, event)?;
+        let rest = &reader.text[reader.at..];
+        Ok(lines(rest).next().unwrap_or(rest))
+    }
+
+    /// Reads a pretty-printed value, which starts with `first` and continues on indented lines.
+    fn multiline_value(&mut self, first: &'t str, event: &mut Event<'_>) -> Option<&'t str> {
+        let (text, start) = (self.text, self.offset(first));
+        let continues = |line: &&str| line.starts_with([' ', '\t']) && after_any_prefix(line).is_none();
+        let last = lines(&text[start..]).skip(1).take_while(continues).last()?;
+        let after = self.value(&text[start..self.offset(last) + last.len()], event).ok()?;
+        self.consumed = self.offset(after) + after.len();
+        Some(after.trim_end())
     }
 }

@@ -1,32 +1,57 @@
-//! Files with histories: Jepsen's `history.edn`, `history.txt` and `jepsen.log`, Knossos' EDN, porcupine's two log formats, and JSON.
+//! Reads histories from other tools: Jepsen's `history.edn`, `history.txt` and logs, Knossos's and Elle's EDN, Porcupine's logs and
+//! operation records, and JSON.
+//!
+//! Nothing is skipped silently. What a reader ignores or has to assume is in the history's remarks, and ambiguous input is an error.
 
-mod edn;
-mod edn_atom;
+mod builder;
+mod detect;
 mod edn_writer;
-mod json;
+mod event;
+mod fields;
+mod keyed;
 mod line;
+mod line_shape;
+mod maps;
+mod notes;
+mod number;
+mod pool;
+#[cfg(test)]
+mod property_tests;
+mod records;
+mod syntax;
+#[cfg(test)]
+mod tests;
 
-use crate::raw::{RawHistory, Value};
-use crate::reading::Initial;
+use crate::{
+    raw::{RawHistory, Remark, Value},
+    reading::{Initial, Reads},
+};
+use builder::Builder;
+use detect::{Layout, detect};
+use edn_writer::Context;
+use keyed::Evidence;
+use line_shape::Prefix;
+use pool::Pool;
+use squall_input::{LossyText, excerpt};
+use syntax::Reader;
 
-/// A format.
+/// A history's file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// `INFO  jepsen.util - PROCESS :invoke|:ok|:fail|:info :CALL VALUE`: Jepsen's logs, with or without times. In the old ones, as in
-    /// porcupine's test data, `:fail :cas` is an observed mismatch, and a read of `nil` saw nothing there.
+    /// A log whose events have a prefix: `INFO  jepsen.util - PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`. A read of `nil`
+    /// observed an empty register. With this old prefix, as in Porcupine's test data, a bare `:fail :cas` observed a mismatch.
     JepsenLog,
-    /// `PROCESS :invoke|:ok|:fail|:info :CALL VALUE`: Jepsen's `history.txt`.
+    /// Jepsen's `history.txt`: `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`.
     JepsenText,
-    /// One EDN map for each event, or a vector of them: `{:process 0, :type :invoke, :f :read, :value nil}`; with a `:key`,
-    /// as porcupine's key-value logs have it. `:fail` says that it did not happen.
+    /// One EDN map per event, or a vector of them: `{:process 0, :type :invoke, :f :read, :value nil}`, optionally with a `:key`.
     Edn,
-    /// One JSON object a line, or one array of them: `{"process":0,"type":"invoke","kind":"read","key":"x","input":null}`, then
-    /// `{"process":0,"type":"ok","output":5}`, `fail` or `info`; or with `f` and `value`, as in EDN.
+    /// One JSON object per event, or an array of them. The fields are those of EDN, or `kind`, `input` and `output`:
+    /// `{"process":0,"type":"invoke","kind":"read","key":"x","input":null}`, then `{"process":0,"type":"ok","output":5}`.
     Json,
 }
 
 impl Format {
-    /// Its name.
+    /// The name that reports use.
     pub fn name(self) -> &'static str {
         match self {
             Format::JepsenLog => "jepsen-log",
@@ -35,115 +60,231 @@ impl Format {
             Format::Json => "json",
         }
     }
+
+    fn of(layout: Layout) -> Format {
+        match layout {
+            Layout::Lines(Prefix::None) => Format::JepsenText,
+            Layout::Lines(Prefix::Logger | Prefix::Other) => Format::JepsenLog,
+            Layout::Maps { json: false, .. } => Format::Edn,
+            Layout::Maps { json: true, .. } => Format::Json,
+        }
+    }
 }
 
-/// How to read.
+/// Options for reading a history.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ReadOptions {
-    /// Values are `[key value]`, as of jepsen.independent.
+    /// Read values as `[key value]` pairs, as in `jepsen.independent`.
     pub independent: bool,
 }
 
-/// Why a file could not be read.
+/// Why a history could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// A line makes no sense.
+    /// A line is invalid, or contradicts an earlier one.
     #[error("line {line}: {what}")]
     Line {
-        /// Counted from 1.
+        /// The line, counted from 1.
         line: usize,
-        /// What is wrong, and what would be right.
+        /// What is wrong, and what was expected.
         what: String,
     },
-    /// An event of an array makes no sense.
+    /// An event is invalid. The built-in readers report [`ReadError::Line`] instead.
     #[error("event {event}: {what}")]
     Event {
-        /// Counted from 1.
+        /// The event, counted from 1.
         event: usize,
-        /// What is wrong, and what would be right.
+        /// What is wrong, and what was expected.
         what: String,
     },
-    /// Nothing is in it.
-    #[error("there is no event in it")]
+    /// The text has no events.
+    #[error("the history has no events")]
     Empty,
-    /// It has events, and none of a client.
-    #[error("there is no call of a client in it: {0}")]
+    /// The text has no client calls. Holds the reason.
+    #[error("the history has no client calls: {0}")]
     NoCalls(String),
-    /// It is none of the formats.
-    #[error("this is no history: its first line is none of Jepsen's or porcupine's logs, EDN, or JSON")]
+    /// The text is in none of the formats.
+    #[error("this is not a history: expected EDN maps, JSON objects, or lines such as `0 :invoke :write 1`, with or without a log prefix")]
     Unknown,
 }
 
-/// The format of a text, by its beginning.
+/// A history, with what a caller must know to check it soundly.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Loaded {
+    /// The detected format.
+    pub format: Format,
+    /// The calls and the remarks.
+    pub history: RawHistory,
+    /// What a read of nil means by the conventions of the format.
+    pub reads: Reads,
+    /// The text has no invocations, as Elle allows. The calls follow one another in file order, which says nothing about real time,
+    /// so they must not be checked for linearizability or strict serializability.
+    pub completions_only: bool,
+    /// The values are almost certainly `[key value]` pairs, but [`ReadOptions::independent`] was not set.
+    pub looks_keyed: bool,
+    /// The text holds Porcupine's operation records. Each call has the kind `operation`, with the record's `Input` and `Output`.
+    pub has_records: bool,
+    /// Some number is not a 64-bit integer. It is a [`Value::Text`] in canonical notation, so it has equality but no numeric order.
+    pub has_decimals: bool,
+}
+
+/// Detects the format of a text.
 pub fn guess(text: &str) -> Option<Format> {
-    let mut lines = text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with(';'));
-    let first = lines.next()?;
-    if line::is_plain(first) {
-        return Some(Format::JepsenText);
-    }
-    // `[{"type": ...` is JSON; `[{:type ...` and `[#jepsen...` are EDN.
-    let mut inner = first.strip_prefix('[').unwrap_or(first).trim_start();
-    if inner.is_empty() {
-        inner = lines.next().unwrap_or_default();
-    }
-    if inner.strip_prefix('{').is_some_and(|inside| inside.trim_start().starts_with('"') && inside.contains("\":") || inside.is_empty()) {
-        return Some(Format::Json);
-    }
-    if ["{", "[", "(", "#"].iter().any(|c| first.starts_with(c)) {
-        return Some(Format::Edn);
-    }
-    first.contains("jepsen").then_some(Format::JepsenLog)
+    detect(text).map(Format::of)
 }
 
-/// Reads a history, in whichever format it is. What is passed over is in its remarks.
+/// Reads a history in any of the formats.
 ///
 /// # Errors
-/// With the line, where it makes no sense; and where nothing is left to judge.
+/// If the text is invalid or has no calls. A history without invocations is also rejected; use [`load`] for it.
 pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), ReadError> {
-    let format = guess(text).ok_or(if text.trim().is_empty() { ReadError::Empty } else { ReadError::Unknown })?;
-    let history = match format {
-        Format::JepsenLog => line::read(text, options, true)?,
-        Format::JepsenText => line::read(text, options, false)?,
-        Format::Edn => edn::read(text, options)?,
-        Format::Json => json::read(text, options)?,
-    };
-    if !history.calls.is_empty() {
-        return Ok((format, history));
-    }
-    let remarks: Vec<String> = history.remarks.iter().map(ToString::to_string).collect();
-    Err(if remarks.is_empty() { ReadError::Empty } else { ReadError::NoCalls(remarks.join("; ")) })
+    let source = Source { text, lossy: false, options, allows_completions_only: false };
+    source.load(&mut Pool::new(text.len(), false)).map(|loaded| (loaded.format, loaded.history))
 }
 
-/// What an object holds at first, as people write it: `unknown`, a value, or values by key, `x=0,y=0`.
+/// Like [`read`], for the result of [`squall_input::decode_lossy`]. Bytes that were not UTF-8 are an error only in the parts of an event
+/// that are compared.
 ///
 /// # Errors
-/// When it is none of these.
+/// If the text is invalid or has no calls.
+pub fn load(input: &LossyText, options: ReadOptions) -> Result<Loaded, ReadError> {
+    Source::new(input, options).load(&mut Pool::new(input.text.len(), false))
+}
+
+/// Converts a history to EDN. Unlike [`write_edn`], it keeps keywords, symbols, sets, tags and decimal numbers as they are.
+///
+/// # Errors
+/// If [`load`] would fail.
+pub fn convert_to_edn(input: &LossyText, options: ReadOptions) -> Result<String, ReadError> {
+    let mut pool = Pool::new(input.text.len(), true);
+    let Loaded { history, reads, completions_only, .. } = Source::new(input, options).load(&mut pool)?;
+    Ok(edn_writer::write(&history, Context { pool: Some(&pool), reads: Some(reads), completions_only }))
+}
+
+/// Writes a history as EDN, one event per line. All text is written as strings.
+pub fn write_edn(history: &RawHistory) -> String {
+    edn_writer::write(history, Context::default())
+}
+
+/// Like [`write_edn`], but declares what a read of nil means if [`load`] would otherwise assume the opposite.
+pub fn write_edn_with_reads(history: &RawHistory, reads: Reads) -> String {
+    edn_writer::write(history, Context { reads: Some(reads), ..Context::default() })
+}
+
+struct Source<'t> {
+    text: &'t str,
+    lossy: bool,
+    options: ReadOptions,
+    allows_completions_only: bool,
+}
+
+impl Source<'_> {
+    fn new(input: &LossyText, options: ReadOptions) -> Source<'_> {
+        Source { text: &input.text, lossy: input.replaced, options, allows_completions_only: true }
+    }
+
+    fn load(&self, pool: &mut Pool) -> Result<Loaded, ReadError> {
+        let is_blank = || squall_input::lines(self.text).map(line_shape::trim).all(|line| line.is_empty() || line_shape::is_comment(line));
+        let layout = detect(self.text).ok_or_else(|| if is_blank() { ReadError::Empty } else { ReadError::Unknown })?;
+        let mut completions_only = false;
+        let (mut builder, mut result) = self.pass(layout, false, pool);
+        if self.allows_completions_only && builder.saw_lone_completion && !builder.saw_invocation {
+            let again = self.pass(layout, true, pool);
+            // If there are invocations after all, the first error stands.
+            if !again.0.saw_invocation {
+                (builder, result) = again;
+                completions_only = true;
+            }
+        }
+        if result.is_ok() && pool.separate_strings() {
+            drop(builder);
+            (builder, result) = self.pass(layout, completions_only, pool);
+        }
+        let (declared, has_records) = (builder.reads, builder.records.first_offset().is_some());
+        let mut history = result.and_then(|()| builder.finish(self.text)).map_err(|error| self.locate(error))?;
+        if history.calls.is_empty() {
+            return Err(no_calls(layout, &history.remarks));
+        }
+        let evidence = if self.options.independent { Evidence::None } else { keyed::evidence(&history.calls) };
+        history.remarks.extend(keyed::remark(&history.calls, evidence));
+        if pool.renamed > 0 {
+            let template = "<name occurs|names occur> in more than one notation; values such as :a and \"a\" count as different";
+            history.remarks.push(notes::remark(pool.renamed, template, None));
+        }
+        if completions_only {
+            let template = "<call has|calls have> no invocation, so the real-time order is unknown and was not checked";
+            history.remarks.push(notes::remark(history.calls.len() as u64, template, None));
+        }
+        let format = Format::of(layout);
+        // Knossos's convention applies to its formats. A `:key` field is Porcupine's.
+        let knossos = matches!(format, Format::Edn | Format::JepsenText) && (self.options.independent || !keyed::has_keys(&history.calls));
+        let reads = declared.unwrap_or(if knossos { Reads::NilIsUnknown } else { Reads::NilIsSeen });
+        let (looks_keyed, has_decimals) = (evidence == Evidence::Strong, pool.has_decimals);
+        Ok(Loaded { format, history, reads, completions_only, looks_keyed, has_records, has_decimals })
+    }
+
+    /// Reads the text once, up to the first error.
+    fn pass(&self, layout: Layout, completions_only: bool, pool: &mut Pool) -> (Builder, Result<(), syntax::Error>) {
+        let text = self.text;
+        let mut builder = Builder::new(text, self.options.independent, completions_only, Format::of(layout) == Format::Json);
+        let result = match layout {
+            Layout::Lines(prefix) => line::read(text, self.lossy, prefix, pool, &mut builder),
+            Layout::Maps { json, start } => {
+                let banner = squall_input::lines(&text[..start]).map(line_shape::trim);
+                for line in banner.filter(|line| !line.is_empty() && *line != "\u{1e}" && !line_shape::is_comment(line)) {
+                    builder.notes.add(notes::Note::Banner, line.as_ptr().addr() - text.as_ptr().addr());
+                }
+                maps::read(&mut Reader::new(text, start, json, self.lossy, pool), &mut builder)
+            }
+        };
+        (builder, result)
+    }
+
+    fn locate(&self, (offset, what): syntax::Error) -> ReadError {
+        // A whole history may be on one line.
+        const LONG_LINE: usize = 120;
+        let (line, column) = squall_input::position(self.text, offset);
+        ReadError::Line { line, what: if column > LONG_LINE { format!("column {column}: {what}") } else { what } }
+    }
+}
+
+fn no_calls(layout: Layout, remarks: &[Remark]) -> ReadError {
+    match remarks {
+        [] if layout == Layout::Lines(Prefix::Logger) => {
+            ReadError::NoCalls("no line of this log has an event such as `0 :invoke :write 1`; use the run's history.edn".into())
+        }
+        [] => ReadError::Empty,
+        _ => ReadError::NoCalls(remarks.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")),
+    }
+}
+
+/// Parses an initial state: `unknown`, an EDN value, or values by key such as `x=0,y=0`.
+///
+/// # Errors
+/// If the text is none of these.
 pub fn initial(text: &str) -> Result<Initial, String> {
-    let value = |text: &str| edn::one_value(text, ReadOptions::default()).map(|(_, value)| value);
     match text.trim() {
         "" => Err("it is empty".into()),
         "unknown" => Ok(Initial::Unknown),
-        text if text.contains('=') => {
+        text if text.contains('=') && !(text.starts_with('"') && one_value(text).is_ok()) => {
             let each = text.split(',').map(|pair| {
-                let (key, held) = pair.split_once('=').ok_or_else(|| format!("`{pair}` is no KEY=VALUE"))?;
-                Ok((value(key)?, value(held)?))
+                let (key, value) = pair.split_once('=').ok_or_else(|| format!("expected KEY=VALUE, found `{}`", excerpt(pair)))?;
+                Ok((one_value(key)?, one_value(value)?))
             });
             each.collect::<Result<_, String>>().map(Initial::Keys)
         }
-        text => value(text).map(Initial::Value),
+        text => one_value(text).map(Initial::Value),
     }
 }
 
-pub use edn_writer::write as write_edn;
-
-/// A pair `[key value]`, taken apart.
-fn apart(value: Value) -> Result<(Option<Value>, Value), String> {
-    match value {
-        Value::List(pair) if pair.len() == 2 => {
-            let mut pair = pair.iter();
-            Ok((pair.next().cloned(), pair.next().cloned().unwrap_or(Value::Nil)))
-        }
-        Value::Nil => Ok((None, Value::Nil)),
-        other => Err(format!("`{other}` is no `[key value]`, as --independent says that it is")),
-    }
+/// Parses a text that holds exactly one EDN value.
+fn one_value(text: &str) -> Result<Value, String> {
+    let mut pool = Pool::new(text.len(), false);
+    let mut reader = Reader::new(text, 0, false, false, &mut pool);
+    let value = reader.value().and_then(|value| {
+        reader.skip_blanks()?;
+        if reader.rest().is_empty() { Ok(value) } else { reader.expected("a single value") }
+    });
+    value.map_err(|(_, message)| message)
 }

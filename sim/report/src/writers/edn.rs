@@ -1,14 +1,15 @@
-//! `edn`: what clients asked and were told, as Jepsen's histories have it, for Elle, Knossos and what else reads them.
+//! `edn`: the clients' operations as a Jepsen history, for Elle, Knossos and `squall check`.
 
 use super::Format;
 use crate::RunReport;
 use squall_history::{Entry, View};
-use squall_linear::formats::write_edn;
+use squall_linear::{Reads, formats::write_edn_with_reads};
 
 pub(super) const FORMAT: Format = Format { run: Some(write), ..Format::new("edn", "the operations as EDN, as in Jepsen's histories") };
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
-    // A comment in EDN.
-    (report.calls)(&View::new(history))
-        .map_or("; the operations of this system are no calls of another model\n".to_string(), |calls| write_edn(&calls))
+    match (report.calls)(&View::new(history)) {
+        Some(calls) => write_edn_with_reads(&calls, Reads::NilIsSeen),
+        None => "; this system's operations cannot be converted to a Jepsen history\n".to_string(),
+    }
 }

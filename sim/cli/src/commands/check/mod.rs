@@ -16,12 +16,11 @@ use crate::{
 };
 use limits::{Guard, Limits, cpu};
 use render::{head, tell};
-use source::{Source, calls_of, is_ours, read};
+use source::{Source, calls_of, check_records, for_display, is_ours, read};
 use squall_history::{History, View};
 use squall_judge::{Verdict, check_each};
 use squall_linear::{
     Bank, Found, Initial, Judged, MODELS, Options, Progress, RawHistory, Reads, Remark,
-    formats::{self, Format as HistoryFormat},
     txn::{self, Level, Workload},
 };
 use squall_report::{ByModel, CheckReport, Format, JudgedBy, Kind};
@@ -38,7 +37,7 @@ use values::{EXPLAIN, Explain, duration, explained_by, explaining, initial, isol
 
 #[derive(Clone, clap::Args)]
 pub(crate) struct Args {
-    /// The history: ours (JSON lines), porcupine's or Jepsen's logs, EDN, or opaque JSON lines
+    /// The history, or `-` for standard input: Squall's history.jsonl, EDN, JSON, or a Jepsen or Porcupine log; may be gzipped
     file: PathBuf,
     /// The system that recorded a Squall history [default: the first one that can parse its operations]
     #[arg(long, value_name = "NAME")]
@@ -61,7 +60,7 @@ pub(crate) struct Args {
     /// Stop when the process uses this much memory: `256MB`, `2GB`
     #[arg(long, value_name = "SIZE", value_parser = size)]
     memory_limit: Option<u64>,
-    /// Values of an EDN history are `[key value]`, as of jepsen.independent
+    /// Read values as `[key value]` pairs, as in jepsen.independent, and check each key separately
     #[arg(long)]
     independent: bool,
     /// Treat a read of nil as a read of an empty value; by default in EDN it means an unknown value, as in Knossos
@@ -174,21 +173,18 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let source = read(args, systems)?;
     let took = cpu();
     let exit = match (&source, &args.model, &args.export) {
-        (_, _, Some(_)) => {
+        (Source::Exported(edn), ..) => {
             guard.claim_output();
-            match &source {
-                Source::Ours(history, pack) => print!("{}", formats::write_edn(&calls_of(args, &**pack, &View::new(history))?)),
-                Source::Other(_, history) => print!("{}", formats::write_edn(history)),
-            }
+            print!("{edn}");
             Exit::Ok
         }
         (Source::Ours(history, pack), None, _) => every_checker(args, history, &**pack, &guard, &so_far)?,
-        (Source::Other(format, _), None, _) => {
+        (Source::Other(loaded), None, _) => {
             guard.claim_output();
             return Err(Failure::Usage(format!(
                 "{}: checking this {} history requires --model; see `squall list models`",
                 args.file.display(),
-                format.name()
+                loaded.format.name()
             )));
         }
         (Source::Ours(history, pack), Some(model), _) => {
@@ -216,14 +212,14 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             guard.claim_output();
             tell(args, &args.found(ByModel { history: calls.as_ref(), ..by_number(args, "squall", &judged, (took, whole)) }))?
         }
-        (Source::Other(format, calls), Some(model), _) => {
+        (Source::Other(loaded), Some(model), _) => {
+            let (format, calls) = (loaded.format, &loaded.history);
             *lock(&so_far) = SoFar::Judging { format: format.name(), read: took, positions: false, events: 0, found: None, whole: true };
-            let knossos = matches!(format, HistoryFormat::Edn | HistoryFormat::JepsenText)
-                && calls.calls.iter().all(|c| c.key.is_none() || args.independent);
-            let reads = if knossos && !args.nil_is_seen { Reads::NilIsUnknown } else { Reads::NilIsSeen };
-            let judged = judge(args, (reads, &calls.remarks), &guard, &so_far, |options| by_model(args, model, calls, options))?;
+            let judged = judge(args, (loaded.reads, &calls.remarks), &guard, &so_far, |options| {
+                if loaded.has_records { check_records(args, calls, options) } else { by_model(args, model, calls, options) }
+            })?;
             guard.claim_output();
-            tell(args, &args.found(ByModel { history: Some(calls), ..by_number(args, format.name(), &judged, (took, true)) }))?
+            tell(args, &args.found(ByModel { history: Some(&for_display(loaded)), ..by_number(args, format.name(), &judged, (took, true)) }))?
         }
     };
     // The process is about to end: giving back what a long history took, call by call, takes as long as judging it.

@@ -7,6 +7,7 @@ pub mod checks;
 mod events;
 pub mod ops;
 mod owners;
+pub mod robustness;
 mod rules;
 pub mod workloads;
 

@@ -1,0 +1,237 @@
+//! Pairs invocations with completions. All formats share these rules.
+
+use super::{
+    event::{Event, Type, is_transaction, pair, quoted, repeats_argument, returns_value},
+    fields::{Fields, Needs},
+    notes::{Note, Notes},
+    records::Records,
+    syntax::Error,
+};
+use crate::{
+    call::{CallId, NEVER},
+    raw::{RawCall, RawEnd, RawHistory, Value},
+    reading::Reads,
+};
+use hashbrown::{HashMap, HashSet};
+use rustc_hash::FxBuildHasher;
+use squall_input::excerpt;
+use std::sync::Arc;
+
+/// Builds calls from events in real-time order.
+#[derive(Default)]
+pub(super) struct Builder {
+    /// Whether values are `[key value]` pairs.
+    independent: bool,
+    /// Whether each completion is a whole call.
+    completions_only: bool,
+    /// Whether `independent` leaves alone an event that has a `key` field.
+    key_field_wins: bool,
+    calls: Vec<RawCall>,
+    /// The index of each process's open call.
+    open: HashMap<Value, usize, FxBuildHasher>,
+    kinds: HashSet<Arc<str>, FxBuildHasher>,
+    position: usize,
+    last_time: u64,
+    fields: Fields,
+    pub(super) notes: Notes,
+    pub(super) records: Records,
+    /// What a read of nil means, if the history declares it.
+    pub(super) reads: Option<Reads>,
+    /// Whether a client's invocation was read, and whether a completion without an open call was.
+    pub(super) saw_invocation: bool,
+    pub(super) saw_lone_completion: bool,
+}
+
+impl Builder {
+    pub(super) fn new(text: &str, independent: bool, completions_only: bool, key_field_wins: bool) -> Builder {
+        // Counting is cheaper than growing a long vector.
+        let invocations = memchr::memmem::find_iter(text.as_bytes(), b"invoke").count();
+        let calls = Vec::with_capacity(invocations.min(text.len() / 16));
+        Builder { calls, independent, completions_only, key_field_wins, ..Builder::default() }
+    }
+
+    /// Adds a client's event, which starts at byte offset `at`.
+    pub(super) fn add(&mut self, event_type: Type, mut event: Event<'_>, at: usize) -> Result<(), String> {
+        self.reads = self.reads.or(event.reads);
+        self.saw_invocation |= event_type == Type::Invoke;
+        if self.independent {
+            self.split_key(event_type, &mut event)?;
+        } else if event.is_tuple {
+            return Err("the value is a `jepsen.independent` tuple; pass --independent to check each key separately".into());
+        }
+        event.key.take_if(|key| *key == Value::Nil);
+        match event_type {
+            Type::Invoke if self.completions_only => Err("an invocation follows a completion that has none".into()),
+            Type::Invoke => self.invoke(event, at),
+            _ if self.completions_only => self.whole_call(event_type, event, at),
+            Type::Ok | Type::Fail | Type::Info => self.complete(event_type, event, at),
+        }
+    }
+
+    /// Moves the key of `[key value]` into the event's key.
+    fn split_key(&self, event_type: Type, event: &mut Event<'_>) -> Result<(), String> {
+        if self.key_field_wins && event.key.as_ref().is_some_and(|key| *key != Value::Nil) {
+            return Ok(());
+        }
+        for slot in [&mut event.value, &mut event.input] {
+            let Some(whole) = slot.take_if(|value| *value != Value::Nil) else { continue };
+            let Some((key, value)) = pair(&whole) else {
+                // A failure may have its reason in place of the value.
+                if matches!(event_type, Type::Fail | Type::Info) {
+                    continue;
+                }
+                return Err(format!("--independent expects values of the form `[key value]`, found {}", quoted(&whole)));
+            };
+            if let Some(other) = event.key.replace(key.clone()).filter(|other| other != key && *other != Value::Nil) {
+                return Err(format!("the event has the key {}, but its value has the key {}", quoted(&other), quoted(key)));
+            }
+            *slot = Some(value.clone());
+        }
+        // An `output` may or may not repeat the key.
+        if let Some((key, output)) = event.output.as_ref().and_then(pair) {
+            let open = event.process.as_ref().and_then(|process| self.open.get(process));
+            if event.key.as_ref().or_else(|| self.calls[*open?].key.as_ref()) == Some(key) && event.value.is_none() {
+                event.output = Some(output.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// The next position in the history, and the event's time.
+    fn advance(&mut self, time: Option<u64>, at: usize) -> (usize, u64) {
+        let position = self.position;
+        self.position += 1;
+        let Some(time) = time else { return (position, position as u64) };
+        if time < self.last_time {
+            self.notes.add(Note::TimeDecreases, at);
+        }
+        self.last_time = self.last_time.max(time);
+        (position, time)
+    }
+
+    fn invoke(&mut self, event: Event<'_>, at: usize) -> Result<(), String> {
+        let kind = match &event.kind {
+            Some(kind) => &**kind,
+            // Elle's histories often omit `:f`.
+            None if event.value.iter().chain(&event.input).any(is_transaction) => "txn",
+            None => return Err("the invocation has no `f` to name its operation, and its value is not a transaction".into()),
+        };
+        let needs = (repeats_argument(kind) || kind == "txn").then_some(Needs::Argument);
+        if self.fields.record(&event, needs, at)? {
+            self.notes.add(Note::MissingValueIsNil, at);
+        }
+        let kind = self.kinds.get_or_insert_with(kind, |kind| Arc::from(kind)).clone();
+        let process = event.process.ok_or("the event has no `process`")?;
+        let input = match (event.value.unwrap_or(Value::Nil), event.input.unwrap_or(Value::Nil)) {
+            (input, Value::Nil) | (Value::Nil, input) => input,
+            (value, input) if value == input => input,
+            (value, input) => return Err(format!("`value` is {}, but `input` is {}; remove one", quoted(&value), quoted(&input))),
+        };
+        if let Some(open) = self.open.insert(process.clone(), self.calls.len()) {
+            let (kind, open) = (excerpt(&kind), describe(&self.calls[open]));
+            return Err(format!("process {process} invokes `{kind}` while its {open} is open; complete that first with ok, fail or info"));
+        }
+        let (id, (invoked, time)) = (CallId(self.calls.len() as u64 + 1), self.advance(event.time, at));
+        let (key, end, times) = (event.key, RawEnd::Unknown, (time, u64::MAX));
+        self.calls.push(RawCall { id, process, kind, key, input, end, invoked, returned: NEVER, times });
+        Ok(())
+    }
+
+    /// Adds a completion together with the invocation that it implies.
+    fn whole_call(&mut self, event_type: Type, mut event: Event<'_>, at: usize) -> Result<(), String> {
+        let process = event.process.get_or_insert_with(|| Value::text(&format!("#{}", self.calls.len() + 1))).clone();
+        let is_read = event.kind.as_deref().is_some_and(|kind| kind != "txn" && returns_value(kind));
+        let value = if is_read { None } else { event.input.clone().or_else(|| event.value.clone()) };
+        // Such an event is a log message, not a call.
+        if event_type == Type::Info && !event.kind.as_deref().is_some_and(repeats_argument) && !value.as_ref().is_some_and(is_transaction) {
+            self.notes.add(Note::InfoWithoutCall, at);
+            return Ok(());
+        }
+        let (kind, key) = (event.kind.clone(), event.key.clone());
+        self.invoke(Event { process: Some(process), kind, key, value, time: event.time, ..Event::default() }, at)?;
+        self.complete(event_type, event, at)
+    }
+
+    fn complete(&mut self, event_type: Type, mut event: Event<'_>, at: usize) -> Result<(), String> {
+        let Some(index) = event.process.as_ref().and_then(|process| self.open.remove(process)) else {
+            self.saw_lone_completion = true;
+            return match event.process {
+                _ if event_type == Type::Info => {
+                    self.notes.add(Note::InfoWithoutCall, at);
+                    Ok(())
+                }
+                Some(process) => Err(format!("process {process} completes a call, but has no open invocation")),
+                None => Err("the event has no `process`".into()),
+            };
+        };
+        let call = &self.calls[index];
+        let conflict = |what: String| Err(format!("process {} has {} open, but this event {what}", call.process, describe(call)));
+        if let Some(kind) = event.kind.as_deref().filter(|kind| *kind != &*call.kind) {
+            return conflict(format!("completes a `{}`", excerpt(kind)));
+        }
+        if let Some((key, open)) = event.key.as_ref().zip(call.key.as_ref()).filter(|(key, open)| key != open) {
+            return conflict(format!("has the key {} instead of {}", quoted(key), quoted(open)));
+        }
+        if let Some(input) = event.input.as_ref().filter(|input| **input != call.input && **input != Value::Nil) {
+            return conflict(format!("has the input {}", quoted(input)));
+        }
+        let needs = (event_type == Type::Ok && returns_value(&call.kind)).then_some(Needs::Result);
+        if self.fields.record(&event, needs, at)? {
+            self.notes.add(if event.result_is_optional { Note::MissingResultIsUnknown } else { Note::MissingValueIsNil }, at);
+        }
+        let end = match event_type {
+            Type::Info => RawEnd::Unknown,
+            Type::Fail => RawEnd::Failed(event.output.take()),
+            Type::Ok | Type::Invoke => match result(call, &mut event) {
+                Ok(result) => RawEnd::Ok(result),
+                Err(what) => return conflict(what),
+            },
+        };
+        let (position, time) = self.advance(event.time, at);
+        let call = &mut self.calls[index];
+        if end != RawEnd::Unknown {
+            (call.returned, call.times.1) = (position, time);
+        }
+        call.end = end;
+        // Some writers name the key only when the call completes.
+        call.key = call.key.take().or(event.key);
+        Ok(())
+    }
+
+    pub(super) fn finish(self, text: &str) -> Result<RawHistory, Error> {
+        let mut remarks = self.notes.remarks(text);
+        remarks.extend(self.fields.finish(text)?);
+        let calls = match self.records.first_offset() {
+            None => self.calls,
+            Some(_) if self.calls.is_empty() => self.records.into_calls(),
+            Some(at) => return Err((at, "a record with `Call` and `Return` cannot be mixed with events that have a `type`".into())),
+        };
+        Ok(RawHistory { calls, remarks })
+    }
+}
+
+/// The result of a successful call, or how the completion contradicts the invocation.
+fn result(call: &RawCall, event: &mut Event<'_>) -> Result<Option<Value>, String> {
+    let value = match (event.value.take(), event.output.take()) {
+        (None, None) if event.result_is_optional || !returns_value(&call.kind) => return Ok(None),
+        (None, None) => Value::Nil,
+        (None | Some(Value::Nil), Some(output)) => return Ok(Some(output)),
+        (Some(value), None | Some(Value::Nil)) => value,
+        (Some(value), Some(output)) if value == call.input || value == output => return Ok(Some(output)),
+        (Some(value), Some(output)) => return Err(format!("has both the value {} and the output {}", quoted(&value), quoted(&output))),
+    };
+    if returns_value(&call.kind) {
+        Ok(Some(value))
+    } else if value == call.input {
+        Ok(None)
+    } else if matches!(value, Value::Nil | Value::Bool(_)) || !repeats_argument(&call.kind) {
+        Ok(Some(value))
+    } else {
+        Err(format!("acknowledges the value {}", quoted(&value)))
+    }
+}
+
+fn describe(call: &RawCall) -> String {
+    let input = if call.input == Value::Nil { String::new() } else { format!(" {}", call.input) };
+    format!("`{}` (call {})", excerpt(&format!("{}{input}", call.kind)), call.id)
+}

@@ -1,0 +1,79 @@
+//! One event of a history, independent of the file's syntax.
+
+use crate::{raw::Value, reading::Reads};
+use smallvec::SmallVec;
+use squall_input::excerpt;
+use std::borrow::Cow;
+
+/// An event's `type`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Type {
+    Invoke,
+    Ok,
+    Fail,
+    Info,
+}
+
+impl Type {
+    /// Parses a type without its colon, in any letter case.
+    pub(super) fn parse(word: &str) -> Option<Type> {
+        let all = [("invoke", Type::Invoke), ("ok", Type::Ok), ("fail", Type::Fail), ("info", Type::Info)];
+        all.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, found)| found)
+    }
+}
+
+/// The fields of an event other than its type. `None` means that the field is absent.
+#[derive(Default)]
+pub(super) struct Event<'t> {
+    pub(super) process: Option<Value>,
+    /// The field `f` or `kind`.
+    pub(super) kind: Option<Cow<'t, str>>,
+    pub(super) key: Option<Value>,
+    /// As in Jepsen: an invocation's argument, and a completion's result or its argument again.
+    pub(super) value: Option<Value>,
+    pub(super) input: Option<Value>,
+    pub(super) output: Option<Value>,
+    pub(super) time: Option<u64>,
+    /// Whether `value` has the tag of a `jepsen.independent` tuple.
+    pub(super) is_tuple: bool,
+    /// Whether a missing result means that it is unknown, rather than nil.
+    pub(super) result_is_optional: bool,
+    /// What a read of nil means in the whole history, if the event declares it.
+    pub(super) reads: Option<Reads>,
+    /// The names of unrecognized fields whose value is not nil.
+    pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
+}
+
+/// Whether a process name is that of Jepsen's fault injector.
+pub(super) fn is_nemesis(name: &str) -> bool {
+    name.trim_start_matches(':').eq_ignore_ascii_case("nemesis")
+}
+
+/// Whether the value of such an operation's completion is always a result.
+pub(super) fn returns_value(kind: &str) -> bool {
+    matches!(kind, "read" | "get" | "dequeue" | "drain" | "pop" | "poll" | "txn" | "generate")
+}
+
+/// Whether such an operation has an argument, which its completion repeats.
+pub(super) fn repeats_argument(kind: &str) -> bool {
+    matches!(kind, "write" | "put" | "add" | "remove" | "enqueue" | "push" | "append" | "cas" | "transfer" | "insert" | "offer")
+}
+
+/// Whether a value is a list of Elle's micro-operations, such as `[[:r :x nil] [:append :y 1]]`.
+pub(super) fn is_transaction(value: &Value) -> bool {
+    let is_step = |step: &Value| matches!(step, Value::List(words) if matches!(&words[..], [Value::Text(_), _, ..]));
+    matches!(value, Value::List(steps) if steps.iter().all(is_step))
+}
+
+/// The two elements of a list that has exactly two.
+pub(super) fn pair(value: &Value) -> Option<(&Value, &Value)> {
+    match value {
+        Value::List(items) if items.len() == 2 => Some((&items[0], &items[1])),
+        _ => None,
+    }
+}
+
+/// A value in backticks, shortened for an error message.
+pub(super) fn quoted(value: &Value) -> String {
+    format!("`{}`", excerpt(&value.to_string()))
+}

@@ -1,0 +1,52 @@
+//! Recognizes histories whose values are `[key value]` pairs without a tag, as Maelstrom and `jepsen.independent` write them.
+
+use super::{
+    event::{is_transaction, pair},
+    notes,
+};
+use crate::raw::{RawCall, RawEnd, Remark, Value};
+
+/// How strongly a history without keys suggests that its values are pairs of a key and a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Evidence {
+    None,
+    /// Every argument is a pair, but the pairs could be the values.
+    Weak,
+    /// Every argument is a pair, even where the operation takes none.
+    Strong,
+}
+
+pub(super) fn evidence(calls: &[RawCall]) -> Evidence {
+    let mut evidence = Evidence::None;
+    for call in calls.iter().filter(|call| call.input != Value::Nil) {
+        let Some((Value::Int(_) | Value::Text(_), value)) = pair(&call.input).filter(|_| call.key.is_none()) else { return Evidence::None };
+        match &*call.kind {
+            "cas" if pair(value).is_none() => return Evidence::None,
+            "read" | "get" | "dequeue" | "drain" | "pop" | "poll" if *value == Value::Nil => evidence = Evidence::Strong,
+            "acquire" | "release" if *value == Value::Nil => evidence = Evidence::Strong,
+            "txn" if is_transaction(value) => evidence = Evidence::Strong,
+            _ if evidence == Evidence::None => evidence = Evidence::Weak,
+            _ => {}
+        }
+    }
+    evidence
+}
+
+/// A remark on keys that may have been misread.
+pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
+    let count = |test: fn(&RawCall) -> bool| calls.iter().filter(|call| test(call)).count() as u64;
+    let (count, what) = if evidence != Evidence::None {
+        (count(|call| call.input != Value::Nil), "<call has|calls have> a pair as the value; if that is `[key value]`, pass --independent")
+    } else if has_keys(calls) {
+        let lacks_key = |call: &RawCall| call.key.is_none() && &*call.kind != "txn" && matches!(call.end, RawEnd::Ok(_));
+        (count(lacks_key), "successful <call has|calls have> no key, although other calls have one")
+    } else {
+        return None;
+    };
+    (count > 0).then(|| notes::remark(count, what, None))
+}
+
+/// Whether the calls have keys.
+pub(super) fn has_keys(calls: &[RawCall]) -> bool {
+    calls.iter().any(|call| call.key.is_some())
+}

@@ -1,0 +1,97 @@
+//! Finds the event in a line of Jepsen's `history.txt` or of a log.
+//!
+//! ```text
+//! 0 :invoke :write 1
+//! INFO  jepsen.util - 4 :invoke :cas [1 2]
+//! 2021-03-04 05:06:07,089{GMT} INFO [jepsen worker 0] jepsen.util: 0 :ok :read 7
+//! INFO [2021-03-04 05:06:07,089] jepsen worker 0 - jepsen.util 0 :ok :read 7
+//! ```
+
+use super::event::{Type, is_nemesis};
+
+/// The Jepsen namespaces that have logged operations.
+const LOGGERS: &[&str] = &["util", "core", "print", "generator.interpreter"];
+
+/// What precedes the events of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Prefix {
+    /// Nothing, as in `history.txt`.
+    None,
+    /// Anything that ends with the name of one of Jepsen's loggers.
+    Logger,
+    /// Any other text, such as a timestamp.
+    Other,
+}
+
+/// Splits off the first word. It is empty if the text is blank.
+pub(super) fn word(text: &str) -> (&str, &str) {
+    let text = text.trim_start();
+    text.split_at(text.find(char::is_whitespace).unwrap_or(text.len()))
+}
+
+/// Removes whitespace, byte order marks, DOS end-of-file marks and a final color reset.
+pub(super) fn trim(line: &str) -> &str {
+    let line = line.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{1a}'));
+    ["\u{1b}[0m", "\u{1b}[m", "\u{1b}[0;39m"].iter().find_map(|reset| line.strip_suffix(reset)).map_or(line, str::trim_end)
+}
+
+pub(super) fn is_comment(line: &str) -> bool {
+    line.starts_with([';', '#']) || line.starts_with("//")
+}
+
+fn is_number(word: &str) -> bool {
+    word.parse::<i64>().is_ok()
+}
+
+fn event_type(word: &str) -> Option<Type> {
+    Type::parse(word.strip_prefix(':')?)
+}
+
+/// If the text starts with `PROCESS :TYPE`, returns the two and the rest.
+pub(super) fn split_event(text: &str) -> Option<(&str, Type, &str)> {
+    let (process, rest) = word(text);
+    let (second, rest) = word(rest);
+    let event_type = event_type(second)?;
+    // The other cases are lines of an EDN map.
+    (!process.contains(['{', '[', '(', ';']) && !process.starts_with('#') && process != ":type").then_some((process, event_type, rest))
+}
+
+/// Whether text that [`split_event`] rejects is probably a damaged event.
+pub(super) fn resembles_event(text: &str) -> bool {
+    let (first, rest) = word(text);
+    let (second, _) = word(rest);
+    (is_number(first) && (second.starts_with(':') || Type::parse(second).is_some()))
+        || (event_type(first).is_some() && second.starts_with(':'))
+}
+
+/// The message of a line from one of Jepsen's loggers, and whether the line has the old layout `jepsen.util - MESSAGE`.
+pub(super) fn logged_message(line: &str) -> Option<(&str, bool)> {
+    line.match_indices("jepsen.").find_map(|(at, found)| {
+        let rest = LOGGERS.iter().find_map(|logger| line[at + found.len()..].strip_prefix(logger))?;
+        // What follows the name may be a colon, a bracket, a line number or a color code, but not more of the name.
+        if rest.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '.' | '$' | '/' | '-' | '_')) {
+            return None;
+        }
+        let message = &rest[rest.find(char::is_whitespace)?..];
+        Some(match word(message) {
+            ("-" | ":" | "|", message) => (message.trim_start(), rest.starts_with(" - ")),
+            _ => (message.trim_start(), false),
+        })
+    })
+}
+
+/// The rest of a line from the first event of a numbered process or of the nemesis on.
+pub(super) fn after_any_prefix(line: &str) -> Option<&str> {
+    let mut text = line;
+    while !text.is_empty() {
+        let (first, rest) = word(text);
+        if is_number(first) || is_nemesis(first) {
+            let (second, rest) = word(rest);
+            if event_type(second).is_some() && !rest.is_empty() {
+                return Some(text.trim_start());
+            }
+        }
+        text = rest;
+    }
+    None
+}

@@ -1,0 +1,71 @@
+//! Porcupine's operation records: one object for a whole call, with `ClientId`, `Input`, `Call`, `Output` and `Return`.
+
+use super::event::quoted;
+use crate::{
+    call::{CallId, NEVER},
+    raw::{RawCall, RawEnd, Value},
+};
+use squall_collections::TinySort;
+use std::sync::Arc;
+
+/// Records in file order. Unlike events, they are ordered by their times.
+#[derive(Default)]
+pub(super) struct Records {
+    calls: Vec<RawCall>,
+    first_offset: Option<usize>,
+}
+
+impl Records {
+    /// The byte offset of the first record, if there is one.
+    pub(super) fn first_offset(&self) -> Option<usize> {
+        self.first_offset
+    }
+
+    /// Adds a record. If `Return` is nil, negative, or 0 with a later `Call`, the outcome is unknown.
+    pub(super) fn add(&mut self, record: &Value, at: usize) -> Result<(), String> {
+        let entries = if let Value::Map(entries) = record { &entries[..] } else { &[] };
+        let field = |name: &str| {
+            let entry = entries.iter().find(|(key, _)| matches!(key, Value::Text(key) if key.eq_ignore_ascii_case(name)));
+            entry.map_or(Value::Nil, |(_, value)| value.clone())
+        };
+        let (invoked, returned) = match (field("Call"), field("Return")) {
+            (Value::Int(call @ 0..), Value::Int(returned)) if returned >= call => (call as u64, returned as u64),
+            (Value::Int(call @ 0..), Value::Int(..=0) | Value::Nil) => (call as u64, u64::MAX),
+            (call, returned) => {
+                let found = format!("{} and {}", quoted(&call), quoted(&returned));
+                return Err(format!("`Call` and `Return` must be integer times in ascending order, found {found}"));
+            }
+        };
+        self.first_offset.get_or_insert(at);
+        self.calls.push(RawCall {
+            id: CallId(0),
+            process: field("ClientId"),
+            kind: self.calls.first().map_or_else(|| Arc::from("operation"), |first| first.kind.clone()),
+            key: None,
+            input: field("Input"),
+            end: if returned == u64::MAX { RawEnd::Unknown } else { RawEnd::Ok(Some(field("Output"))) },
+            invoked: 0,
+            returned: NEVER,
+            times: (invoked, returned),
+        });
+        Ok(())
+    }
+
+    /// The calls in order of invocation. As in Porcupine, a call overlaps one that returns at the very time when it is invoked.
+    pub(super) fn into_calls(self) -> Vec<RawCall> {
+        let mut calls = self.calls;
+        calls.tiny_sort_by_key(|call| call.times);
+        let mut events: Vec<(u64, bool, usize)> = Vec::with_capacity(2 * calls.len());
+        for (index, call) in calls.iter_mut().enumerate() {
+            call.id = CallId(index as u64 + 1);
+            events.push((call.times.0, false, index));
+            events.extend((call.end != RawEnd::Unknown).then_some((call.times.1, true, index)));
+        }
+        events.tiny_sort();
+        for (position, (_, returns, index)) in events.into_iter().enumerate() {
+            let call = &mut calls[index];
+            *(if returns { &mut call.returned } else { &mut call.invoked }) = position;
+        }
+        calls
+    }
+}
