@@ -26,12 +26,16 @@ pub(super) enum Prefix {
 /// Splits off the first word. It is empty if the text is blank.
 pub(super) fn word(text: &str) -> (&str, &str) {
     let text = text.trim_start();
-    text.split_at(text.find(char::is_whitespace).unwrap_or(text.len()))
+    let ascii = text.bytes().position(|byte| !byte.is_ascii_graphic()).unwrap_or(text.len());
+    text.split_at(text[ascii..].find(char::is_whitespace).map_or(text.len(), |length| ascii + length))
 }
 
 /// Removes whitespace, byte order marks, DOS end-of-file marks and a final color reset.
 pub(super) fn trim(line: &str) -> &str {
     let line = line.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{1a}'));
+    if !line.ends_with('m') {
+        return line;
+    }
     ["\u{1b}[0m", "\u{1b}[m", "\u{1b}[0;39m"].iter().find_map(|reset| line.strip_suffix(reset)).map_or(line, str::trim_end)
 }
 
@@ -53,7 +57,8 @@ pub(super) fn split_event(text: &str) -> Option<(&str, Type, &str)> {
     let (second, rest) = word(rest);
     let event_type = event_type(second)?;
     // The other cases are lines of an EDN map.
-    (!process.contains(['{', '[', '(', ';']) && !process.starts_with('#') && process != ":type").then_some((process, event_type, rest))
+    (!process.bytes().any(|byte| matches!(byte, b'{' | b'[' | b'(' | b';')) && !process.starts_with('#') && process != ":type")
+        .then_some((process, event_type, rest))
 }
 
 /// Whether text that [`split_event`] rejects is probably a damaged event.

@@ -202,7 +202,7 @@ fn field_value<'t>(reader: &mut Reader<'t, '_>, field: Field, partial: &mut Part
 
 /// Reads an event's `value`. A `jepsen.independent` tuple becomes a pair, whether it is printed as a vector or as a record.
 pub(super) fn value(reader: &mut Reader<'_, '_>, event: &mut Event<'_>) -> Result<(), Error> {
-    event.is_tuple = reader.rest().starts_with(b"#jepsen.independent");
+    event.is_tuple = reader.peek()? == b'#' && reader.rest().starts_with(b"#jepsen.independent");
     event.value = Some(match reader.value()? {
         Value::Map(entries) if event.is_tuple => {
             let field = |name: &str| entries.iter().find(|(key, _)| *key == Value::text(name)).map_or(Value::Nil, |entry| entry.1.clone());

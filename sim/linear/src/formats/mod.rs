@@ -6,6 +6,7 @@
 mod builder;
 mod detect;
 mod edn_writer;
+mod escapes;
 mod event;
 mod fields;
 mod keyed;

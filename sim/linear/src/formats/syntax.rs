@@ -3,7 +3,7 @@
 //! One reader handles both, because JSON differs only in its atoms and in the colon after a key. It makes a single pass and builds
 //! no syntax tree (ADR 14). Commas are whitespace in both syntaxes.
 
-use super::{number, pool::Pool};
+use super::{escapes::unescape, number, pool::Pool};
 use crate::raw::Value;
 use squall_collections::TinySort;
 use squall_input::{excerpt, needs_escape};
@@ -25,20 +25,39 @@ pub(super) struct Reader<'t, 'p> {
     pub(super) pool: &'p mut Pool,
 }
 
-/// Includes the DOS end-of-file mark and the record separator of `jq --seq`.
-fn is_blank(byte: u8) -> bool {
-    matches!(byte, b' ' | b',' | b'\t'..=b'\r' | 0x1a | 0x1e)
+/// The role of a byte outside strings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Class {
+    Blank,
+    /// A bracket, a quote or a semicolon, which ends a token.
+    Delimiter,
+    /// Any other visible ASCII character.
+    Visible,
+    /// A control character, or a byte of a multi-byte character.
+    Other,
 }
 
-fn ends_token(byte: u8) -> bool {
-    is_blank(byte) || matches!(byte, b'(' | b')' | b'[' | b']' | b'{' | b'}' | b'"' | b';')
-}
+static CLASSES: [Class; 256] = {
+    let (mut classes, mut byte) = ([Class::Other; 256], 0);
+    while byte < 128 {
+        classes[byte as usize] = match byte {
+            // The last two are the DOS end-of-file mark and the record separator of `jq --seq`.
+            b' ' | b',' | b'\t'..=b'\r' | 0x1a | 0x1e => Class::Blank,
+            b'(' | b')' | b'[' | b']' | b'{' | b'}' | b'"' | b';' => Class::Delimiter,
+            _ if u8::is_ascii_graphic(&byte) => Class::Visible,
+            _ => Class::Other,
+        };
+        byte += 1;
+    }
+    classes
+};
 
 impl<'t, 'p> Reader<'t, 'p> {
     pub(super) fn new(text: &'t str, at: usize, json: bool, lossy: bool, pool: &'p mut Pool) -> Self {
         Reader { text, at, json, lossy, depth: 0, pool }
     }
 
+    #[inline]
     pub(super) fn rest(&self) -> &'t [u8] {
         &self.text.as_bytes()[self.at..]
     }
@@ -48,16 +67,28 @@ impl<'t, 'p> Reader<'t, 'p> {
     }
 
     /// An error that quotes the rest of the line.
+    #[cold]
     pub(super) fn expected<T>(&self, what: &str) -> Result<T, Error> {
         let found = squall_input::lines(&self.text[self.at..]).next().unwrap_or("");
         self.error(format!("expected {what}, found `{}`", excerpt(found)))
     }
 
+    /// Skips the bytes of one class, and returns the byte after them.
+    #[inline]
+    fn skip_class(&mut self, class: Class) -> Option<u8> {
+        let (bytes, mut at) = (self.text.as_bytes(), self.at);
+        while at < bytes.len() && CLASSES[usize::from(bytes[at])] == class {
+            at += 1;
+        }
+        self.at = at;
+        bytes.get(at).copied()
+    }
+
     /// Skips whitespace, comments, discarded forms, and the byte order marks of concatenated files.
     pub(super) fn skip_blanks(&mut self) -> Result<(), Error> {
         loop {
+            self.skip_class(Class::Blank);
             match self.rest() {
-                [byte, ..] if is_blank(*byte) => self.at += 1,
                 [b'#', b'_', ..] if !self.json => {
                     self.at += 2;
                     self.nested(Reader::skip_value)?;
@@ -72,7 +103,16 @@ impl<'t, 'p> Reader<'t, 'p> {
     }
 
     /// Skips blanks and returns the next byte without consuming it.
+    #[inline]
     pub(super) fn peek(&mut self) -> Result<u8, Error> {
+        match self.skip_class(Class::Blank) {
+            None | Some(b'#' | b';' | b'/' | 0xEF) => self.peek_past_comments(),
+            Some(byte) => Ok(byte),
+        }
+    }
+
+    #[cold]
+    fn peek_past_comments(&mut self) -> Result<u8, Error> {
         self.skip_blanks()?;
         match self.rest().first() {
             Some(byte) => Ok(*byte),
@@ -81,9 +121,17 @@ impl<'t, 'p> Reader<'t, 'p> {
     }
 
     pub(super) fn token(&mut self) -> &'t str {
-        let (start, rest) = (self.at, self.rest());
-        self.at += rest.iter().position(|byte| ends_token(*byte)).unwrap_or(rest.len());
+        let start = self.at;
+        while self.skip_visible() {
+            self.at += 1;
+        }
         &self.text[start..self.at]
+    }
+
+    /// Skips visible ASCII, and returns whether the token continues with another kind of byte.
+    #[inline]
+    fn skip_visible(&mut self) -> bool {
+        self.skip_class(Class::Visible).is_some_and(|byte| CLASSES[usize::from(byte)] == Class::Other)
     }
 
     /// Runs `inner` one nesting level deeper.
@@ -128,16 +176,17 @@ impl<'t, 'p> Reader<'t, 'p> {
     }
 
     /// Reads a keyword, symbol or string as its text, without a leading colon. Returns `None` for nil.
+    #[inline]
     pub(super) fn name(&mut self) -> Result<Option<Cow<'t, str>>, Error> {
         if self.peek()? == b'"' {
             return Ok(Some(match self.string()? {
-                Cow::Borrowed(text) => Cow::Borrowed(text.strip_prefix(':').unwrap_or(text)),
+                Cow::Borrowed(text) => Cow::Borrowed(without_colon(text)),
                 owned @ Cow::Owned(_) => owned,
             }));
         }
         match self.checked_token("a name")? {
             "nil" | "null" => Ok(None),
-            token => Ok(Some(Cow::Borrowed(token.strip_prefix(':').unwrap_or(token)))),
+            token => Ok(Some(Cow::Borrowed(without_colon(token)))),
         }
     }
 
@@ -225,7 +274,7 @@ impl<'t, 'p> Reader<'t, 'p> {
             "..." => return Err((start, "the value was abbreviated with `...` when it was printed; use the run's history.edn".into())),
             // Ratios and the like are compared as they are written.
             _ if number::starts_like_number(token) => self.number(token).unwrap_or_else(|| self.decimal(token)),
-            _ => self.pool.atom(token, token.strip_prefix(':').unwrap_or(token)),
+            _ => self.pool.atom(token, without_colon(token)),
         })
     }
 
@@ -263,17 +312,19 @@ impl<'t, 'p> Reader<'t, 'p> {
         self.pool.atom(spelling, spelling)
     }
 
+    #[inline]
     fn checked_token(&mut self, what: &str) -> Result<&'t str, Error> {
         let start = self.at;
-        if self.token().is_empty() { self.expected(what) } else { self.check_token(start) }
+        if self.skip_visible() {
+            self.token();
+            return self.check_token(start);
+        }
+        if self.at == start { self.expected(what) } else { Ok(&self.text[start..self.at]) }
     }
 
     /// Returns the text from `start` on, unless it has an invisible character that would make it differ from what it looks like.
     fn check_token(&self, start: usize) -> Result<&'t str, Error> {
         let token = &self.text[start..self.at];
-        if token.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Ok(token);
-        }
         match token.chars().find(|&c| c.is_whitespace() || needs_escape(c)) {
             Some(c) => Err((start, format!("`{}` contains the invisible character U+{:04X}; remove it", excerpt(token), u32::from(c)))),
             None => self.check_encoding(token, start).map(|()| token),
@@ -334,39 +385,6 @@ impl<'t, 'p> Reader<'t, 'p> {
     }
 }
 
-fn unescape(raw: &str) -> Result<String, String> {
-    let (mut out, mut rest) = (String::with_capacity(raw.len()), raw);
-    while let Some((before, after)) = rest.split_once('\\') {
-        let (c, length) = match after.as_bytes().first() {
-            Some(b'n') => ('\n', 1),
-            Some(b't') => ('\t', 1),
-            Some(b'r') => ('\r', 1),
-            Some(b'b') => ('\u{8}', 1),
-            Some(b'f') => ('\u{c}', 1),
-            Some(byte @ (b'"' | b'\\' | b'/' | b'\'')) => (char::from(*byte), 1),
-            Some(b'u') => unicode_escape(after).ok_or_else(|| {
-                format!("`\\{}` is not a character; expected four hex digits, or a surrogate pair", escape_text(after, 5))
-            })?,
-            _ => return Err(format!("a string has the unknown escape `\\{}`; write a backslash as `\\\\`", escape_text(after, 1))),
-        };
-        out.push_str(before);
-        out.push(c);
-        rest = &after[length..];
-    }
-    Ok(out + rest)
-}
-
-fn escape_text(after_backslash: &str, chars: usize) -> String {
-    excerpt(&after_backslash.chars().take(chars).collect::<String>())
-}
-
-/// Decodes `uXXXX` or `uXXXX\uXXXX`, and returns the character and the number of bytes used.
-fn unicode_escape(text: &str) -> Option<(char, usize)> {
-    let unit = |at: usize| text.get(at..at + 4)?.chars().try_fold(0_u16, |unit, digit| Some(unit << 4 | digit.to_digit(16)? as u16));
-    let first = unit(1)?;
-    if let Some(c) = char::from_u32(first.into()) {
-        return Some((c, 5));
-    }
-    let second = unit(7).filter(|_| text.get(5..7) == Some("\\u"))?;
-    Some((char::decode_utf16([first, second]).next()?.ok()?, 11))
+fn without_colon(name: &str) -> &str {
+    if name.as_bytes().first() == Some(&b':') { &name[1..] } else { name }
 }

@@ -219,7 +219,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
                 if loaded.has_records { check_records(args, calls, options) } else { by_model(args, model, calls, options) }
             })?;
             guard.claim_output();
-            tell(args, &args.found(ByModel { history: Some(&for_display(loaded)), ..by_number(args, format.name(), &judged, (took, true)) }))?
+            tell(
+                args,
+                &args.found(ByModel { history: Some(&for_display(loaded)), ..by_number(args, format.name(), &judged, (took, true)) }),
+            )?
         }
     };
     // The process is about to end: giving back what a long history took, call by call, takes as long as judging it.
