@@ -88,3 +88,66 @@ fn faults_reach_nodes_that_joined_and_skip_those_that_have_not() {
     assert!(effects("late").contains("{\"node\":3}") && effects("late").contains("started"), "{}", effects("late"));
     assert!(effects("leave").contains("applied"), "{}", effects("leave"));
 }
+
+/// A flag that takes a value: its subcommand, name, value name and help text.
+struct Flag {
+    command: Vec<String>,
+    name: String,
+    value: String,
+    help: String,
+}
+
+/// The flags of a command and all its subcommands, according to `-h`.
+fn flags(command: &[String]) -> Vec<Flag> {
+    let args: Vec<&str> = command.iter().map(String::as_str).chain(["-h"]).collect();
+    let help = ends(&squall(Path::new("."), &args), 0);
+    let section = |title: &str| help.split_once(title).map_or("", |(_, rest)| rest);
+    let entry = |text: &str| {
+        let (name, rest) = text.split_once(" <")?;
+        let (value, help) = rest.split_once('>').filter(|_| !name.contains(' '))?;
+        Some(Flag { command: command.to_vec(), name: format!("--{name}"), value: value.to_string(), help: help.to_string() })
+    };
+    let mut all: Vec<Flag> = section("Options:").split("\n      --").filter_map(entry).collect();
+    let lines = section("Commands:\n").lines().take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
+    for name in lines.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help") {
+        all.extend(flags(&[command, &[name.to_string()]].concat()));
+    }
+    all
+}
+
+#[test]
+fn every_duration_and_size_flag_has_the_same_grammar() {
+    let mut checked = 0;
+    for flag in flags(&[]) {
+        let (accepted, rejected): (&[&str], _) = match flag.value.as_str() {
+            "TIME" => (&["1.5s", "2 minutes", "1h30m"], "5MB"),
+            "FROM..TO" => (&["0 .. 1.5 s", "1s..2min"], "5MB..6MB"),
+            "SIZE" => (&["2GB", "2GiB", "1.5 g"], "5s"),
+            _ => {
+                let by_name = ["seconds", "memory", "timeout", "budget"].iter().any(|word| flag.name.contains(word));
+                let by_help = ["seconds", "bytes", "memory"].iter().any(|word| flag.help.contains(word));
+                assert!(!by_name && !by_help, "{:?} {} must have the value name TIME or SIZE", flag.command, flag.name);
+                continue;
+            }
+        };
+        // Values are parsed before `--help` takes effect.
+        let code = |value: &str| {
+            let args: Vec<&str> = flag.command.iter().map(String::as_str).chain([flag.name.as_str(), value, "--help"]).collect();
+            squall(Path::new("."), &args).status.code()
+        };
+        for value in accepted {
+            assert_eq!(code(value), Some(0), "{:?} {} {value}", flag.command, flag.name);
+        }
+        assert_eq!(code(rejected), Some(2), "{:?} {} {rejected}", flag.command, flag.name);
+        checked += 1;
+    }
+    assert!(checked >= 10, "only {checked} flags were found");
+}
+
+#[test]
+fn sweep_takes_a_scenario_from_standard_input() {
+    let dir = tempfile::tempdir().unwrap();
+    let args = ["sweep", "-", "--count", "1", "--jobs", "1", "--recheck", "0%"];
+    let shown = ends(&squall_piped(dir.path(), &args, &utf16(&quick("from-a-pipe", ""))), 0);
+    assert!(shown.contains("from-a-pipe"), "{shown}");
+}
