@@ -37,7 +37,7 @@ fn nightly_jobs_build_the_harness_workspace() {
     let output = run(project.path(), &["night", "init", "--engine", "gitlab", "--binary", "harness/target/release/harness"]);
     assert!(output.status.success(), "{}", said(&output));
     let job = fs::read_to_string(project.path().join("squall-night.gitlab-ci.yml")).unwrap();
-    assert_eq!(job.matches("--manifest-path harness/Cargo.toml --config harness/.cargo/config.toml").count(), 2, "{job}");
+    assert_eq!(job.matches("--manifest-path harness/Cargo.toml --config harness/.cargo/config.toml").count(), 1, "{job}");
 }
 
 #[test]
