@@ -1,5 +1,5 @@
 # A leader lost its power, and with it a write that the others had acknowledged. It led on in its old term, and wrote another one in its place.
-# Messages: 2.55s..2.65s
+# Messages: 2.45s..2.56s
 format: 1
 name: a-leader-that-never-left
 about: "One power loss of the leader, with openraft's defaults: two acknowledged writes get one place in the log."

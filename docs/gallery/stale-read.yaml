@@ -4,7 +4,7 @@ format: 1
 name: stale-read
 about: "A leader is cut off from its peers, not from its clients, and answers reads from what it has."
 seed: "5"
-world_seed: 13
+world_seed: 7
 bugs: [retained-leader]
 cluster: { nodes: 3 }
 workloads:

@@ -4,7 +4,7 @@ format: 1
 name: unfenced-lock
 about: "Whoever holds a lock sleeps for longer than its lease lives, and goes on as if it still had the lock."
 seed: "2"
-world_seed: 2
+world_seed: 7
 bugs: [no-fencing]
 cluster: { nodes: 3 }
 workloads:

@@ -73,7 +73,7 @@ fn negative_balances_need_the_option() {
 
 #[test]
 fn a_wrong_total_is_found_without_the_initial_balances() {
-    let transfers = vec!["0 ok transfer {:from 1, :to 2, :amount 1}"; 12];
+    let transfers = ["0 ok transfer {:from 1, :to 2, :amount 1}"; 12];
     let history = |last| edn(&[&transfers[..], &["1 ok read {1 8, 2 12}", last]].concat());
     check(&history("1 ok read {1 8, 2 11}"), "--model bank", 1, "the balances sum to 19");
     check(&history("1 ok read {1 8, 2 12}"), "--model bank", 4, "--initial");

@@ -143,7 +143,7 @@ fn seeking_and_appending(dir: &Path, transcript: &mut Transcript) -> io::Result<
 
 async fn asynchronous_files(dir: &Path) -> io::Result<()> {
     tokio_fs::create_dir(dir.join("staging")).await?;
-    let mut file = tokio_fs::OpenOptions::new().read(true).write(true).create(true).open(dir.join("staging/file")).await?;
+    let mut file = tokio_fs::OpenOptions::new().read(true).write(true).create(true).truncate(false).open(dir.join("staging/file")).await?;
     let mut clone = file.try_clone().await?;
     file.write_all(b"hello world").await?;
     file.sync_all().await?;

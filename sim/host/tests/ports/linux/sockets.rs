@@ -42,6 +42,7 @@ async fn binding(host: &Host) -> io::Result<()> {
 async fn a_killed_peer(host: &Host) -> io::Result<()> {
     let listener = net::TcpListener::bind(host.public_address()).await?;
     for (unread, expected) in [("", Ok(0)), ("unread", Err(ErrorKind::ConnectionReset))] {
+        #[allow(clippy::zombie_processes, reason = "`kill` waits for it, unless the test fails first")]
         let peer = host.start_peer(listener.local_addr()?);
         let (mut stream, _) = listener.accept().await?;
         stream.write_all(unread.as_bytes()).await?;

@@ -131,7 +131,11 @@ fn counterexample(out: &mut String, why: &Counterexample, violation: &str, histo
         say!(out, "  {}", flat(line));
     }
     if let Some(history) = history.filter(|_| !why.minimal.is_empty()) {
-        let whatever = if why.relaxed > 0 { format!(", whatever the outcome of {} others", why.relaxed) } else { String::new() };
+        let whatever = match why.relaxed {
+            0 => String::new(),
+            1 => ", whether or not one other call took effect".to_string(),
+            count => format!(", whether or not {count} other calls took effect"),
+        };
         let more = if why.one_minimal { "" } else { " (minimization stopped early, so some may be unnecessary)" };
         let about: Vec<String> = why.about.iter().map(ToString::to_string).collect();
         let about = if about.is_empty() { String::new() } else { format!(", considering only {}", about.join(", ")) };

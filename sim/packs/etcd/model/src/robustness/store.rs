@@ -108,7 +108,8 @@ impl State {
 }
 
 fn same_result(expected: &OperationResult, observed: &OperationResult) -> bool {
-    let same_entry = |((key, entry), (other_key, other)): (&(Arc<str>, Entry), &(Arc<str>, Entry))| {
+    type KeyValue = (Arc<str>, Entry);
+    let same_entry = |((key, entry), (other_key, other)): (&KeyValue, &KeyValue)| {
         (key, &entry.value, entry.revision) == (other_key, &other.value, other.revision) && [0, entry.version].contains(&other.version)
     };
     (expected.count, expected.deleted, expected.entries.len()) == (observed.count, observed.deleted, observed.entries.len())
