@@ -7,6 +7,6 @@ workloads:
   - register: { clients: 4, keys: 4, think: 2ms..30ms }
   - kv: { clients: 3, keys: 6, think: 2ms..20ms, large: 40% }
 duration: 10s
-swarm: { pick: 1..4, families: [disk] }
+swarm: { pick: 2..5, families: [disk] }
 liveness: { within: 15s }
 sometimes: [node-restarted, disk-damaged, node-refused, space-exceeded]
