@@ -49,6 +49,9 @@ fn a_history_without_a_successful_call_is_unknown() {
         check(&history, &format!("--model rw-register --format {format}"), 4, "no call succeeded");
     }
     check(&edn(&["0 info enqueue 1"]), "--model queue", 4, "no call succeeded");
+    let dead = edn(&["0 fail write 1", "1 ok read nil"]);
+    check(&dead, "--model register", 4, "only reads of nil succeeded");
+    check(&dead, "--model register --nil-is-seen", 0, "VALID");
     let ours = r#"{"squall_history":6}
 {"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"k","value":"a"}}}}}
 {"t":2,"what":"end"}

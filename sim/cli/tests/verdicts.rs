@@ -110,6 +110,13 @@ fn lint_rejects_only_timeouts_that_cannot_elect_a_leader() {
 }
 
 #[test]
+fn a_scenario_that_expects_a_violation_may_have_impossible_timeouts() {
+    let source = "format: 1\nname: x\ncluster: { network: { latency: 200ms } }\nworkloads: [ register: {} ]\nduration: 1s\n";
+    assert!(crate::support::parse("x", source).is_err());
+    assert!(crate::support::parse("x", &format!("{source}expect: {{ violation: liveness }}\n")).is_ok());
+}
+
+#[test]
 fn the_verdict_says_that_there_never_was_a_leader() {
     // Lint cannot reject this, because a round trip could be fast.
     let body = "cluster: { nodes: 2, network: { latency: 140ms..5s } }\nworkloads: [ register: { clients: 1 } ]\nduration: 1s\n\

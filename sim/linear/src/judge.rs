@@ -124,7 +124,12 @@ pub(crate) fn judge_erased(
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<Judged, crate::Unreadable> {
-    judge_keys(models, parse, keyed, history, options).map(|judged| require_success(history, judged))
+    let mut judged = require_success(history, judge_keys(models, parse, keyed, history, options)?);
+    let mut successes = history.calls.iter().filter(|call| matches!(call.end, crate::RawEnd::Ok(_)));
+    if matches!(judged.verdict, Found::Linearizable(_)) && options.reads == Reads::NilIsUnknown && successes.all(RawCall::is_read_of_nil) {
+        judged.verdict = Found::Unknown("only reads of nil succeeded, and those are not checked".to_string());
+    }
+    Ok(judged)
 }
 
 fn judge_keys<'m>(

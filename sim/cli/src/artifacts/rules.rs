@@ -17,6 +17,7 @@ fn general(checker: &str, kind: &str) -> Option<&'static str> {
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
         ("liveness", "dead-replica") => "After the faults end, every healthy node must be running.",
         ("available", _) => "The service must not be unavailable for longer than `available.max_gap`.",
+        ("quorum-writes", _) => "A majority that stays connected and healthy must serve writes within the time limit, even during faults.",
         ("prompt", _) => "After the faults end, every operation must complete within `prompt.within`.",
         ("no-panic", "panic") => "A node must not panic.",
         ("no-panic", "refusal") => "A node with a healthy disk must not exit with an error.",

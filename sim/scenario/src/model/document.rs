@@ -107,8 +107,8 @@ arguments! {
         bites: Option<Bites>,
     }
     check |it, check| {
-        // A saved plan must always load.
-        if it.world_seed.0.is_none() {
+        // A saved plan must always load, and a scenario that expects a violation may use such timings on purpose.
+        if it.world_seed.0.is_none() && it.expect == Expect::Valid {
             super::timing::check(&it.cluster, &it.workloads.0, it.swarm.as_ref().map_or(&[][..], |swarm| &swarm.it.faults.vary.0), check);
         }
         let clients: u32 = it.workloads.0.iter().map(|workload| workload.clients()).sum();

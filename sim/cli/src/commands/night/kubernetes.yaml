@@ -52,7 +52,7 @@ spec:
             onPodConditions: [{ type: DisruptionTarget, status: "True" }]
           # These exit codes are results, which a retry would not change.
           - action: FailIndex
-            onExitCodes: { containerName: squall, operator: In, values: [1, 2, 3, 4, 5, 6, 65, 70] }
+            onExitCodes: { containerName: squall, operator: In, values: [1, 2, 3, 4, 5, 6, 7, 65, 70] }
       template:
         metadata:
           labels: { app: squall-@MODE@ }
