@@ -742,8 +742,8 @@ fn what_is_kept_is_run_first_by_every_sweep() {
 #[ignore = "exhaustive; CI runs it"]
 fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("tutorial/06-a-bug.yaml"), "--seed", "5", "--keep"]), 0);
-    let failing = "reports/latest/06-a-bug/5";
+    ends(&squall(dir.path(), &["run", &scenario("tutorial/06-a-bug.yaml"), "--seed", "13", "--keep"]), 0);
+    let failing = "reports/latest/06-a-bug/13";
     let shown = ends(&squall(dir.path(), &["shrink", failing]), 0);
     assert!(!shown.contains("the budget is spent"), "{shown}");
     let small = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();

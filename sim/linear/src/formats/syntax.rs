@@ -260,6 +260,9 @@ impl<'t, 'p> Reader<'t, 'p> {
             let text = self.string()?;
             return Ok(self.pool.atom(&format!("{tag}{}\"{text}", if tag == "#" { "" } else { " " }), &text));
         }
+        if tag == "#" {
+            return self.expected("a tag or `{` after `#`");
+        }
         let value = self.nested(Reader::value)?;
         self.pool.add_prefix(&value, || format!("{tag} "));
         Ok(value)
