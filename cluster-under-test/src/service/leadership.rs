@@ -14,12 +14,12 @@ impl<E: Env> Replica<E> {
         (metrics.state == ServerState::Leader).then(|| metrics.vote.leader_id.term)
     }
 
-    /// Whether this node leads, and no quorum has answered it yet.
+    /// Returns whether this node is a leader that no quorum has acknowledged yet.
     pub(crate) fn is_new_leader(&self) -> bool {
         self.leads().is_some() && self.raft.metrics().borrow_watched().last_quorum_acked.is_none()
     }
 
-    /// As the leader: who acknowledged anything to it. `None` where this node does not lead.
+    /// Returns the members that have acknowledged an entry, or `None` if this node is not the leader.
     pub(crate) fn replicated(&self) -> Option<Vec<u64>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -27,7 +27,7 @@ impl<E: Env> Replica<E> {
         Some(progress.iter().filter(|(_, matched)| matched.is_some()).map(|(id, _)| *id).collect())
     }
 
-    /// As the leader: whether every other member answered something that was sent within this time. Where there is none, nobody did.
+    /// Returns whether every other member has acknowledged a request sent within this time. False if there are no other members.
     pub(crate) fn is_heard_by_all(&self, within: Duration) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -55,13 +55,13 @@ impl<E: Env> Replica<E> {
         self.raft.metrics().borrow_watched().running_state.is_ok()
     }
 
-    /// Who leads, as far as this node knows.
+    /// Returns the leader that this node knows of.
     pub(crate) fn leader(&self) -> Option<u64> {
         self.raft.server_metrics().borrow_watched().current_leader
     }
 
-    /// The same, as it is told to whoever asks: a leader that no quorum has answered for two election timeouts names nobody, and so does
-    /// whoever has not heard of its leader for so long.
+    /// Returns the leader to report to clients. This is `None` after two election timeouts without contact with the leader or, on the
+    /// leader, with a quorum.
     pub(crate) fn served_leader(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
