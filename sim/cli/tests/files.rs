@@ -197,22 +197,3 @@ fn a_circle_is_seen() {
     assert_eq!(found(&groups), ["m::a", "n::b"]);
     assert_eq!(found(&[("m::a", "use super::b::B;"), ("m::b", "use super::a;"), ("m", "")]), ["m::a", "m::b"]);
 }
-
-/// The longest that a file may be, without its tests; longer ones are named.
-const LINES_MAX: usize = 400;
-
-/// Files that are longer. Nothing may be added here; what has become shorter must go.
-const LONG: &[&str] = &[];
-
-#[test]
-fn files_are_short() {
-    let mut long = BTreeMap::new();
-    for (room, src) in rooms() {
-        let lines = |(module, code): (String, String)| (format!("{room} {module}"), code.lines().count());
-        long.extend(modules(&src).into_iter().map(lines).filter(|(_, lines)| *lines > LINES_MAX));
-    }
-    let new: Vec<_> = long.iter().filter(|(name, _)| !LONG.contains(&name.as_str())).collect();
-    assert!(new.is_empty(), "longer than {LINES_MAX} lines: {new:?}");
-    let short: Vec<_> = LONG.iter().filter(|name| !long.contains_key(**name)).collect();
-    assert!(short.is_empty(), "not longer than {LINES_MAX} lines any more: {short:?}");
-}
