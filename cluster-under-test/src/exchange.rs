@@ -64,7 +64,11 @@ impl<Q, A> Clone for Exchange<Q, A> {
 
 impl<Q, A> Default for Exchange<Q, A> {
     fn default() -> Self {
-        Exchange(Arc::new(Mutex::new(Standing { questions: None, waiting: BTreeMap::new(), last: 0 })))
+        Exchange(Arc::new(Mutex::new(Standing {
+            questions: None,
+            waiting: BTreeMap::new(),
+            last: 0,
+        })))
     }
 }
 
@@ -74,33 +78,55 @@ impl<Q, A> Exchange<Q, A> {
     }
 
     /// Asks, and waits for the answer. Where no stream stands, `open` gets the questions for a new one. Whoever asks has a deadline.
-    pub(crate) async fn ask(&self, question: Q, open: impl FnOnce(Questions<Q, A>)) -> Result<A, Status> {
+    pub(crate) async fn ask(
+        &self,
+        question: Q,
+        open: impl FnOnce(Questions<Q, A>),
+    ) -> Result<A, Status> {
         let (answer, answered) = oneshot::channel();
         let (_asker, for_a_new_one) = {
             let mut standing = self.standing();
             standing.last += 1;
             let number = standing.last;
-            standing.waiting.insert(number, Waits { answer, sent: false });
+            standing.waiting.insert(
+                number,
+                Waits {
+                    answer,
+                    sent: false,
+                },
+            );
             let mut for_a_new_one = None;
             if standing.questions.is_none() {
                 let (questions, asked) = mpsc::unbounded_channel();
                 standing.questions = Some(questions);
-                for_a_new_one = Some(Questions { asked, of: self.clone() });
+                for_a_new_one = Some(Questions {
+                    asked,
+                    of: self.clone(),
+                });
             }
             // Where the stream has just ended, whoever reads it lets go of those that wait.
-            let _ = standing.questions.as_ref().map(|questions| questions.send((number, question)));
+            let _ = standing
+                .questions
+                .as_ref()
+                .map(|questions| questions.send((number, question)));
             (Asker { of: self, number }, for_a_new_one)
         };
         if let Some(questions) = for_a_new_one {
             open(questions);
         }
-        answered.await.unwrap_or_else(|_| Err(Status::unavailable("nobody reads the answers any more")))
+        answered
+            .await
+            .unwrap_or_else(|_| Err(Status::unavailable("nobody reads the answers any more")))
     }
 
     /// The answer to the question of this number has come.
     pub(crate) fn answered(&self, number: u64, answer: Result<A, Status>) {
         // Nobody may wait for it any more.
-        let _ = self.standing().waiting.remove(&number).map(|waits| waits.answer.send(answer));
+        let _ = self
+            .standing()
+            .waiting
+            .remove(&number)
+            .map(|waits| waits.answer.send(answer));
     }
 
     /// The stream has ended, and why. The next question opens another one.
@@ -108,7 +134,11 @@ impl<Q, A> Exchange<Q, A> {
         let mut standing = self.standing();
         standing.questions = None;
         for waits in std::mem::take(&mut standing.waiting).into_values() {
-            let why = if waits.sent { why.clone() } else { never_sent(Code::Unavailable, why.message().to_string()) };
+            let why = if waits.sent {
+                why.clone()
+            } else {
+                never_sent(Code::Unavailable, why.message().to_string())
+            };
             let _ = waits.answer.send(Err(why));
         }
     }
@@ -138,16 +168,33 @@ mod tests {
         let exchange = Exchange::<&str, &str>::default();
         let opened = RefCell::new(vec![]);
         let open = |questions: Questions<_, _>| opened.borrow_mut().push(questions);
-        let next = || opened.borrow_mut().last_mut().and_then(|questions| questions.next().now_or_never()).flatten();
-        let (mut a, mut b, mut c) = (pin!(exchange.ask("a", open)), pin!(exchange.ask("b", open)), pin!(exchange.ask("c", open)));
+        let next = || {
+            opened
+                .borrow_mut()
+                .last_mut()
+                .and_then(|questions| questions.next().now_or_never())
+                .flatten()
+        };
+        let (mut a, mut b, mut c) = (
+            pin!(exchange.ask("a", open)),
+            pin!(exchange.ask("b", open)),
+            pin!(exchange.ask("c", open)),
+        );
         assert!(a.as_mut().now_or_never().is_none() && b.as_mut().now_or_never().is_none());
-        assert_eq!((next(), next(), opened.borrow().len()), (Some((1, "a")), Some((2, "b")), 1));
+        assert_eq!(
+            (next(), next(), opened.borrow().len()),
+            (Some((1, "a")), Some((2, "b")), 1)
+        );
         exchange.answered(2, Ok("to b"));
         assert_eq!(b.now_or_never().and_then(Result::ok), Some("to b"));
 
         assert!(c.as_mut().now_or_never().is_none());
         exchange.ended(&Status::unavailable("gone"));
-        let certainty = |answer: Option<Result<_, Status>>| answer.and_then(Result::err).map(|status| classify(&status, &Refusals::NONE));
+        let certainty = |answer: Option<Result<_, Status>>| {
+            answer
+                .and_then(Result::err)
+                .map(|status| classify(&status, &Refusals::NONE))
+        };
         assert_eq!(certainty(a.now_or_never()), Some(Certainty::Unknown));
         assert_eq!(certainty(c.now_or_never()), Some(Certainty::Definite));
 
@@ -156,6 +203,13 @@ mod tests {
         assert!(exchange.ask("d", open).now_or_never().is_none());
         let mut e = pin!(exchange.ask("e", open));
         assert!(e.as_mut().now_or_never().is_none());
-        assert_eq!((next(), opened.borrow().len(), exchange.standing().waiting.len()), (Some((5, "e")), 2, 1));
+        assert_eq!(
+            (
+                next(),
+                opened.borrow().len(),
+                exchange.standing().waiting.len()
+            ),
+            (Some((5, "e")), 2, 1)
+        );
     }
 }

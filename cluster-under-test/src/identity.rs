@@ -23,7 +23,9 @@ pub enum IdentityError {
         ours: u64,
     },
     /// It is another member's.
-    #[error("the data directory is member {theirs:x}'s, and this is member {ours:x}: use another --data-dir, or the right --name")]
+    #[error(
+        "the data directory is member {theirs:x}'s, and this is member {ours:x}: use another --data-dir, or the right --name"
+    )]
     Member {
         /// The directory's.
         theirs: u64,
@@ -43,7 +45,12 @@ pub async fn read<E: Env>(disk: &E::Disk) -> io::Result<Option<Identity>> {
     }
     let file = disk.open(FILE, OpenMode::Existing).await?;
     let sealed = file.read_at(0, file.len().await? as usize).await?;
-    let bad = || io::Error::new(io::ErrorKind::InvalidData, format!("{FILE} is damaged; restore it, or replace the member"));
+    let bad = || {
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("{FILE} is damaged; restore it, or replace the member"),
+        )
+    };
     let (sum, body) = sealed.split_first_chunk::<4>().ok_or_else(bad)?;
     if crc32c::crc32c(body) != u32::from_le_bytes(*sum) {
         return Err(bad());
@@ -52,18 +59,32 @@ pub async fn read<E: Env>(disk: &E::Disk) -> io::Result<Option<Identity>> {
 }
 
 /// Makes the data directory this member's, or checks that it is.
-pub(crate) async fn claim<E: Env>(disk: &E::Disk, cluster_id: u64, member_id: u64) -> Result<(), IdentityError> {
+pub(crate) async fn claim<E: Env>(
+    disk: &E::Disk,
+    cluster_id: u64,
+    member_id: u64,
+) -> Result<(), IdentityError> {
     if let Some(known) = read::<E>(disk).await? {
         if known.cluster_id != cluster_id {
-            return Err(IdentityError::Cluster { theirs: known.cluster_id, ours: cluster_id });
+            return Err(IdentityError::Cluster {
+                theirs: known.cluster_id,
+                ours: cluster_id,
+            });
         }
         if known.member_id != member_id {
-            return Err(IdentityError::Member { theirs: known.member_id, ours: member_id });
+            return Err(IdentityError::Member {
+                theirs: known.member_id,
+                ours: member_id,
+            });
         }
         // Whoever wrote it may have died before its name was durable.
         return Ok(sync_dir::<E>(disk, DIR).await?);
     }
-    let body = Identity { cluster_id, member_id }.encode_to_vec();
+    let body = Identity {
+        cluster_id,
+        member_id,
+    }
+    .encode_to_vec();
     let sealed = [&crc32c::crc32c(&body).to_le_bytes()[..], &body].concat();
     let file = disk.open(TEMPORARY, OpenMode::OrCreate).await?;
     file.truncate(0).await?;

@@ -18,15 +18,22 @@ const GROUP: &str = "squall-group";
 pub(crate) fn of_group<E: Env>(channel: Channel<E>, group: u64) -> Channel<E> {
     match group {
         0 => channel,
-        group => channel.with_header(http::HeaderName::from_static(GROUP), http::HeaderValue::from(group)),
+        group => channel.with_header(
+            http::HeaderName::from_static(GROUP),
+            http::HeaderValue::from(group),
+        ),
     }
 }
 
 /// Of which group a request says that it is.
 pub(crate) fn group_of<T>(request: &Request<T>) -> Result<Option<usize>, Status> {
-    let Some(value) = request.metadata().get(GROUP) else { return Ok(None) };
+    let Some(value) = request.metadata().get(GROUP) else {
+        return Ok(None);
+    };
     let number = value.to_str().ok().and_then(|value| value.parse().ok());
-    number.map(Some).ok_or_else(|| Status::invalid_argument(format!("squall: {GROUP} is the number of a Raft group")))
+    number.map(Some).ok_or_else(|| {
+        Status::invalid_argument(format!("squall: {GROUP} is the number of a Raft group"))
+    })
 }
 
 /// What a member serves for each of its Raft groups, and picks by what the request says.
@@ -87,8 +94,13 @@ pub(crate) fn round_trip_timeout(election_timeout: Duration) -> Duration {
 }
 
 /// How a channel to another member behaves. `round_trip` limits dials and pings, and `deadline` calls that have none of their own.
-pub(crate) fn channel_options(cluster_id: u64, round_trip: Duration, deadline: Duration) -> ChannelOptions {
-    let ours = http::HeaderValue::from_str(&format!("{cluster_id:x}")).expect("digits are a header value");
+pub(crate) fn channel_options(
+    cluster_id: u64,
+    round_trip: Duration,
+    deadline: Duration,
+) -> ChannelOptions {
+    let ours =
+        http::HeaderValue::from_str(&format!("{cluster_id:x}")).expect("digits are a header value");
     let header = Some((http::HeaderName::from_static(CLUSTER), ours));
     ChannelOptions {
         default_deadline: Some(deadline),
@@ -102,12 +114,14 @@ pub(crate) fn channel_options(cluster_id: u64, round_trip: Duration, deadline: D
 
 /// Refuses requests from another cluster. One that wants to join does not know the cluster's id yet,
 /// and says none.
-pub(crate) fn of_cluster(cluster_id: u64) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + Clone + Send + Sync + 'static {
+pub(crate) fn of_cluster(
+    cluster_id: u64,
+) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + Clone + Send + Sync + 'static {
     let ours = format!("{cluster_id:x}");
     move |headers| match headers.get(CLUSTER) {
-        Some(theirs) if theirs.as_bytes() != ours.as_bytes() => {
-            Err(Status::failed_precondition("squall: this member is of another cluster: check the peers' addresses"))
-        }
+        Some(theirs) if theirs.as_bytes() != ours.as_bytes() => Err(Status::failed_precondition(
+            "squall: this member is of another cluster: check the peers' addresses",
+        )),
         Some(_) | None => Ok(()),
     }
 }
@@ -121,9 +135,13 @@ pub(crate) fn request<T>(message: T, deadline: Duration) -> Request<T> {
 
 /// The address of one URL.
 pub fn url_addr(url: &str) -> Result<SocketAddr, String> {
-    let bare = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
+    let bare = url
+        .strip_prefix("http://")
+        .or_else(|| url.strip_prefix("https://"));
     let bare = bare.map(|bare| bare.trim_end_matches('/'));
-    let local = bare.and_then(|bare| bare.strip_prefix("localhost:")).map(|port| format!("127.0.0.1:{port}"));
+    let local = bare
+        .and_then(|bare| bare.strip_prefix("localhost:"))
+        .map(|port| format!("127.0.0.1:{port}"));
     let addr = local.as_deref().or(bare).and_then(|addr| addr.parse().ok());
     addr.ok_or_else(|| format!("{url:?} is no address: give http://ADDRESS:PORT"))
 }
@@ -131,7 +149,11 @@ pub fn url_addr(url: &str) -> Result<SocketAddr, String> {
 /// Where a member with these peer URLs is dialled.
 pub(crate) fn peer_addr(urls: &str) -> Option<SocketAddr> {
     // A membership stored by release 1657bdb may hold `host:port` without a scheme.
-    urls.split(',').next().and_then(|url| url_addr(url).or_else(|_| url_addr(&format!("http://{url}"))).ok())
+    urls.split(',').next().and_then(|url| {
+        url_addr(url)
+            .or_else(|_| url_addr(&format!("http://{url}")))
+            .ok()
+    })
 }
 
 /// A member's peer URLs, as Raft keeps them. Cheap to clone: a follower's core clones its leader's at every step.
@@ -162,12 +184,22 @@ mod tests {
 
     #[test]
     fn a_url_says_how_it_is_dialled() {
-        for url in ["http://127.0.0.1:80", "https://[::1]:2380/", "http://localhost:2379"] {
+        for url in [
+            "http://127.0.0.1:80",
+            "https://[::1]:2380/",
+            "http://localhost:2379",
+        ] {
             assert!(url_addr(url).is_ok(), "{url}");
         }
         // etcd refuses them all.
-        for url in ["127.0.0.1:80", "localhost:80", "ftp://127.0.0.1:80", "://127.0.0.1:80", "http://127.0.0.1", "http://127.0.0.1:80/path"]
-        {
+        for url in [
+            "127.0.0.1:80",
+            "localhost:80",
+            "ftp://127.0.0.1:80",
+            "://127.0.0.1:80",
+            "http://127.0.0.1",
+            "http://127.0.0.1:80/path",
+        ] {
             assert!(url_addr(url).is_err(), "{url}");
         }
     }

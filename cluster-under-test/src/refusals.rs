@@ -9,8 +9,11 @@ pub const REFUSALS: Refusals = Refusals {
     for_good: &[(Code::FailedPrecondition, ONE_SHARD)],
     own: "etcdserver:",
     everywhere: |status| {
-        matches!(status.message(), "etcdserver: unhealthy cluster" | "squall: the shard has moved")
-            || (status.code() == Code::FailedPrecondition && status.message() != "etcdserver: not leader")
+        matches!(
+            status.message(),
+            "etcdserver: unhealthy cluster" | "squall: the shard has moved"
+        ) || (status.code() == Code::FailedPrecondition
+            && status.message() != "etcdserver: not leader")
     },
 };
 
@@ -29,7 +32,10 @@ const BEFORE_PROPOSING: &[(Code, &str)] = &[
     // ErrGRPCTooManyRequests: refused at the door.
     (Code::ResourceExhausted, "etcdserver: too many requests"),
     // ErrGRPCNoSpace: the leader's disk is full, and it turns new writes away.
-    (Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
+    (
+        Code::ResourceExhausted,
+        "etcdserver: mvcc: database space exceeded",
+    ),
     // ErrGRPCUnhealthy: a change of the members that could not be committed is not proposed.
     (Code::Unavailable, "etcdserver: unhealthy cluster"),
     // Ours: applied where the keys are no more, and not done.

@@ -10,7 +10,9 @@ use std::{
 };
 
 /// The folders of `scenarios/` that `squall examples` writes.
-const EXAMPLES: &[&str] = &["tutorial", "smoke", "nightly", "classics", "canary", "record"];
+const EXAMPLES: &[&str] = &[
+    "tutorial", "smoke", "nightly", "classics", "canary", "record",
+];
 
 fn main() -> io::Result<()> {
     let package = squall_build::manifest_dir();
@@ -48,17 +50,28 @@ fn record_sources(package: &Path, origin: &Origin) -> io::Result<()> {
     // A packaged crate sees only its own files. Its lock file has the checksums of the other crates.
     let inputs = match &workspace {
         Some(root) => [crate_dirs(root)?, vec![root.join("Cargo.toml")]].concat(),
-        None => ["Cargo.toml", "Cargo.lock", "src"].map(|name| package.join(name)).to_vec(),
+        None => ["Cargo.toml", "Cargo.lock", "src"]
+            .map(|name| package.join(name))
+            .to_vec(),
     };
     let mut files = Vec::new();
     for input in inputs.into_iter().filter(|input| input.exists()) {
         println!("cargo::rerun-if-changed={}", input.display());
-        if input.is_dir() { collect(&input, &["rs", "proto", "toml", "yaml"], &mut files)? } else { files.push(input) }
+        if input.is_dir() {
+            collect(&input, &["rs", "proto", "toml", "yaml"], &mut files)?
+        } else {
+            files.push(input)
+        }
     }
     files.sort();
     let mut sha = Sha256::new();
     for file in &files {
-        sha.update(file.strip_prefix(root).unwrap_or(file).to_string_lossy().as_bytes());
+        sha.update(
+            file.strip_prefix(root)
+                .unwrap_or(file)
+                .to_string_lossy()
+                .as_bytes(),
+        );
         sha.update([0]);
         sha.update(fs::read(file)?);
         sha.update([0]);
@@ -66,9 +79,18 @@ fn record_sources(package: &Path, origin: &Origin) -> io::Result<()> {
     let lock = root.join("Cargo.lock");
     println!("cargo::rerun-if-changed={}", lock.display());
     println!("cargo::rustc-env=SQUALL_SOURCE={}", hex(sha.finalize()));
-    println!("cargo::rustc-env=SQUALL_LOCK={}", hex(Sha256::hash(&fs::read(lock).unwrap_or_default())));
-    println!("cargo::rustc-env=SQUALL_ORIGIN_URL={}", origin.url.as_deref().unwrap_or_default());
-    println!("cargo::rustc-env=SQUALL_COMMIT={}", origin.commit.as_deref().unwrap_or("unknown"));
+    println!(
+        "cargo::rustc-env=SQUALL_LOCK={}",
+        hex(Sha256::hash(&fs::read(lock).unwrap_or_default()))
+    );
+    println!(
+        "cargo::rustc-env=SQUALL_ORIGIN_URL={}",
+        origin.url.as_deref().unwrap_or_default()
+    );
+    println!(
+        "cargo::rustc-env=SQUALL_COMMIT={}",
+        origin.commit.as_deref().unwrap_or("unknown")
+    );
     Ok(())
 }
 
@@ -93,7 +115,10 @@ fn collect(dir: &Path, extensions: &[&str], files: &mut Vec<PathBuf>) -> io::Res
             if !path.ends_with("tests") && !path.ends_with("target") {
                 collect(&path, extensions, files)?;
             }
-        } else if path.extension().is_some_and(|extension| extensions.iter().any(|wanted| extension == *wanted)) {
+        } else if path
+            .extension()
+            .is_some_and(|extension| extensions.iter().any(|wanted| extension == *wanted))
+        {
             files.push(path);
         }
     }
@@ -106,7 +131,10 @@ fn collect(dir: &Path, extensions: &[&str], files: &mut Vec<PathBuf>) -> io::Res
 fn bundle_examples(scenarios: &Path) -> io::Result<()> {
     let mut files = Vec::new();
     for folder in EXAMPLES {
-        println!("cargo::rerun-if-changed={}", scenarios.join(folder).display());
+        println!(
+            "cargo::rerun-if-changed={}",
+            scenarios.join(folder).display()
+        );
         collect(&scenarios.join(folder), &["yaml", "edn"], &mut files)?;
     }
     files.sort();

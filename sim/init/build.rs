@@ -2,6 +2,12 @@
 
 fn main() {
     let origin = squall_build::Origin::of_build();
-    println!("cargo::rustc-env=SQUALL_ORIGIN_URL={}", origin.url.unwrap_or_default());
-    println!("cargo::rustc-env=SQUALL_ORIGIN_COMMIT={}", origin.commit.unwrap_or_default());
+    println!(
+        "cargo::rustc-env=SQUALL_ORIGIN_URL={}",
+        origin.url.unwrap_or_default()
+    );
+    println!(
+        "cargo::rustc-env=SQUALL_ORIGIN_COMMIT={}",
+        origin.commit.unwrap_or_default()
+    );
 }

@@ -29,10 +29,30 @@ struct Slip {
 }
 
 const SLIPS: [Slip; 4] = [
-    Slip { is_coded: false, bits: 56, from: b"http://", to: b"httpx--" },
-    Slip { is_coded: false, bits: 64, from: b"https://", to: b"httpsx--" },
-    Slip { is_coded: true, bits: 41, from: &[0x9d, 0x29, 0xae, 0xe3, 0x0c, 0x00], to: &[0x9d, 0x29, 0xaf, 0xca, 0xcb, 0x00] },
-    Slip { is_coded: true, bits: 46, from: &[0x9d, 0x29, 0xad, 0x17, 0x18, 0x60], to: &[0x9d, 0x29, 0xad, 0x1e, 0x56, 0x58] },
+    Slip {
+        is_coded: false,
+        bits: 56,
+        from: b"http://",
+        to: b"httpx--",
+    },
+    Slip {
+        is_coded: false,
+        bits: 64,
+        from: b"https://",
+        to: b"httpsx--",
+    },
+    Slip {
+        is_coded: true,
+        bits: 41,
+        from: &[0x9d, 0x29, 0xae, 0xe3, 0x0c, 0x00],
+        to: &[0x9d, 0x29, 0xaf, 0xca, 0xcb, 0x00],
+    },
+    Slip {
+        is_coded: true,
+        bits: 46,
+        from: &[0x9d, 0x29, 0xad, 0x17, 0x18, 0x60],
+        to: &[0x9d, 0x29, 0xad, 0x1e, 0x56, 0x58],
+    },
 ];
 
 /// Looks at what a client sends, until there is nothing to mend.
@@ -54,7 +74,9 @@ impl Mended {
         let mut frame = self.frame.unwrap_or(PREFACE);
         while !self.is_done && self.held.len() >= frame + FRAME_HEADER {
             let header = &self.held[frame..frame + FRAME_HEADER];
-            let length = header[..3].iter().fold(0, |length, byte| length << 8 | usize::from(*byte));
+            let length = header[..3]
+                .iter()
+                .fold(0, |length, byte| length << 8 | usize::from(*byte));
             let (kind, flags) = (header[3], header[4]);
             let end = frame + FRAME_HEADER + length;
             if kind == HEADERS {
@@ -71,7 +93,11 @@ impl Mended {
             }
             frame = end;
         }
-        self.good = if self.is_done { self.held.len() } else { frame.min(self.held.len()) };
+        self.good = if self.is_done {
+            self.held.len()
+        } else {
+            frame.min(self.held.len())
+        };
         self.frame = Some(frame);
     }
 
@@ -102,10 +128,16 @@ impl Mended {
 fn mend(payload: &mut [u8], flags: u8) -> bool {
     let padding = if flags & IS_PADDED == 0 { 0 } else { 1 };
     let start = padding + if flags & HAS_PRIORITY == 0 { 0 } else { 5 };
-    let Some(block) = payload.get_mut(start..) else { return false };
-    let Some((value, is_coded)) = authority(block) else { return false };
+    let Some(block) = payload.get_mut(start..) else {
+        return false;
+    };
+    let Some((value, is_coded)) = authority(block) else {
+        return false;
+    };
     let value = &mut block[value];
-    let slip = SLIPS.iter().find(|slip| slip.is_coded == is_coded && begins(value, slip.from, slip.bits));
+    let slip = SLIPS
+        .iter()
+        .find(|slip| slip.is_coded == is_coded && begins(value, slip.from, slip.bits));
     slip.is_some_and(|slip| {
         for (at, (from, to)) in slip.from.iter().zip(slip.to).enumerate() {
             value[at] ^= from ^ to;
@@ -118,7 +150,8 @@ fn mend(payload: &mut [u8], flags: u8) -> bool {
 fn begins(value: &[u8], with: &[u8], bits: usize) -> bool {
     let (whole, rest) = (bits / 8, bits % 8);
     let is_last = |last: u8| (last ^ with[whole]) >> (8 - rest) == 0;
-    value.get(..whole) == Some(&with[..whole]) && (rest == 0 || value.get(whole).copied().is_some_and(is_last))
+    value.get(..whole) == Some(&with[..whole])
+        && (rest == 0 || value.get(whole).copied().is_some_and(is_last))
 }
 
 /// Where a block of headers (RFC 7541) has the value of `:authority`, and whether it is in Huffman's code. `None`: it has none, or refers to one that
@@ -182,13 +215,33 @@ mod tests {
     /// A frame of headers, with `before` in front of the block.
     fn headers(flags: u8, before: &[u8], block: &[u8]) -> Vec<u8> {
         let length = (before.len() + block.len()) as u32;
-        [&length.to_be_bytes()[1..], &[HEADERS, flags, 0, 0, 0, 1], before, block].concat()
+        [
+            &length.to_be_bytes()[1..],
+            &[HEADERS, flags, 0, 0, 0, 1],
+            before,
+            block,
+        ]
+        .concat()
     }
 
     /// `:method: POST`, `:scheme: http`, `:path: /a` by its name in the table and by a name of its own, and then this for `:authority`.
     fn block(how: u8, is_coded: u8, authority: &[u8]) -> Vec<u8> {
-        let before = [&[0x83, 0x86, 0x44, 2][..], b"/a", &[0x40, 5], b":path", &[2], b"/a"].concat();
-        [&before[..], &[how, is_coded | authority.len() as u8], authority, &[0x0f, 0x10, 1, b'x']].concat()
+        let before = [
+            &[0x83, 0x86, 0x44, 2][..],
+            b"/a",
+            &[0x40, 5],
+            b":path",
+            &[2],
+            b"/a",
+        ]
+        .concat();
+        [
+            &before[..],
+            &[how, is_coded | authority.len() as u8],
+            authority,
+            &[0x0f, 0x10, 1, b'x'],
+        ]
+        .concat()
     }
 
     /// What comes out of it, and whether it looks on.
@@ -213,8 +266,14 @@ mod tests {
         let settings = [0, 0, 0, 4, 0, 0, 0, 0, 0];
         let data = [&[0, 0, 9, 0, 1, 0, 0, 0, 1][..], b"http://no"].concat();
         // "http://a" and "https://a" by Huffman's code; its `a` has five bits, and ones follow.
-        let (http, https) = ([0x9d, 0x29, 0xae, 0xe3, 0x0c, 0x0f], [0x9d, 0x29, 0xad, 0x17, 0x18, 0x60, 0x7f]);
-        let (http_mended, https_mended) = ([0x9d, 0x29, 0xaf, 0xca, 0xcb, 0x0f], [0x9d, 0x29, 0xad, 0x1e, 0x56, 0x58, 0x7f]);
+        let (http, https) = (
+            [0x9d, 0x29, 0xae, 0xe3, 0x0c, 0x0f],
+            [0x9d, 0x29, 0xad, 0x17, 0x18, 0x60, 0x7f],
+        );
+        let (http_mended, https_mended) = (
+            [0x9d, 0x29, 0xaf, 0xca, 0xcb, 0x0f],
+            [0x9d, 0x29, 0xad, 0x1e, 0x56, 0x58, 0x7f],
+        );
         let cases: [(u8, &[u8], &[u8]); 6] = [
             (0, b"http://127.0.0.1:2379", b"httpx--127.0.0.1:2379"),
             (0, b"https://[::1]:2379", b"httpsx--[::1]:2379"),
@@ -224,7 +283,11 @@ mod tests {
             (0, b"http:80", b"http:80"),
         ];
         for (coded, from, to) in cases {
-            for (flags, before) in [(4, &[][..]), (4 | HAS_PRIORITY, &[0; 5]), (4 | HAS_PRIORITY | IS_PADDED, &[0; 6])] {
+            for (flags, before) in [
+                (4, &[][..]),
+                (4 | HAS_PRIORITY, &[0; 5]),
+                (4 | HAS_PRIORITY | IS_PADDED, &[0; 6]),
+            ] {
                 // Kept in the table, and not.
                 for how in [0x41, 0x01, 0x11] {
                     let stream = |authority| {
@@ -250,11 +313,21 @@ mod tests {
             let (got, _) = through(&cut, 5);
             assert_eq!(got.len(), cut.len());
         }
-        for block in [&[0x41, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff][..], &[0x7f], &[0xff; 20], &[0x41, 0x7f, 0xff, 0xff, 0xff, 0x7f]] {
+        for block in [
+            &[0x41, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff][..],
+            &[0x7f],
+            &[0xff; 20],
+            &[0x41, 0x7f, 0xff, 0xff, 0xff, 0x7f],
+        ] {
             let odd = [&preface[..], &headers(4, &[], block)].concat();
             assert_eq!(through(&odd, 3).0, odd);
         }
-        let long = [&preface[..], &[0xff, 0xff, 0xff, HEADERS, 4, 0, 0, 0, 1], b"http://"].concat();
+        let long = [
+            &preface[..],
+            &[0xff, 0xff, 0xff, HEADERS, 4, 0, 0, 0, 1],
+            b"http://",
+        ]
+        .concat();
         assert_eq!(through(&long, 4), (long, false));
     }
 }

@@ -31,12 +31,18 @@ impl Disk for ServerDisk {
     type File = ServerFile;
 
     fn within(&self, dir: &str) -> Self {
-        ServerDisk { real: self.real.within(dir), metrics: self.metrics.clone() }
+        ServerDisk {
+            real: self.real.within(dir),
+            metrics: self.metrics.clone(),
+        }
     }
 
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<ServerFile> {
         let is_log = path.split('/').next() == Some(squall_cluster::LOG_DIR);
-        Ok(ServerFile { real: self.real.open(path, mode).await?, syncs: is_log.then(|| self.metrics.clone()) })
+        Ok(ServerFile {
+            real: self.real.open(path, mode).await?,
+            syncs: is_log.then(|| self.metrics.clone()),
+        })
     }
 
     fn create_dir(&self, path: &str) -> impl Future<Output = io::Result<()>> + Send {
@@ -82,7 +88,9 @@ impl File for ServerFile {
     }
 
     async fn sync_data(&self) -> io::Result<()> {
-        let Some(metrics) = &self.syncs else { return self.real.sync_data().await };
+        let Some(metrics) = &self.syncs else {
+            return self.real.sync_data().await;
+        };
         let began = TokioEnv::now();
         let synced = self.real.sync_data().await;
         metrics.log_synced(TokioEnv::now().since(began));

@@ -31,13 +31,21 @@ pub struct Flags {
     #[arg(long)]
     pub data_dir: Option<PathBuf>,
     /// Where it listens for clients
-    #[arg(long, alias = "listen-client-urls", default_value = "http://127.0.0.1:2379")]
+    #[arg(
+        long,
+        alias = "listen-client-urls",
+        default_value = "http://127.0.0.1:2379"
+    )]
     pub listen_client: String,
     /// Where clients are told to find it [default: as --listen-client]
     #[arg(long, alias = "advertise-client-urls")]
     pub advertise_client: Option<String>,
     /// Where it listens for its peers
-    #[arg(long, alias = "listen-peer-urls", default_value = "http://127.0.0.1:2380")]
+    #[arg(
+        long,
+        alias = "listen-peer-urls",
+        default_value = "http://127.0.0.1:2380"
+    )]
     pub listen_peer: String,
     /// Every member and its peer URL: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380 [default: NAME and --listen-peer]
     #[arg(long)]
@@ -123,7 +131,9 @@ pub enum SetupError {
     )]
     Lost(u64),
     /// The cluster that is to be joined does not know this member.
-    #[error("the cluster at {peers} has no member with the peer URL {url}: add it first (`etcdctl member add {name} --peer-urls={url}`)")]
+    #[error(
+        "the cluster at {peers} has no member with the peer URL {url}: add it first (`etcdctl member add {name} --peer-urls={url}`)"
+    )]
     NotAdded {
         /// Who was asked.
         peers: String,
@@ -174,7 +184,11 @@ fn id(parts: &[&str]) -> u64 {
         hash.update(part);
         hash.update([0]);
     }
-    let (first, _) = hash.finalize().split_first_chunk::<8>().map(|(first, rest)| (*first, rest.len())).expect("a hash has 32 bytes");
+    let (first, _) = hash
+        .finalize()
+        .split_first_chunk::<8>()
+        .map(|(first, rest)| (*first, rest.len()))
+        .expect("a hash has 32 bytes");
     u64::from_be_bytes(first).max(1)
 }
 
@@ -189,18 +203,33 @@ impl Flags {
     }
 
     fn scheme(&self) -> &'static str {
-        if self.cert.is_some() { "https://" } else { "http://" }
+        if self.cert.is_some() {
+            "https://"
+        } else {
+            "http://"
+        }
     }
 
     /// Every member's peer URLs, by name, after `spell` was applied to each.
-    fn initial_cluster(&self, spell: impl Fn(&str) -> String) -> Result<BTreeMap<String, String>, SetupError> {
+    fn initial_cluster(
+        &self,
+        spell: impl Fn(&str) -> String,
+    ) -> Result<BTreeMap<String, String>, SetupError> {
         let wrong = flag("initial-cluster");
-        let text = self.initial_cluster.clone().unwrap_or_else(|| format!("{}={}", self.name, self.listen_peer));
+        let text = self
+            .initial_cluster
+            .clone()
+            .unwrap_or_else(|| format!("{}={}", self.name, self.listen_peer));
         let mut members: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for part in text.split(',') {
-            let (name, url) = part.split_once('=').ok_or_else(|| wrong(format!("{part:?} is not NAME=URL")))?;
+            let (name, url) = part
+                .split_once('=')
+                .ok_or_else(|| wrong(format!("{part:?} is not NAME=URL")))?;
             url_addr(&with_scheme(url, self.scheme())).map_err(&wrong)?;
-            members.entry(name.to_string()).or_default().push(spell(url));
+            members
+                .entry(name.to_string())
+                .or_default()
+                .push(spell(url));
         }
         // A member may have several URLs; etcd sorts them.
         Ok(members
@@ -220,32 +249,60 @@ impl Flags {
 
     /// This member's id, the cluster's id and every member's URLs by id, in a cluster founded by these members. `stored` holds the first
     /// two as the data directory has them.
-    fn founded(&self, cluster: &BTreeMap<String, String>, stored: Option<(u64, u64)>) -> Result<Founded, SetupError> {
+    fn founded(
+        &self,
+        cluster: &BTreeMap<String, String>,
+        stored: Option<(u64, u64)>,
+    ) -> Result<Founded, SetupError> {
         let token = self.initial_cluster_token.as_str();
         let derive = |spelled: &BTreeMap<String, String>| -> Founded {
-            let hashed: BTreeMap<u64, &str> = spelled.values().map(|urls| (id(&[token, urls]), urls.as_str())).collect();
+            let hashed: BTreeMap<u64, &str> = spelled
+                .values()
+                .map(|urls| (id(&[token, urls]), urls.as_str()))
+                .collect();
             let whole: Vec<&str> = std::iter::once(token).chain(hashed.into_values()).collect();
-            let members = spelled.iter().map(|(name, urls)| (id(&[token, urls]), cluster[name].clone())).collect();
+            let members = spelled
+                .iter()
+                .map(|(name, urls)| (id(&[token, urls]), cluster[name].clone()))
+                .collect();
             (id(&[token, &spelled[&self.name]]), id(&whole), members)
         };
         // Release 1657bdb hashed `host:port` as written. A cluster founded that way keeps its ids, also once the flags have a scheme.
-        let older = [self.initial_cluster(str::to_string)?, self.initial_cluster(without_scheme)?];
-        Ok(older.iter().map(derive).find(|(member, cluster, _)| stored == Some((*member, *cluster))).unwrap_or_else(|| derive(cluster)))
+        let older = [
+            self.initial_cluster(str::to_string)?,
+            self.initial_cluster(without_scheme)?,
+        ];
+        Ok(older
+            .iter()
+            .map(derive)
+            .find(|(member, cluster, _)| stored == Some((*member, *cluster)))
+            .unwrap_or_else(|| derive(cluster)))
     }
 
     /// Where the data is kept.
     pub fn data_dir(&self) -> PathBuf {
-        self.data_dir.clone().unwrap_or_else(|| PathBuf::from(format!("{}.squall", self.name)))
+        self.data_dir
+            .clone()
+            .unwrap_or_else(|| PathBuf::from(format!("{}.squall", self.name)))
     }
 
     fn net(&self) -> Result<ServerNet, SetupError> {
         match (&self.cert, &self.key) {
             (Some(cert), Some(key)) => {
-                let files = TlsFiles { cert: cert.clone(), key: key.clone(), ca: self.ca.clone() };
+                let files = TlsFiles {
+                    cert: cert.clone(),
+                    key: key.clone(),
+                    ca: self.ca.clone(),
+                };
                 Ok(ServerNet::with_tls(Tls::load(&files)?))
             }
-            _ => match [&self.listen_client, &self.listen_peer].iter().find(|url| url.starts_with("https://")) {
-                Some(url) => Err(flag("cert")(format!("{url} wants TLS: give --cert and --key, or say http://"))),
+            _ => match [&self.listen_client, &self.listen_peer]
+                .iter()
+                .find(|url| url.starts_with("https://"))
+            {
+                Some(url) => Err(flag("cert")(format!(
+                    "{url} wants TLS: give --cert and --key, or say http://"
+                ))),
                 None => Ok(ServerNet::default()),
             },
         }
@@ -254,7 +311,9 @@ impl Flags {
     /// Checks the flags, opens the data directory, and, where it joins, asks the cluster who it is.
     pub async fn setup(&self) -> Result<Setup, SetupError> {
         if self.heartbeat_ms == 0 || self.election_ms < 5 * self.heartbeat_ms {
-            return Err(flag("election-ms")("must be at least five heartbeats, and a heartbeat at least 1 ms".to_string()));
+            return Err(flag("election-ms")(
+                "must be at least five heartbeats, and a heartbeat at least 1 ms".to_string(),
+            ));
         }
         if self.snapshot_count == 0 {
             return Err(flag("snapshot-count")("must be at least 1".to_string()));
@@ -265,17 +324,32 @@ impl Flags {
         })?;
         let Some(urls) = cluster.get(&self.name) else {
             let known = cluster.keys().cloned().collect::<Vec<_>>().join(", ");
-            return Err(SetupError::UnknownMember { name: self.name.clone(), known });
+            return Err(SetupError::UnknownMember {
+                name: self.name.clone(),
+                known,
+            });
         };
         let net = self.net()?;
         let dir = self.data_dir();
         let metrics = Arc::<Metrics>::default();
-        let disk = ServerDisk::new(RealDisk::open(&dir).map_err(|e| SetupError::DataDir(dir.clone(), e))?, metrics.clone());
-        let known = read_identity::<ServerEnv>(&disk).await.map_err(|e| SetupError::DataDir(dir, e))?;
+        let disk = ServerDisk::new(
+            RealDisk::open(&dir).map_err(|e| SetupError::DataDir(dir.clone(), e))?,
+            metrics.clone(),
+        );
+        let known = read_identity::<ServerEnv>(&disk)
+            .await
+            .map_err(|e| SetupError::DataDir(dir, e))?;
 
         let (member_id, cluster_id, members) = match (self.initial_cluster_state, known) {
-            (State::New, known) => self.founded(&cluster, known.map(|known| (known.member_id, known.cluster_id)))?,
-            (State::Existing, Some(known)) => (known.member_id, known.cluster_id, [(known.member_id, urls.clone())].into()),
+            (State::New, known) => self.founded(
+                &cluster,
+                known.map(|known| (known.member_id, known.cluster_id)),
+            )?,
+            (State::Existing, Some(known)) => (
+                known.member_id,
+                known.cluster_id,
+                [(known.member_id, urls.clone())].into(),
+            ),
             (State::Existing, None) => {
                 let (reply, mine) = self.ask_who_i_am(&net, &cluster, urls).await?;
                 (mine, reply.cluster_id, [(mine, urls.clone())].into())
@@ -302,12 +376,21 @@ impl Flags {
             keep_entries: (self.snapshot_count / 5).max(1),
             shards: self.shards,
             lease_check: Duration::from_millis(100),
-            auto_compaction: self.auto_compaction_retention.map(|keep| (Duration::from_secs(300), keep)),
+            auto_compaction: self
+                .auto_compaction_retention
+                .map(|keep| (Duration::from_secs(300), keep)),
             ..NodeConfig::new(member_id, BTreeMap::new())
         };
         let counted = metrics.clone();
-        let net = net.with_other(config.listen_clients, |inside| Arc::new(Door::new(inside, counted)));
-        Ok(Setup { config, net, disk, metrics })
+        let net = net.with_other(config.listen_clients, |inside| {
+            Arc::new(Door::new(inside, counted))
+        });
+        Ok(Setup {
+            config,
+            net,
+            disk,
+            metrics,
+        })
     }
 
     /// Asks the other members which of them has these peer URLs.
@@ -317,22 +400,40 @@ impl Flags {
         cluster: &BTreeMap<String, String>,
         urls: &str,
     ) -> Result<(MembersReply, u64), SetupError> {
-        let others: Vec<&str> = cluster.iter().filter(|(name, _)| **name != self.name).flat_map(|(_, urls)| urls.split(',')).collect();
+        let others: Vec<&str> = cluster
+            .iter()
+            .filter(|(name, _)| **name != self.name)
+            .flat_map(|(_, urls)| urls.split(','))
+            .collect();
         let peers = others.join(",");
         if others.is_empty() {
-            return Err(flag("initial-cluster")("names nobody else: which cluster is to be joined?".to_string()));
+            return Err(flag("initial-cluster")(
+                "names nobody else: which cluster is to be joined?".to_string(),
+            ));
         }
         let (mut why, mut is_unknown) = (String::new(), false);
         for url in others {
             let addr = url_addr(url).map_err(flag("initial-cluster"))?;
-            let mut peer = PeerClient::new(Channel::<ServerEnv>::new(net.clone(), addr, ChannelOptions::default()));
+            let mut peer = PeerClient::new(Channel::<ServerEnv>::new(
+                net.clone(),
+                addr,
+                ChannelOptions::default(),
+            ));
             match peer.members(MembersRequest { confirmed: true }).await {
                 Err(status) => why = format!("{url}: {}", status.message()),
                 Ok(reply) => {
                     let reply = reply.into_inner();
-                    let mine = reply.members.iter().find(|m| m.peer_ur_ls.iter().any(|theirs| urls.split(',').any(|mine| mine == theirs)));
+                    let mine = reply.members.iter().find(|m| {
+                        m.peer_ur_ls
+                            .iter()
+                            .any(|theirs| urls.split(',').any(|mine| mine == theirs))
+                    });
                     match mine.map(|m| m.id) {
-                        Some(id) if reply.voters.contains(&id) || reply.replicated.contains(&id) => return Err(SetupError::Lost(id)),
+                        Some(id)
+                            if reply.voters.contains(&id) || reply.replicated.contains(&id) =>
+                        {
+                            return Err(SetupError::Lost(id));
+                        }
                         Some(id) => return Ok((reply, id)),
                         // Perhaps this one lags: the next may know.
                         None => is_unknown = true,
@@ -341,7 +442,11 @@ impl Flags {
             }
         }
         match is_unknown {
-            true => Err(SetupError::NotAdded { peers, url: urls.to_string(), name: self.name.clone() }),
+            true => Err(SetupError::NotAdded {
+                peers,
+                url: urls.to_string(),
+                name: self.name.clone(),
+            }),
             false => Err(SetupError::Nobody { peers, why }),
         }
     }
@@ -353,12 +458,25 @@ mod tests {
 
     fn founded(members: &str, stored: Option<(u64, u64)>) -> Founded {
         let flags = Flags::parse_from(["squall-node", "--name", "a", "--initial-cluster", members]);
-        flags.founded(&flags.initial_cluster(|url| with_scheme(url, "http://")).unwrap(), stored).unwrap()
+        flags
+            .founded(
+                &flags
+                    .initial_cluster(|url| with_scheme(url, "http://"))
+                    .unwrap(),
+                stored,
+            )
+            .unwrap()
     }
 
     #[test]
     fn timing_flags_take_milliseconds_or_a_duration() {
-        let flags = Flags::parse_from(["squall-node", "--heartbeat-interval", "50", "--election-timeout", "1.5 s"]);
+        let flags = Flags::parse_from([
+            "squall-node",
+            "--heartbeat-interval",
+            "50",
+            "--election-timeout",
+            "1.5 s",
+        ]);
         assert_eq!((flags.heartbeat_ms, flags.election_ms), (50, 1500));
     }
 
@@ -372,13 +490,25 @@ mod tests {
 
     #[test]
     fn a_cluster_founded_without_a_scheme_by_1657bdb_keeps_its_ids() {
-        let mut members = ["127.0.0.1:1", "127.0.0.1:2"].map(|url| (id(&["squall-cluster", url]), url));
+        let mut members =
+            ["127.0.0.1:1", "127.0.0.1:2"].map(|url| (id(&["squall-cluster", url]), url));
         let member = members[0].0;
         members.sort_unstable();
         let cluster = id(&["squall-cluster", members[0].1, members[1].1]);
-        let expected = (member, cluster, members.iter().map(|(id, url)| (*id, format!("http://{url}"))).collect());
+        let expected = (
+            member,
+            cluster,
+            members
+                .iter()
+                .map(|(id, url)| (*id, format!("http://{url}")))
+                .collect(),
+        );
         assert_eq!(founded(BARE, Some((member, cluster))), expected);
         assert_eq!(founded(FULL, Some((member, cluster))), expected);
-        assert_eq!(founded(BARE, Some((member, 7))), founded(FULL, None), "another cluster's directory lends no ids");
+        assert_eq!(
+            founded(BARE, Some((member, 7))),
+            founded(FULL, None),
+            "another cluster's directory lends no ids"
+        );
     }
 }

@@ -22,7 +22,11 @@ pub(crate) type Taken = (ServerStream, SocketAddr);
 /// Who serves what does not speak HTTP/2.
 pub(crate) trait Other: Send + Sync + 'static {
     /// Serves a connection until it ends, and says when it is busy.
-    fn serve(self: Arc<Self>, stream: ServerStream, place: Arc<Place>) -> Pin<Box<dyn Future<Output = ()> + Send>>;
+    fn serve(
+        self: Arc<Self>,
+        stream: ServerStream,
+        place: Arc<Place>,
+    ) -> Pin<Box<dyn Future<Output = ()> + Send>>;
 }
 
 /// Whoever connects says within this time what they speak.
@@ -52,10 +56,21 @@ pub(crate) struct Front {
 
 impl Front {
     /// `other` is given a way to connect within the process.
-    pub(crate) fn new(tls: Option<Arc<Tls>>, other: impl FnOnce(mpsc::Sender<Taken>) -> Arc<dyn Other>) -> Front {
+    pub(crate) fn new(
+        tls: Option<Arc<Tls>>,
+        other: impl FnOnce(mpsc::Sender<Taken>) -> Arc<dyn Other>,
+    ) -> Front {
         let (through, taken) = mpsc::channel(WAITING);
-        let files = getrlimit(Resource::Nofile).current.map_or(usize::MAX, |files| files as usize);
-        Front { tls, other: other(through.clone()), places: Places::new(PLACES.min(files / 2)), through, taken }
+        let files = getrlimit(Resource::Nofile)
+            .current
+            .map_or(usize::MAX, |files| files as usize);
+        Front {
+            tls,
+            other: other(through.clone()),
+            places: Places::new(PLACES.min(files / 2)),
+            through,
+            taken,
+        }
     }
 
     /// The next connection that speaks HTTP/2.
@@ -79,7 +94,9 @@ impl Front {
 
     /// Finds out what a connection speaks. Nobody else waits for that.
     fn receive(&self, plain: TcpStream, peer: SocketAddr) {
-        let Some(place) = self.places.take() else { return };
+        let Some(place) = self.places.take() else {
+            return;
+        };
         let (tls, other, through) = (self.tls.clone(), self.other.clone(), self.through.clone());
         drop(TokioEnv::spawn(async move {
             let greeted = tokio::select! {

@@ -21,12 +21,19 @@ impl Logged {
 }
 
 fn ids(members: &[u64]) -> String {
-    members.iter().map(|id| format!("{id:x}")).collect::<Vec<_>>().join(" ")
+    members
+        .iter()
+        .map(|id| format!("{id:x}"))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 impl Observer for Logged {
     fn of_group(&self, group: u64) -> Arc<dyn Observer> {
-        Arc::new(Logged { member: self.member, group })
+        Arc::new(Logged {
+            member: self.member,
+            group,
+        })
     }
 
     fn vote(&self, _term: u64, _voted_for: u64, _committed: bool) {}
@@ -43,11 +50,20 @@ impl Observer for Logged {
     fn membership(&self, _index: u64, _voters: &[Vec<u64>], _learners: &[u64]) {}
 
     fn truncated(&self, after: Option<u64>) {
-        tracing::warn!(member = self.id(), after, "removed entries that conflict with the leader's");
+        tracing::warn!(
+            member = self.id(),
+            after,
+            "removed entries that conflict with the leader's"
+        );
     }
 
     fn purged(&self, index: u64, term: u64) {
-        tracing::info!(member = self.id(), index, term, "dropped the log up to here");
+        tracing::info!(
+            member = self.id(),
+            index,
+            term,
+            "dropped the log up to here"
+        );
     }
 
     fn committed(&self, _index: u64, _term: u64) {}
@@ -63,7 +79,12 @@ impl Observer for Logged {
     }
 
     fn snapshot_installed(&self, index: u64, term: u64, _state: u32) {
-        tracing::info!(member = self.id(), index, term, "installed a snapshot from the leader");
+        tracing::info!(
+            member = self.id(),
+            index,
+            term,
+            "installed a snapshot from the leader"
+        );
     }
 
     fn restored(&self, index: u64, term: u64, _state: u32) {
@@ -71,10 +92,26 @@ impl Observer for Logged {
     }
 
     fn slot(&self, slot: u16, epoch: u64, here: bool, _holds: u32) {
-        tracing::info!(member = self.id(), slot, epoch, "{}", if here { "took in a shard" } else { "let go of a shard" });
+        tracing::info!(
+            member = self.id(),
+            slot,
+            epoch,
+            "{}",
+            if here {
+                "took in a shard"
+            } else {
+                "let go of a shard"
+            }
+        );
     }
 
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]) {
-        tracing::info!(member = self.id(), index, voters = ids(voters), learners = ids(learners), "members");
+        tracing::info!(
+            member = self.id(),
+            index,
+            voters = ids(voters),
+            learners = ids(learners),
+            "members"
+        );
     }
 }

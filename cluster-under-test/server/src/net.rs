@@ -67,18 +67,31 @@ pub struct ServerNet {
 impl ServerNet {
     /// With TLS on every connection.
     pub fn with_tls(tls: Tls) -> Self {
-        ServerNet { tls: Some(Arc::new(tls)), ..ServerNet::default() }
+        ServerNet {
+            tls: Some(Arc::new(tls)),
+            ..ServerNet::default()
+        }
     }
 
     /// Who listens at this address speaks HTTP/2 there; whoever comes with something else is somebody else's.
-    pub(crate) fn with_other(self, at: SocketAddr, other: impl FnOnce(ServerNet) -> Arc<dyn Other>) -> Self {
+    pub(crate) fn with_other(
+        self,
+        at: SocketAddr,
+        other: impl FnOnce(ServerNet) -> Arc<dyn Other>,
+    ) -> Self {
         let front = Front::new(self.tls.clone(), |inside| other(ServerNet::within(inside)));
-        ServerNet { front: Some((at, Arc::new(Mutex::new(Some(front))))), ..self }
+        ServerNet {
+            front: Some((at, Arc::new(Mutex::new(Some(front))))),
+            ..self
+        }
     }
 
     /// It dials nothing: each connection is handed over within the process.
     fn within(inside: mpsc::Sender<Taken>) -> Self {
-        ServerNet { inside: Some(inside), ..ServerNet::default() }
+        ServerNet {
+            inside: Some(inside),
+            ..ServerNet::default()
+        }
     }
 }
 
@@ -86,24 +99,41 @@ impl Net for ServerNet {
     type Stream = ServerStream;
     type Listener = ServerListener;
 
-    fn set_user_timeout(stream: &ServerStream, timeout: Option<std::time::Duration>) -> io::Result<()> {
-        stream.socket().map_or(Ok(()), |socket| RealNet::set_user_timeout(socket, timeout))
+    fn set_user_timeout(
+        stream: &ServerStream,
+        timeout: Option<std::time::Duration>,
+    ) -> io::Result<()> {
+        stream
+            .socket()
+            .map_or(Ok(()), |socket| RealNet::set_user_timeout(socket, timeout))
     }
 
     async fn listen(&self, addr: SocketAddr) -> io::Result<ServerListener> {
         let plain = RealNet.listen(addr).await?;
-        let front = self.front.as_ref().filter(|(at, _)| *at == addr).and_then(|(_, front)| front.lock().ok()?.take());
-        Ok(ServerListener { plain, tls: self.tls.clone(), front })
+        let front = self
+            .front
+            .as_ref()
+            .filter(|(at, _)| *at == addr)
+            .and_then(|(_, front)| front.lock().ok()?.take());
+        Ok(ServerListener {
+            plain,
+            tls: self.tls.clone(),
+            front,
+        })
     }
 
     async fn connect(&self, addr: SocketAddr) -> io::Result<ServerStream> {
         if let Some(inside) = &self.inside {
             let (ours, theirs) = tokio::io::duplex(INSIDE_BYTES);
             let taken = inside.send((ServerStream::Inside(theirs), addr)).await;
-            return taken.map(|()| ServerStream::Inside(ours)).map_err(|_| io::ErrorKind::ConnectionRefused.into());
+            return taken
+                .map(|()| ServerStream::Inside(ours))
+                .map_err(|_| io::ErrorKind::ConnectionRefused.into());
         }
         let plain = RealNet.connect(addr).await?;
-        let Some(tls) = &self.tls else { return Ok(ServerStream::Plain(plain)) };
+        let Some(tls) = &self.tls else {
+            return Ok(ServerStream::Plain(plain));
+        };
         let stream = tls.connector().connect(addr.ip().into(), plain).await?;
         Ok(ServerStream::Tls(Box::new(stream.into())))
     }

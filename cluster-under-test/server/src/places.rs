@@ -37,7 +37,10 @@ fn of<T>(lock: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Places {
     /// So many at most.
     pub(crate) fn new(most: usize) -> Arc<Places> {
-        Arc::new(Places { most, held: Mutex::default() })
+        Arc::new(Places {
+            most,
+            held: Mutex::default(),
+        })
     }
 
     /// A place, if need be that of another one. `None`: all are busy.
@@ -49,7 +52,11 @@ impl Places {
         if is_full && !self.make_room() {
             return None;
         }
-        let place = Arc::new(Place { all: self.clone(), ticket: Mutex::new(0), lost: Arc::default() });
+        let place = Arc::new(Place {
+            all: self.clone(),
+            ticket: Mutex::new(0),
+            lost: Arc::default(),
+        });
         place.wait();
         Some(place)
     }
@@ -113,17 +120,27 @@ mod tests {
         let is_lost = |place: &Place| place.lost().now_or_never().is_some();
         let asks = a.busy();
         let d = places.take().unwrap();
-        assert_eq!([&a, &b, &c, &d].map(|place| is_lost(place)), [false, true, false, false]);
+        assert_eq!(
+            [&a, &b, &c, &d].map(|place| is_lost(place)),
+            [false, true, false, false]
+        );
         drop(b);
         // Its last request ended after the others came.
         drop(asks);
         let e = places.take().unwrap();
-        assert_eq!([&a, &c, &d, &e].map(|place| is_lost(place)), [false, true, false, false]);
+        assert_eq!(
+            [&a, &c, &d, &e].map(|place| is_lost(place)),
+            [false, true, false, false]
+        );
         drop(c);
         let all_ask = [&a, &d, &e].map(Place::busy);
         assert!(places.take().is_none());
         drop((all_ask, a));
         let f = places.take().unwrap();
-        assert_eq!([&d, &e, &f].map(|place| is_lost(place)), [false; 3], "one had left");
+        assert_eq!(
+            [&d, &e, &f].map(|place| is_lost(place)),
+            [false; 3],
+            "one had left"
+        );
     }
 }

@@ -48,11 +48,16 @@ pub struct FromClient {
 
 impl FromClient {
     pub(crate) fn new(stream: ServerStream) -> Self {
-        FromClient { stream, mended: Some(Mended::default()) }
+        FromClient {
+            stream,
+            mended: Some(Mended::default()),
+        }
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let Some(mended) = &mut self.mended else { return Pin::new(&mut self.stream).poll_read(cx, buf) };
+        let Some(mended) = &mut self.mended else {
+            return Pin::new(&mut self.stream).poll_read(cx, buf);
+        };
         while !mended.has_some() && !mended.is_over() {
             let mut room = [0; 4096];
             let mut piece = ReadBuf::new(&mut room);
@@ -108,7 +113,11 @@ macro_rules! greeted {
 }
 
 impl AsyncRead for ServerStream {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         if let ServerStream::Client(client) = self.as_mut().get_mut() {
             return client.poll_read(cx, buf);
         }
@@ -117,7 +126,11 @@ impl AsyncRead for ServerStream {
 }
 
 impl AsyncWrite for ServerStream {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &[u8],
+    ) -> Poll<io::Result<usize>> {
         greeted!(self, cx, stream => stream.poll_write(cx, buf))
     }
 

@@ -38,12 +38,23 @@ fn megabytes_max(idle: usize) -> u64 {
 fn allow_connections(count: usize) {
     let files = getrlimit(Resource::Nofile);
     let needed = 2 * count as u64;
-    assert!(files.maximum.is_none_or(|maximum| maximum >= needed), "this test needs `ulimit -Hn` of at least {needed}; it is {files:?}");
-    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files }).unwrap();
+    assert!(
+        files.maximum.is_none_or(|maximum| maximum >= needed),
+        "this test needs `ulimit -Hn` of at least {needed}; it is {files:?}"
+    );
+    setrlimit(
+        Resource::Nofile,
+        Rlimit {
+            current: files.maximum,
+            ..files
+        },
+    )
+    .unwrap();
 }
 
 fn post(body: &str, length: usize) -> Vec<u8> {
-    format!("POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n\r\n{body}").into_bytes()
+    format!("POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n\r\n{body}")
+        .into_bytes()
 }
 
 /// Sends a request, and answers its status. What is unread is lost.
@@ -74,7 +85,9 @@ impl Told {
 async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
     let key = "A".repeat(KEY_BYTES);
     loop {
-        let Ok(mut stream) = TcpStream::connect(addr).await else { continue };
+        let Ok(mut stream) = TcpStream::connect(addr).await else {
+            continue;
+        };
         let _: io::Result<()> = async {
             match number % 10 {
                 // Says nothing.
@@ -142,7 +155,10 @@ where
 {
     let mut served = 0;
     while served < requests || !told.has_both_rejections() {
-        assert!(served < requests + 5000, "{name}: the bad requests are not rejected");
+        assert!(
+            served < requests + 5000,
+            "{name}: the bad requests are not rejected"
+        );
         let response = timeout::<TokioEnv, _>(HANG, send()).await;
         let response = response.unwrap_or_else(|_| panic!("{name}: request {served} hangs"));
         response.unwrap_or_else(|why| panic!("{name}: request {served} failed: {why}"));
@@ -153,20 +169,42 @@ where
 
 async fn put_as_json(stream: &mut TcpStream) -> Result<(), String> {
     let body = r#"{"key":"Zm9v","value":"YmFy"}"#;
-    let status = ask(stream, &post(body, body.len())).await.map_err(|e| e.to_string())?;
-    if status == "200" { Ok(()) } else { Err(format!("status {status:?}")) }
+    let status = ask(stream, &post(body, body.len()))
+        .await
+        .map_err(|e| e.to_string())?;
+    if status == "200" {
+        Ok(())
+    } else {
+        Err(format!("status {status:?}"))
+    }
 }
 
 async fn put(addr: &Channel<TokioEnv>) -> Result<(), String> {
-    let put = PutRequest { key: "foo".into(), value: "bar".into(), ..Default::default() };
-    KvClient::new(addr.clone()).put(put).await.map(drop).map_err(|status| status.to_string())
+    let put = PutRequest {
+        key: "foo".into(),
+        value: "bar".into(),
+        ..Default::default()
+    };
+    KvClient::new(addr.clone())
+        .put(put)
+        .await
+        .map(drop)
+        .map_err(|status| status.to_string())
 }
 
 /// The peak resident memory of a process, in MB.
 fn peak_mb(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
-    line.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() >> 10
+    let line = status
+        .lines()
+        .find(|line| line.starts_with("VmHWM:"))
+        .unwrap();
+    line.split_whitespace()
+        .nth(1)
+        .unwrap()
+        .parse::<u64>()
+        .unwrap()
+        >> 10
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -190,38 +228,68 @@ async fn flood(idle: usize, requests: usize) {
     let mut connections = Vec::with_capacity(idle);
     for _ in 0..idle {
         let mut stream = TcpStream::connect(addr).await.unwrap();
-        assert_eq!(ask(&mut stream, b"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap(), "404");
+        assert_eq!(
+            ask(&mut stream, b"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n")
+                .await
+                .unwrap(),
+            "404"
+        );
         connections.push(stream);
     }
-    println!("{idle} connections idle: {} MB, {at_rest} MB without them", resident_mb(pid));
+    println!(
+        "{idle} connections idle: {} MB, {at_rest} MB without them",
+        resident_mb(pid)
+    );
     let told = Arc::new(Told::default());
     // On a thread of their own: who behaves is not to wait for them on this side.
-    let trouble = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let trouble = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .unwrap();
     (0..idle / 10).for_each(|i| drop(trouble.spawn(makes_trouble(addr, i, told.clone()))));
-    let (kept, standing) = (Mutex::new(TcpStream::connect(addr).await.unwrap()), channel(addr));
+    let (kept, standing) = (
+        Mutex::new(TcpStream::connect(addr).await.unwrap()),
+        channel(addr),
+    );
     // The server closes connections that are idle for 30 s, so they are counted once the flood is under way, not at its end.
     let open_files = async {
         while !told.has_both_rejections() {
             TokioEnv::sleep(Duration::from_millis(20)).await;
         }
-        std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count()
+        std::fs::read_dir(format!("/proc/{pid}/fd"))
+            .unwrap()
+            .count()
     };
     let (open, ..) = tokio::join!(
         open_files,
-        normal_client("JSON, one connection", requests, &told, || async { put_as_json(&mut *kept.lock().await).await }),
+        normal_client("JSON, one connection", requests, &told, || async {
+            put_as_json(&mut *kept.lock().await).await
+        }),
         normal_client("JSON, a connection each", requests, &told, || async {
             put_as_json(&mut TcpStream::connect(addr).await.unwrap()).await
         }),
         normal_client("gRPC, one connection", requests, &told, || put(&standing)),
-        normal_client("gRPC, a connection each", requests, &told, || async { put(&channel(addr)).await }),
+        normal_client("gRPC, a connection each", requests, &told, || async {
+            put(&channel(addr)).await
+        }),
     );
     let most = peak_mb(pid);
-    let [too_much, broken, wrong] = [&told.too_much, &told.broken, &told.wrong].map(|count| count.load(Relaxed));
+    let [too_much, broken, wrong] =
+        [&told.too_much, &told.broken, &told.wrong].map(|count| count.load(Relaxed));
     // Dropping a runtime inside another one panics, which would hide a failed assertion.
     trouble.shutdown_background();
-    println!("{open} files open; {too_much} rejected as too large, {broken} as malformed; {most} MB at most");
-    assert!(too_much > 0 && broken > 0 && wrong == 0, "{too_much} {broken} {wrong}");
-    assert!(open > idle * 9 / 10, "only {open} files were open during the flood");
+    println!(
+        "{open} files open; {too_much} rejected as too large, {broken} as malformed; {most} MB at most"
+    );
+    assert!(
+        too_much > 0 && broken > 0 && wrong == 0,
+        "{too_much} {broken} {wrong}"
+    );
+    assert!(
+        open > idle * 9 / 10,
+        "only {open} files were open during the flood"
+    );
     assert!(most < megabytes_max(idle), "{most} MB");
     drop(connections);
 }
@@ -242,17 +310,35 @@ async fn out_of_files(duration: Duration) {
     let cluster = Cluster::start(1);
     ready(&cluster.clients).await;
     let pid = Pid::from_raw(cluster.pid(0) as i32);
-    let before = prlimit(pid, Resource::Nofile, Rlimit { current: Some(64), ..getrlimit(Resource::Nofile) }).unwrap();
+    let before = prlimit(
+        pid,
+        Resource::Nofile,
+        Rlimit {
+            current: Some(64),
+            ..getrlimit(Resource::Nofile)
+        },
+    )
+    .unwrap();
     // They speak HTTP/2, and say no more: nobody takes their places.
     let mut silent = vec![];
     for _ in 0..200 {
         let mut stream = TcpStream::connect(cluster.clients[0]).await.unwrap();
-        stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
+        stream
+            .write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+            .await
+            .unwrap();
         silent.push(stream);
     }
     TokioEnv::sleep(duration).await;
-    let refused = timeout::<TokioEnv, _>(Duration::from_millis(500), put(&channel(cluster.clients[0]))).await;
-    assert!(!matches!(refused, Ok(Ok(()))), "there are files left: this test shows nothing");
+    let refused = timeout::<TokioEnv, _>(
+        Duration::from_millis(500),
+        put(&channel(cluster.clients[0])),
+    )
+    .await;
+    assert!(
+        !matches!(refused, Ok(Ok(()))),
+        "there are files left: this test shows nothing"
+    );
     drop(silent);
     prlimit(pid, Resource::Nofile, before).unwrap();
     ready(&cluster.clients).await;
@@ -265,10 +351,21 @@ async fn a_watch_ends_with_its_client() {
     let (addr, pid) = (cluster.clients[0], cluster.pid(0));
     ready(&[addr]).await;
     let body = r#"{"create_request":{"key":"Zm9v"}}"#;
-    let request = format!("POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    let request = format!(
+        "POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
     let mut before = 0;
     for i in 0..WATCHES {
-        assert_eq!(ask(&mut TcpStream::connect(addr).await.unwrap(), request.as_bytes()).await.unwrap(), "200");
+        assert_eq!(
+            ask(
+                &mut TcpStream::connect(addr).await.unwrap(),
+                request.as_bytes()
+            )
+            .await
+            .unwrap(),
+            "200"
+        );
         // What the first ones cost stays for those who come later.
         if i == WATCHES / 10 {
             before = resident_mb(pid);

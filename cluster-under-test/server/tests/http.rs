@@ -14,22 +14,39 @@ use std::{
 /// Sends a request, and returns the status and the body. A stream never ends, so it is read until it has been silent for a second.
 fn raw(addr: SocketAddr, request: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(addr).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+    stream
+        .set_read_timeout(Some(Duration::from_secs(60)))
+        .unwrap();
     stream.write_all(request.as_bytes()).unwrap();
     let mut read = vec![0];
-    stream.read_exact(&mut read).unwrap_or_else(|e| panic!("no response to {request}: {e}"));
+    stream
+        .read_exact(&mut read)
+        .unwrap_or_else(|e| panic!("no response to {request}: {e}"));
     if request.starts_with("POST /v3/watch ") {
-        stream.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
+        stream
+            .set_read_timeout(Some(Duration::from_secs(1)))
+            .unwrap();
     }
     let _ = stream.read_to_end(&mut read);
     let text = String::from_utf8_lossy(&read).into_owned();
     // 0: nothing was answered.
-    let Some((head, body)) = text.split_once("\r\n\r\n") else { return (0, text) };
-    (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_string())
+    let Some((head, body)) = text.split_once("\r\n\r\n") else {
+        return (0, text);
+    };
+    (
+        head.split(' ').nth(1).unwrap().parse().unwrap(),
+        body.to_string(),
+    )
 }
 
 fn ask(addr: SocketAddr, method: &str, path: &str, body: &str) -> (u16, String) {
-    raw(addr, &format!("{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len()))
+    raw(
+        addr,
+        &format!(
+            "{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        ),
+    )
 }
 
 /// Each JSON value in a body, without what is of one server or of one moment.
@@ -37,11 +54,20 @@ fn values(body: &str) -> Vec<Value> {
     fn plain(value: &mut Value) {
         match value {
             Value::Object(fields) => {
-                for own in ["cluster_id", "member_id", "raft_term", "ID", "leader", "lease"] {
+                for own in [
+                    "cluster_id",
+                    "member_id",
+                    "raft_term",
+                    "ID",
+                    "leader",
+                    "lease",
+                ] {
                     fields.remove(own);
                 }
                 // A lock's key ends with its lease.
-                fields.retain(|name, value| name != "key" || value.as_str().is_none_or(|key| key.len() < 20));
+                fields.retain(|name, value| {
+                    name != "key" || value.as_str().is_none_or(|key| key.len() < 20)
+                });
                 fields.values_mut().for_each(plain);
             }
             Value::Array(all) => all.iter_mut().for_each(plain),
@@ -50,7 +76,11 @@ fn values(body: &str) -> Vec<Value> {
     }
     // Of what is chunked, the lengths stand between.
     let lines = body.lines().filter(|line| line.starts_with('{'));
-    let read = lines.flat_map(|line| serde_json::Deserializer::from_str(line).into_iter::<Value>().map_while(Result::ok));
+    let read = lines.flat_map(|line| {
+        serde_json::Deserializer::from_str(line)
+            .into_iter::<Value>()
+            .map_while(Result::ok)
+    });
     let mut values: Vec<Value> = read.map(|mut value| (plain(&mut value), value).1).collect();
     // Several watches of one stream wait for nobody: only what each of them says has an order.
     values.sort_by_key(|value| value["result"]["watch_id"].as_str().map(str::to_string));
@@ -59,14 +89,20 @@ fn values(body: &str) -> Vec<Value> {
 
 #[test]
 fn what_one_watch_says_keeps_its_order() {
-    let [opened, event, other] =
-        [r#"{"result":{"created":true}}"#, r#"{"result":{"events":[]}}"#, r#"{"result":{"created":true,"watch_id":"1"}}"#];
+    let [opened, event, other] = [
+        r#"{"result":{"created":true}}"#,
+        r#"{"result":{"events":[]}}"#,
+        r#"{"result":{"created":true,"watch_id":"1"}}"#,
+    ];
     let said = |all: [&str; 3]| values(&all.join("\n"));
     assert_eq!(said([opened, event, other]), said([opened, other, event]));
     assert_ne!(said([opened, event, other]), said([event, opened, other]));
 }
 
-#[allow(clippy::disallowed_methods, reason = "a server that really runs takes real time to start")]
+#[allow(
+    clippy::disallowed_methods,
+    reason = "a server that really runs takes real time to start"
+)]
 fn ready(addr: SocketAddr) {
     for _ in 0..1200 {
         if TcpStream::connect(addr).is_ok() && ask(addr, "GET", "/health", "").0 == 200 {
@@ -82,15 +118,39 @@ const SAME: &[(&str, &str, &str)] = &[
     ("GET", "/health", ""),
     ("GET", "/health?serializable=true", ""),
     ("POST", "/v3/kv/put", r#"{"key":"Zm9v","value":"YmFy"}"#),
-    ("POST", "/v3/kv/put", r#"{"key":"Zm9v","value":"YmF6","prev_kv":true}"#),
-    ("POST", "/v3/kv/put", r#"{"key":"Zm9v","value":"YmF6","prevKv":true}"#),
+    (
+        "POST",
+        "/v3/kv/put",
+        r#"{"key":"Zm9v","value":"YmF6","prev_kv":true}"#,
+    ),
+    (
+        "POST",
+        "/v3/kv/put",
+        r#"{"key":"Zm9v","value":"YmF6","prevKv":true}"#,
+    ),
     ("POST", "/v3/kv/range", r#"{"key":"Zm9v"}"#),
     ("POST", "/v3beta/kv/range", r#"{"key":"Zm9v"}"#),
     ("POST", "/v3/kv/range", r#"{"key":"Zm9v","revision":"2"}"#),
-    ("POST", "/v3/kv/range", r#"{"key":"Zm9v","revision":2,"count_only":true}"#),
-    ("POST", "/v3/kv/range", r#"{"key":"AA==","range_end":"AA==","sort_order":"DESCEND","sortTarget":"MOD","limit":"1"}"#),
-    ("POST", "/v3/kv/range", r#"{"key":"AA==","range_end":"AA==","sort_order":2,"sort_target":3}"#),
-    ("POST", "/v3/kv/range", r#"{"key":"Zm9v","what nobody knows":[1]}"#),
+    (
+        "POST",
+        "/v3/kv/range",
+        r#"{"key":"Zm9v","revision":2,"count_only":true}"#,
+    ),
+    (
+        "POST",
+        "/v3/kv/range",
+        r#"{"key":"AA==","range_end":"AA==","sort_order":"DESCEND","sortTarget":"MOD","limit":"1"}"#,
+    ),
+    (
+        "POST",
+        "/v3/kv/range",
+        r#"{"key":"AA==","range_end":"AA==","sort_order":2,"sort_target":3}"#,
+    ),
+    (
+        "POST",
+        "/v3/kv/range",
+        r#"{"key":"Zm9v","what nobody knows":[1]}"#,
+    ),
     ("POST", "/v3/kv/range", "{}"),
     ("POST", "/v3/kv/range", ""),
     ("GET", "/v3/kv/range", ""),
@@ -104,7 +164,11 @@ const SAME: &[(&str, &str, &str)] = &[
             "success":[{"requestRange":{"key":"Zm9v"}},{"request_put":{"key":"YQ==","value":"YQ=="}}],
             "failure":[{"request_delete_range":{"key":"Zm9v"}}]}"#,
     ),
-    ("POST", "/v3/kv/deleterange", r#"{"key":"YQ==","prev_kv":true}"#),
+    (
+        "POST",
+        "/v3/kv/deleterange",
+        r#"{"key":"YQ==","prev_kv":true}"#,
+    ),
     ("POST", "/v3/kv/compaction", r#"{"revision":"99"}"#),
     ("POST", "/v3/kv/compaction", r#"{"revision":"3"}"#),
     ("POST", "/v3/kv/range", r#"{"key":"Zm9v","revision":"2"}"#),
@@ -116,9 +180,21 @@ const SAME: &[(&str, &str, &str)] = &[
     ("POST", "/v3/lease/keepalive", r#"{"ID":"8"}"#),
     ("POST", "/v3/lease/revoke", r#"{"ID":"7"}"#),
     ("POST", "/v3/lease/revoke", r#"{"ID":"7"}"#),
-    ("POST", "/v3/watch", r#"{"create_request":{"key":"Zm9v","start_revision":"4"}}"#),
-    ("POST", "/v3/watch", r#"{"create_request":{"key":"Zm9v","start_revision":"4"}} {"create_request":{"key":"YQ=="}}"#),
-    ("POST", "/v3/watch", r#"{"create_request":{"key":"Zm9v","start_revision":"1"}}"#),
+    (
+        "POST",
+        "/v3/watch",
+        r#"{"create_request":{"key":"Zm9v","start_revision":"4"}}"#,
+    ),
+    (
+        "POST",
+        "/v3/watch",
+        r#"{"create_request":{"key":"Zm9v","start_revision":"4"}} {"create_request":{"key":"YQ=="}}"#,
+    ),
+    (
+        "POST",
+        "/v3/watch",
+        r#"{"create_request":{"key":"Zm9v","start_revision":"1"}}"#,
+    ),
     ("POST", "/v3/election/leader", r#"{"name":"eA=="}"#),
     ("POST", "/v3/election/proclaim", "{}"),
     ("POST", "/v3/lock/lock", r#"{"name":"bG9jaw=="}"#),
@@ -131,8 +207,23 @@ fn json_is_answered_as_etcd_answers_it() {
     let (dir, ports) = (tempfile::tempdir().unwrap(), free_ports(2));
     let [client, peer] = [ports[0], ports[1]].map(|addr| format!("http://{addr}"));
     let theirs = Command::new(etcd)
-        .args(["--name", "e", "--listen-client-urls", &client, "--advertise-client-urls", &client, "--listen-peer-urls", &peer])
-        .args(["--initial-advertise-peer-urls", &peer, "--initial-cluster", &format!("e={peer}"), "--data-dir"])
+        .args([
+            "--name",
+            "e",
+            "--listen-client-urls",
+            &client,
+            "--advertise-client-urls",
+            &client,
+            "--listen-peer-urls",
+            &peer,
+        ])
+        .args([
+            "--initial-advertise-peer-urls",
+            &peer,
+            "--initial-cluster",
+            &format!("e={peer}"),
+            "--data-dir",
+        ])
         .arg(dir.path().join("e"))
         .stderr(Stdio::null())
         .spawn();
@@ -141,14 +232,24 @@ fn json_is_answered_as_etcd_answers_it() {
     ready(ours.clients[0]);
     let mut differ = vec![];
     for (method, path, body) in SAME {
-        let [(ours, said), (theirs, expected)] = [ours.clients[0], ports[0]].map(|addr| ask(addr, method, path, body));
+        let [(ours, said), (theirs, expected)] =
+            [ours.clients[0], ports[0]].map(|addr| ask(addr, method, path, body));
         if (ours, values(&said)) != (theirs, values(&expected)) {
-            differ.push(format!("{method} {path} {body}\n  ours {ours} {said}\n  etcd {theirs} {expected}"));
+            differ.push(format!(
+                "{method} {path} {body}\n  ours {ours} {said}\n  etcd {theirs} {expected}"
+            ));
         }
     }
     assert!(differ.is_empty(), "{}", differ.join("\n"));
-    for broken in [r#"{"key":"Zm9"#, r#"{"key":"%"}"#, r#"{"limit":"x"}"#, "[]", "{]"] {
-        let [ours, theirs] = [ours.clients[0], ports[0]].map(|addr| ask(addr, "POST", "/v3/kv/range", broken).0);
+    for broken in [
+        r#"{"key":"Zm9"#,
+        r#"{"key":"%"}"#,
+        r#"{"limit":"x"}"#,
+        "[]",
+        "{]",
+    ] {
+        let [ours, theirs] =
+            [ours.clients[0], ports[0]].map(|addr| ask(addr, "POST", "/v3/kv/range", broken).0);
         assert_eq!((ours, theirs), (400, 400), "{broken}");
     }
 }
@@ -163,37 +264,95 @@ fn probes_and_scrapers_find_what_they_look_for() {
         text
     };
     let value = |text: &str, name: &str| -> f64 {
-        let line = text.lines().find(|line| line.starts_with(&format!("{name} "))).unwrap_or_else(|| panic!("no {name} in {text}"));
+        let line = text
+            .lines()
+            .find(|line| line.starts_with(&format!("{name} ")))
+            .unwrap_or_else(|| panic!("no {name} in {text}"));
         line.rsplit_once(' ').unwrap().1.parse().unwrap()
     };
     let all: Vec<String> = cluster.clients.iter().map(|addr| metrics(*addr)).collect();
-    assert_eq!(all.iter().map(|text| value(text, "etcd_server_is_leader")).sum::<f64>(), 1.0, "one leads");
-    assert!(all.iter().all(|text| value(text, "etcd_server_has_leader") == 1.0));
+    assert_eq!(
+        all.iter()
+            .map(|text| value(text, "etcd_server_is_leader"))
+            .sum::<f64>(),
+        1.0,
+        "one leads"
+    );
+    assert!(
+        all.iter()
+            .all(|text| value(text, "etcd_server_has_leader") == 1.0)
+    );
     let before = value(&all[0], "etcd_server_proposals_applied_total");
-    assert_eq!(ask(cluster.clients[0], "POST", "/v3/kv/put", r#"{"key":"YQ==","value":"YQ=="}"#).0, 200);
+    assert_eq!(
+        ask(
+            cluster.clients[0],
+            "POST",
+            "/v3/kv/put",
+            r#"{"key":"YQ==","value":"YQ=="}"#
+        )
+        .0,
+        200
+    );
     let after = metrics(cluster.clients[0]);
-    assert!(value(&after, "etcd_server_proposals_applied_total") > before && value(&after, "process_resident_memory_bytes") > 1e6);
+    assert!(
+        value(&after, "etcd_server_proposals_applied_total") > before
+            && value(&after, "process_resident_memory_bytes") > 1e6
+    );
     assert!(value(&after, "etcd_disk_wal_fsync_duration_seconds_count") > 0.0);
     let puts = r#"{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}"#;
-    assert_eq!(value(&after, &format!("grpc_server_started_total{puts}")), 1.0);
-    assert_eq!(value(&after, &format!("grpc_server_handled_total{}", puts.replace('{', "{grpc_code=\"OK\","))), 1.0);
-    assert_eq!(ask(cluster.clients[0], "POST", "/v3/kv/put", r#"{"value":"YQ=="}"#).0, 400);
-    let refused = format!("grpc_server_handled_total{}", puts.replace('{', "{grpc_code=\"InvalidArgument\","));
+    assert_eq!(
+        value(&after, &format!("grpc_server_started_total{puts}")),
+        1.0
+    );
+    assert_eq!(
+        value(
+            &after,
+            &format!(
+                "grpc_server_handled_total{}",
+                puts.replace('{', "{grpc_code=\"OK\",")
+            )
+        ),
+        1.0
+    );
+    assert_eq!(
+        ask(
+            cluster.clients[0],
+            "POST",
+            "/v3/kv/put",
+            r#"{"value":"YQ=="}"#
+        )
+        .0,
+        400
+    );
+    let refused = format!(
+        "grpc_server_handled_total{}",
+        puts.replace('{', "{grpc_code=\"InvalidArgument\",")
+    );
     assert_eq!(value(&metrics(cluster.clients[0]), &refused), 1.0);
     // What a probe asks is no client's.
     assert!(after.contains(r#"started_total{grpc_method="Status",grpc_service="etcdserverpb.Maintenance",grpc_type="unary"} 0"#));
-    assert_eq!(ask(cluster.clients[0], "GET", "/readyz", ""), (200, "ok\n".to_string()));
+    assert_eq!(
+        ask(cluster.clients[0], "GET", "/readyz", ""),
+        (200, "ok\n".to_string())
+    );
     // Alone it lives, and is not ready.
     cluster.kill(1);
     cluster.kill(2);
     let alone = |path: &str| {
         let mut stream = TcpStream::connect(cluster.clients[0]).unwrap();
-        stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").as_bytes()).unwrap();
+        stream
+            .write_all(
+                format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").as_bytes(),
+            )
+            .unwrap();
         let mut text = String::new();
         stream.read_to_string(&mut text).unwrap();
         text.split(' ').nth(1).unwrap().to_string()
     };
-    assert_eq!(["/livez", "/health?serializable=true", "/readyz", "/health"].map(alone), ["200", "200", "503", "503"]);
+    assert_eq!(
+        ["/livez", "/health?serializable=true", "/readyz", "/health"].map(alone),
+        ["200", "200", "503", "503"]
+    );
 }
 
 #[tokio::test]
@@ -201,9 +360,15 @@ async fn a_probe_by_http_2_is_not_told_that_all_is_well() {
     let cluster = Cluster::start(1);
     ready(cluster.clients[0]);
     // Without TLS there is gRPC alone, as with etcd.
-    let stream = tokio::net::TcpStream::connect(cluster.clients[0]).await.unwrap();
-    let (mut sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream)).await.unwrap();
-    let request = http::Request::get(format!("http://{}/health", cluster.clients[0])).body(String::new()).unwrap();
+    let stream = tokio::net::TcpStream::connect(cluster.clients[0])
+        .await
+        .unwrap();
+    let (mut sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
+        .await
+        .unwrap();
+    let request = http::Request::get(format!("http://{}/health", cluster.clients[0]))
+        .body(String::new())
+        .unwrap();
     let answered = tokio::select! {
         answered = sender.send_request(request) => answered.unwrap(),
         ended = connection => panic!("{ended:?}"),

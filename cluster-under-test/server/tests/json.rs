@@ -54,12 +54,20 @@ async fn connect(addr: SocketAddr) -> SendRequest<Full<Bytes>> {
 }
 
 fn post(path: &str, body: &str) -> Request<Full<Bytes>> {
-    Request::post(path).header(header::HOST, "x").body(Full::from(body.to_string())).unwrap()
+    Request::post(path)
+        .header(header::HOST, "x")
+        .body(Full::from(body.to_string()))
+        .unwrap()
 }
 
 impl Server {
     fn new(name: &'static str, clients: Vec<SocketAddr>) -> Server {
-        Server { name, clients, turn: 0, open: BTreeMap::new() }
+        Server {
+            name,
+            clients,
+            turn: 0,
+            open: BTreeMap::new(),
+        }
     }
 
     fn next(&mut self) -> SocketAddr {
@@ -85,14 +93,25 @@ impl Server {
             (head, body.collect().await.unwrap().to_bytes())
         };
         let answered = timeout::<TokioEnv, _>(Duration::from_secs(20), answered).await;
-        let (head, said) = answered.unwrap_or_else(|_| panic!("{}: no answer to {path} {body}", self.name));
+        let (head, said) =
+            answered.unwrap_or_else(|_| panic!("{}: no answer to {path} {body}", self.name));
         self.open.insert(addr, sender);
-        let values = serde_json::Deserializer::from_slice(&said).into_iter().collect::<Result<Vec<Value>, _>>();
+        let values = serde_json::Deserializer::from_slice(&said)
+            .into_iter()
+            .collect::<Result<Vec<Value>, _>>();
         let mut values = values.unwrap_or_else(|e| panic!("{}: {e}: {said:?}", self.name));
         values.iter_mut().for_each(|value| comparable(ask, value));
         // Of nothing, some versions name no type.
-        let kind = head.headers.get(header::CONTENT_TYPE).filter(|_| !values.is_empty()).map_or("", |kind| kind.to_str().unwrap());
-        Answer { status: head.status.as_u16(), kind: kind.to_string(), values }
+        let kind = head
+            .headers
+            .get(header::CONTENT_TYPE)
+            .filter(|_| !values.is_empty())
+            .map_or("", |kind| kind.to_str().unwrap());
+        Answer {
+            status: head.status.as_u16(),
+            kind: kind.to_string(),
+            values,
+        }
     }
 
     /// Opens a stream of watches.
@@ -100,9 +119,21 @@ impl Server {
         let addr = self.next();
         up_to_date(&channel(addr)).await;
         let mut sender = connect(addr).await;
-        let answer = timeout::<TokioEnv, _>(Duration::from_secs(20), sender.send_request(post("/v3/watch", body))).await;
-        let answer = answer.unwrap_or_else(|_| panic!("{}: no answer to {body}", self.name)).unwrap();
-        assert_eq!((answer.status().as_u16(), answer.headers()[header::CONTENT_TYPE].as_bytes()), (200, &b"application/json"[..]));
+        let answer = timeout::<TokioEnv, _>(
+            Duration::from_secs(20),
+            sender.send_request(post("/v3/watch", body)),
+        )
+        .await;
+        let answer = answer
+            .unwrap_or_else(|_| panic!("{}: no answer to {body}", self.name))
+            .unwrap();
+        assert_eq!(
+            (
+                answer.status().as_u16(),
+                answer.headers()[header::CONTENT_TYPE].as_bytes()
+            ),
+            (200, &b"application/json"[..])
+        );
         Watching {
             name: self.name,
             _sender: sender,
@@ -127,7 +158,11 @@ fn own_header(value: &mut Value) {
 
 /// Takes out what may differ.
 fn comparable(ask: &Ask, value: &mut Value) {
-    let value = if value.get("result").is_some() { &mut value["result"] } else { value };
+    let value = if value.get("result").is_some() {
+        &mut value["result"]
+    } else {
+        value
+    };
     // Debian's etcd 3.5 says why once; as its makers build it, and here, twice.
     if let Some(answer) = value.as_object_mut()
         && answer.get("error") == answer.get("message")
@@ -135,15 +170,25 @@ fn comparable(ask: &Ask, value: &mut Value) {
         answer.remove("error");
     }
     own_header(value);
-    let list = |value: &mut Value, name: &str| value.get_mut(name).and_then(Value::as_array_mut).map(std::mem::take);
+    let list = |value: &mut Value, name: &str| {
+        value
+            .get_mut(name)
+            .and_then(Value::as_array_mut)
+            .map(std::mem::take)
+    };
     match ask {
         Ask::Range(range) => {
             // etcd's sort is not stable: which of two equals comes first is anybody's guess.
-            let by = ["key", "version", "create_revision", "mod_revision", "value"][range.sort_target as usize % 5];
+            let by = ["key", "version", "create_revision", "mod_revision", "value"]
+                [range.sort_target as usize % 5];
             if let Some(mut kvs) = list(value, "kvs").filter(|_| by != "key") {
                 let order: Value = kvs.iter().map(|kv| kv[by].clone()).collect();
                 kvs.sort_by_key(|kv| kv["key"].to_string());
-                value["kvs"] = if range.limit > 0 { order } else { Value::from(vec![order, kvs.into()]) };
+                value["kvs"] = if range.limit > 0 {
+                    order
+                } else {
+                    Value::from(vec![order, kvs.into()])
+                };
             }
         }
         Ask::TimeToLive(_) => {
@@ -181,17 +226,30 @@ struct Watching {
 impl Watching {
     /// Takes in what comes next; false when nothing does for this long.
     async fn heard(&mut self, within: Duration) -> bool {
-        let Ok(frame) = timeout::<TokioEnv, _>(within, self.body.frame()).await else { return false };
-        self.read.extend(frame.expect("a watch lasts").unwrap().into_data().unwrap());
+        let Ok(frame) = timeout::<TokioEnv, _>(within, self.body.frame()).await else {
+            return false;
+        };
+        self.read
+            .extend(frame.expect("a watch lasts").unwrap().into_data().unwrap());
         while let Some(end) = self.read.iter().position(|byte| *byte == b'\n') {
             let line = self.read.split_to(end + 1);
             let mut line: Value = serde_json::from_slice(&line).unwrap();
-            assert!(line.get("result").is_some(), "{}: {line} to {:?}, after {:?}", self.name, self.asked, self.told);
+            assert!(
+                line.get("result").is_some(),
+                "{}: {line} to {:?}, after {:?}",
+                self.name,
+                self.asked,
+                self.told
+            );
             let answer = &mut line["result"];
             own_header(answer);
             let is_progress = answer["watch_id"] == "-1" && answer.get("created").is_none();
             // etcd may tell progress too early (issue 15220).
-            let id = if is_progress { "progress".to_string() } else { answer["watch_id"].to_string() };
+            let id = if is_progress {
+                "progress".to_string()
+            } else {
+                answer["watch_id"].to_string()
+            };
             let (events, said) = self.told.entry(id).or_default();
             let new = answer.as_object_mut().unwrap().remove("events");
             match new {
@@ -213,23 +271,61 @@ fn call(pool: &DescriptorPool, ask: &Ask) -> (&'static str, DynamicMessage) {
     let (path, name, bytes) = match ask {
         Ask::Range(r) => ("kv/range", "etcdserverpb.RangeRequest", r.encode_to_vec()),
         Ask::Put(r) => ("kv/put", "etcdserverpb.PutRequest", r.encode_to_vec()),
-        Ask::Delete(r) => ("kv/deleterange", "etcdserverpb.DeleteRangeRequest", r.encode_to_vec()),
+        Ask::Delete(r) => (
+            "kv/deleterange",
+            "etcdserverpb.DeleteRangeRequest",
+            r.encode_to_vec(),
+        ),
         Ask::Txn(r) => ("kv/txn", "etcdserverpb.TxnRequest", r.encode_to_vec()),
-        Ask::Compact(r) => ("kv/compaction", "etcdserverpb.CompactionRequest", r.encode_to_vec()),
-        Ask::Grant(r) => ("lease/grant", "etcdserverpb.LeaseGrantRequest", r.encode_to_vec()),
-        Ask::Revoke(r) => ("lease/revoke", "etcdserverpb.LeaseRevokeRequest", r.encode_to_vec()),
-        Ask::KeepAlive(id) => {
-            ("lease/keepalive", "etcdserverpb.LeaseKeepAliveRequest", pb::LeaseKeepAliveRequest { id: *id }.encode_to_vec())
-        }
-        Ask::TimeToLive(r) => ("lease/timetolive", "etcdserverpb.LeaseTimeToLiveRequest", r.encode_to_vec()),
+        Ask::Compact(r) => (
+            "kv/compaction",
+            "etcdserverpb.CompactionRequest",
+            r.encode_to_vec(),
+        ),
+        Ask::Grant(r) => (
+            "lease/grant",
+            "etcdserverpb.LeaseGrantRequest",
+            r.encode_to_vec(),
+        ),
+        Ask::Revoke(r) => (
+            "lease/revoke",
+            "etcdserverpb.LeaseRevokeRequest",
+            r.encode_to_vec(),
+        ),
+        Ask::KeepAlive(id) => (
+            "lease/keepalive",
+            "etcdserverpb.LeaseKeepAliveRequest",
+            pb::LeaseKeepAliveRequest { id: *id }.encode_to_vec(),
+        ),
+        Ask::TimeToLive(r) => (
+            "lease/timetolive",
+            "etcdserverpb.LeaseTimeToLiveRequest",
+            r.encode_to_vec(),
+        ),
         Ask::Leases => ("lease/leases", "etcdserverpb.LeaseLeasesRequest", vec![]),
         // It has no HashKV.
         Ask::HashKv(_) => ("maintenance/hash", "etcdserverpb.HashRequest", vec![]),
         Ask::Alarms => ("maintenance/alarm", "etcdserverpb.AlarmRequest", vec![]),
-        Ask::Campaign(r) => ("election/campaign", "v3electionpb.CampaignRequest", r.encode_to_vec()),
-        Ask::Proclaim(r) => ("election/proclaim", "v3electionpb.ProclaimRequest", r.encode_to_vec()),
-        Ask::Leader(r) => ("election/leader", "v3electionpb.LeaderRequest", r.encode_to_vec()),
-        Ask::Resign(r) => ("election/resign", "v3electionpb.ResignRequest", r.encode_to_vec()),
+        Ask::Campaign(r) => (
+            "election/campaign",
+            "v3electionpb.CampaignRequest",
+            r.encode_to_vec(),
+        ),
+        Ask::Proclaim(r) => (
+            "election/proclaim",
+            "v3electionpb.ProclaimRequest",
+            r.encode_to_vec(),
+        ),
+        Ask::Leader(r) => (
+            "election/leader",
+            "v3electionpb.LeaderRequest",
+            r.encode_to_vec(),
+        ),
+        Ask::Resign(r) => (
+            "election/resign",
+            "v3electionpb.ResignRequest",
+            r.encode_to_vec(),
+        ),
         Ask::Lock(r) => ("lock/lock", "v3lockpb.LockRequest", r.encode_to_vec()),
         Ask::Unlock(r) => ("lock/unlock", "v3lockpb.UnlockRequest", r.encode_to_vec()),
     };
@@ -260,57 +356,104 @@ impl Both {
     async fn ask_rightly(&mut self, ask: Ask) {
         let (path, message) = call(&self.pool, &ask);
         let body = self.writer.write(&message);
-        self.compare(&ask, &format!("/v3/{path}"), &body, &body, false).await;
+        self.compare(&ask, &format!("/v3/{path}"), &body, &body, false)
+            .await;
     }
 
     /// Asks both the same, in the same words or, now and then, in others that mean the same.
     async fn ask(&mut self, ask: Ask) {
         let (path, message) = call(&self.pool, &ask);
         let path = match path {
-            "lease/revoke" | "lease/timetolive" | "lease/leases" if self.writer.one_of(30) => format!("/v3/kv/{path}"),
+            "lease/revoke" | "lease/timetolive" | "lease/leases" if self.writer.one_of(30) => {
+                format!("/v3/kv/{path}")
+            }
             path => format!("/v3/{path}"),
         };
         if matches!(ask, Ask::KeepAlive(_)) && self.writer.one_of(50) {
             // The line's end tells etcd that `null` is over: once it answers, it does not read on.
-            let body: String = (0..self.writer.rng.random_range(0..4)).map(|_| self.writer.write(&message) + "\n").collect();
+            let body: String = (0..self.writer.rng.random_range(0..4))
+                .map(|_| self.writer.write(&message) + "\n")
+                .collect();
             return self.compare(&ask, &path, &body, &body, false).await;
         }
         // A stream whose body is cut off has ended, for some.
         let is_wrong = self.writer.one_of(3) && !matches!(ask, Ask::KeepAlive(_));
-        let body = if is_wrong { self.writer.write_wrongly(&message) } else { self.writer.write(&message) };
-        let said_to_us = if !is_wrong && self.writer.one_of(5) { self.writer.write_leniently(&message) } else { body.clone() };
-        self.compare(&ask, &path, &said_to_us, &body, is_wrong).await;
+        let body = if is_wrong {
+            self.writer.write_wrongly(&message)
+        } else {
+            self.writer.write(&message)
+        };
+        let said_to_us = if !is_wrong && self.writer.one_of(5) {
+            self.writer.write_leniently(&message)
+        } else {
+            body.clone()
+        };
+        self.compare(&ask, &path, &said_to_us, &body, is_wrong)
+            .await;
     }
 
-    async fn compare(&mut self, ask: &Ask, path: &str, said_to_us: &str, said_to_etcd: &str, is_wrong: bool) {
-        let (mut mine, mut theirs) = (self.ours.ask(ask, path, said_to_us).await, self.etcd.ask(ask, path, said_to_etcd).await);
+    async fn compare(
+        &mut self,
+        ask: &Ask,
+        path: &str,
+        said_to_us: &str,
+        said_to_etcd: &str,
+        is_wrong: bool,
+    ) {
+        let (mut mine, mut theirs) = (
+            self.ours.ask(ask, path, said_to_us).await,
+            self.etcd.ask(ask, path, said_to_etcd).await,
+        );
         if is_wrong && mine.status == theirs.status && mine.status >= 400 {
             for value in mine.values.iter_mut().chain(&mut theirs.values) {
                 let words = value["message"].take();
-                assert!(words.as_str().is_some_and(|words| !words.is_empty()), "{words}");
+                assert!(
+                    words.as_str().is_some_and(|words| !words.is_empty()),
+                    "{words}"
+                );
             }
         }
         if mine != theirs {
-            self.differences.push(format!("{path} {said_to_us}\nours {mine:?}\netcd {theirs:?}"));
-            assert!(self.differences.len() < 10, "{}", self.differences.join("\n\n"));
+            self.differences.push(format!(
+                "{path} {said_to_us}\nours {mine:?}\netcd {theirs:?}"
+            ));
+            assert!(
+                self.differences.len() < 10,
+                "{}",
+                self.differences.join("\n\n")
+            );
         }
         if let (Ask::Compact(compact), 200) = (ask, mine.status) {
             self.floor = compact.revision;
         }
-        let answer = mine.values.first().map_or(&Value::Null, |value| value.get("result").unwrap_or(value));
-        self.generator.learn(ask, number(&answer["header"]["revision"]), number(&answer["leader"]["rev"]));
+        let answer = mine
+            .values
+            .first()
+            .map_or(&Value::Null, |value| value.get("result").unwrap_or(value));
+        self.generator.learn(
+            ask,
+            number(&answer["header"]["revision"]),
+            number(&answer["leader"]["rev"]),
+        );
     }
 
     /// Opens a stream with some watches on each; the last one's key ends it.
     async fn watch(&mut self, last: &str) -> (Watching, Watching) {
         use pb::watch_request::RequestUnion::{CreateRequest, ProgressRequest};
         self.generator.forget_watches();
-        let end = pb::WatchCreateRequest { key: last.to_string().into(), ..Default::default() };
-        let end = self.written(&pb::WatchRequest { request_union: Some(CreateRequest(end)) });
+        let end = pb::WatchCreateRequest {
+            key: last.to_string().into(),
+            ..Default::default()
+        };
+        let end = self.written(&pb::WatchRequest {
+            request_union: Some(CreateRequest(end)),
+        });
         let mut body = String::new();
         loop {
             let mut ask = match self.generator.one_of(10) {
-                true => pb::WatchRequest { request_union: Some(ProgressRequest(pb::WatchProgressRequest {})) },
+                true => pb::WatchRequest {
+                    request_union: Some(ProgressRequest(pb::WatchProgressRequest {})),
+                },
                 false => self.generator.watch(),
             };
             if let Some(CreateRequest(create)) = &mut ask.request_union {
@@ -335,7 +478,11 @@ impl Both {
     }
 
     fn written(&mut self, ask: &pb::WatchRequest) -> String {
-        self.writer.write(&message(&self.pool, "etcdserverpb.WatchRequest", &ask.encode_to_vec()))
+        self.writer.write(&message(
+            &self.pool,
+            "etcdserverpb.WatchRequest",
+            &ask.encode_to_vec(),
+        ))
     }
 }
 
@@ -343,24 +490,45 @@ impl Both {
 async fn same_watches(mut theirs: Watching, mut mine: Watching, last: &str) {
     let has_ended = |watching: &Watching| {
         let last = Value::from(BASE64_STANDARD.encode(last));
-        watching.told.values().flat_map(|(events, _)| events).any(|event| event["kv"]["key"] == last)
+        watching
+            .told
+            .values()
+            .flat_map(|(events, _)| events)
+            .any(|event| event["kv"]["key"] == last)
     };
     // etcd answers that only where every watch of the stream has caught up.
-    let progress = |watching: &mut Watching| watching.told.remove("progress").map_or(0, |(_, answers)| answers.len());
+    let progress = |watching: &mut Watching| {
+        watching
+            .told
+            .remove("progress")
+            .map_or(0, |(_, answers)| answers.len())
+    };
     let (mut by_theirs, mut by_mine) = (0, 0);
     for _ in 0..1000 {
         while theirs.heard(Duration::from_millis(20)).await {}
         while mine.heard(Duration::from_millis(20)).await {}
         by_theirs += progress(&mut theirs);
         by_mine += progress(&mut mine);
-        if has_ended(&theirs) && has_ended(&mine) && theirs.told == mine.told && by_theirs <= by_mine {
+        if has_ended(&theirs)
+            && has_ended(&mine)
+            && theirs.told == mine.told
+            && by_theirs <= by_mine
+        {
             return;
         }
     }
     for (id, told) in &mine.told {
-        assert_eq!(Some(told), theirs.told.get(id), "watch {id}: ours, and etcd's; asked: {:?}", mine.asked);
+        assert_eq!(
+            Some(told),
+            theirs.told.get(id),
+            "watch {id}: ours, and etcd's; asked: {:?}",
+            mine.asked
+        );
     }
-    panic!("ours told {:?}, progress {by_mine} times; etcd {:?}, {by_theirs} times; asked: {:?}", mine.told, theirs.told, mine.asked);
+    panic!(
+        "ours told {:?}, progress {by_mine} times; etcd {:?}, {by_theirs} times; asked: {:?}",
+        mine.told, theirs.told, mine.asked
+    );
 }
 
 /// After so many requests the watches are compared, and others opened.
@@ -394,16 +562,33 @@ async fn compare(program: &Path, seed: u64, requests: usize) {
         TokioEnv::sleep(Duration::from_millis(200)).await;
         for _ in 0..BLOCK {
             let ask = both.generator.ask();
-            both.ask(if cluster.clients.len() > 1 { ask.of_several() } else { ask }).await;
+            both.ask(if cluster.clients.len() > 1 {
+                ask.of_several()
+            } else {
+                ask
+            })
+            .await;
         }
-        both.ask_rightly(Ask::Put(pb::PutRequest { key: last.clone().into(), ..Default::default() })).await;
+        both.ask_rightly(Ask::Put(pb::PutRequest {
+            key: last.clone().into(),
+            ..Default::default()
+        }))
+        .await;
         for (theirs, mine) in watches {
             same_watches(theirs, mine, &last).await;
         }
     }
-    let everything = pb::RangeRequest { key: "\0".into(), range_end: "\0".into(), ..Default::default() };
+    let everything = pb::RangeRequest {
+        key: "\0".into(),
+        range_end: "\0".into(),
+        ..Default::default()
+    };
     both.ask_rightly(Ask::Range(everything)).await;
-    assert!(both.differences.is_empty(), "{}", both.differences.join("\n\n"));
+    assert!(
+        both.differences.is_empty(),
+        "{}",
+        both.differences.join("\n\n")
+    );
 }
 
 #[tokio::test]
@@ -413,7 +598,8 @@ async fn json_gets_the_same_answers_as_from_etcd() {
     let asked = std::env::var("SQUALL_DIFFERENTIAL_JSON").unwrap_or_else(|_| "1x5000".to_string());
     let (seeds, requests) = asked.split_once('x').expect("SEEDSxREQUESTS");
     let (seeds, requests): (u64, usize) = (seeds.parse().unwrap(), requests.parse().unwrap());
-    let first: u64 = std::env::var("SQUALL_DIFFERENTIAL_FIRST").map_or(1, |first| first.parse().expect("a seed"));
+    let first: u64 = std::env::var("SQUALL_DIFFERENTIAL_FIRST")
+        .map_or(1, |first| first.parse().expect("a seed"));
     for seed in first..first + seeds {
         compare(&program, seed, requests).await;
         eprintln!("seed {seed}: {requests} requests, no difference");

@@ -5,8 +5,9 @@ use futures_util::{StreamExt, stream};
 use http::{Request as HttpRequest, header};
 use squall_cluster::pb::{
     etcdserverpb::{
-        PutRequest, RangeRequest, RequestOp, TxnRequest, WatchCreateRequest, WatchRequest, kv_client::KvClient, request_op::Request as Op,
-        watch_client::WatchClient, watch_request::RequestUnion,
+        PutRequest, RangeRequest, RequestOp, TxnRequest, WatchCreateRequest, WatchRequest,
+        kv_client::KvClient, request_op::Request as Op, watch_client::WatchClient,
+        watch_request::RequestUnion,
     },
     peer::{MembersRequest, peer_client::PeerClient},
 };
@@ -17,7 +18,11 @@ use tonic::{Code, Request, body::Body};
 use tower::Service as _;
 
 async fn serves(cluster: &Cluster) {
-    let put = PutRequest { key: "k".into(), value: "v".into(), ..Default::default() };
+    let put = PutRequest {
+        key: "k".into(),
+        value: "v".into(),
+        ..Default::default()
+    };
     persist(&cluster.clients, |channel| {
         let put = put.clone();
         async move { KvClient::new(channel).put(within(put)).await }
@@ -32,8 +37,13 @@ fn within<T>(message: T) -> Request<T> {
 }
 
 fn create(i: usize) -> WatchRequest {
-    let create = WatchCreateRequest { key: format!("w/{}", i % 100).into(), ..Default::default() };
-    WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) }
+    let create = WatchCreateRequest {
+        key: format!("w/{}", i % 100).into(),
+        ..Default::default()
+    };
+    WatchRequest {
+        request_union: Some(RequestUnion::CreateRequest(create)),
+    }
 }
 
 /// 10,000 watches on one node, over ten streams: all are told of a change, and others are served as before.
@@ -47,7 +57,11 @@ async fn ten_thousand_watches_are_told_and_cost_little() {
     let mut streams = Vec::new();
     for _ in 0..STREAMS {
         let asked = stream::iter((0..EACH).map(create)).chain(stream::pending());
-        let mut answers = WatchClient::new(channel(cluster.clients[0])).watch(Request::new(asked)).await.unwrap().into_inner();
+        let mut answers = WatchClient::new(channel(cluster.clients[0]))
+            .watch(Request::new(asked))
+            .await
+            .unwrap()
+            .into_inner();
         for _ in 0..EACH {
             assert!(answers.message().await.unwrap().unwrap().created);
         }
@@ -56,7 +70,11 @@ async fn ten_thousand_watches_are_told_and_cost_little() {
     let with_watches = resident_mb(cluster.pid(0));
     let mut kv = KvClient::new(channel(cluster.clients[0]));
     for i in 0..100 {
-        let put = PutRequest { key: format!("w/{i}").into(), value: "new".into(), ..Default::default() };
+        let put = PutRequest {
+            key: format!("w/{i}").into(),
+            value: "new".into(),
+            ..Default::default()
+        };
         kv.put(within(put)).await.unwrap();
     }
     let mut told = 0;
@@ -67,7 +85,10 @@ async fn ten_thousand_watches_are_told_and_cost_little() {
     }
     assert_eq!(told, STREAMS * EACH);
     let after = resident_mb(cluster.pid(0));
-    println!("resident: {before} MB, with {} watches {with_watches} MB, after {told} events {after} MB", STREAMS * EACH);
+    println!(
+        "resident: {before} MB, with {} watches {with_watches} MB, after {told} events {after} MB",
+        STREAMS * EACH
+    );
     assert!(after < before + 100, "{before} MB before, {after} MB after");
     serves(&cluster).await;
 }
@@ -77,16 +98,40 @@ async fn ten_thousand_watches_are_told_and_cost_little() {
 async fn a_watcher_that_never_reads_costs_no_memory() {
     let cluster = Cluster::start(1);
     serves(&cluster).await;
-    let create = WatchCreateRequest { key: "\0".into(), range_end: "\0".into(), ..Default::default() };
-    let asked = stream::iter([WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) }]).chain(stream::pending());
-    let silent = WatchClient::new(channel(cluster.clients[0])).watch(Request::new(asked)).await.unwrap();
+    let create = WatchCreateRequest {
+        key: "\0".into(),
+        range_end: "\0".into(),
+        ..Default::default()
+    };
+    let asked = stream::iter([WatchRequest {
+        request_union: Some(RequestUnion::CreateRequest(create)),
+    }])
+    .chain(stream::pending());
+    let silent = WatchClient::new(channel(cluster.clients[0]))
+        .watch(Request::new(asked))
+        .await
+        .unwrap();
     let before = resident_mb(cluster.pid(0));
     let mut kv = KvClient::new(channel(cluster.clients[0]));
     // One key, so that the store itself can be compacted.
     for _ in 0..300 {
-        let put = PutRequest { key: "large".into(), value: vec![b'x'; 200_000].into(), ..Default::default() };
-        let revision = kv.put(within(put)).await.unwrap().into_inner().header.unwrap().revision;
-        let compact = squall_cluster::pb::etcdserverpb::CompactionRequest { revision, physical: false };
+        let put = PutRequest {
+            key: "large".into(),
+            value: vec![b'x'; 200_000].into(),
+            ..Default::default()
+        };
+        let revision = kv
+            .put(within(put))
+            .await
+            .unwrap()
+            .into_inner()
+            .header
+            .unwrap()
+            .revision;
+        let compact = squall_cluster::pb::etcdserverpb::CompactionRequest {
+            revision,
+            physical: false,
+        };
         kv.compact(within(compact)).await.unwrap();
     }
     let after = resident_mb(cluster.pid(0));
@@ -101,22 +146,71 @@ async fn requests_over_a_limit_are_refused_with_etcds_words() {
     let cluster = Cluster::start(1);
     serves(&cluster).await;
     let mut kv = KvClient::new(channel(cluster.clients[0]));
-    let large = PutRequest { key: "k".into(), value: vec![b'x'; 1600 << 10].into(), ..Default::default() };
+    let large = PutRequest {
+        key: "k".into(),
+        value: vec![b'x'; 1600 << 10].into(),
+        ..Default::default()
+    };
     let status = kv.put(within(large)).await.unwrap_err();
-    assert_eq!((status.code(), status.message()), (Code::InvalidArgument, "etcdserver: request is too large"));
-    let get = |i: usize| RequestOp { request: Some(Op::RequestRange(RangeRequest { key: format!("{i}").into(), ..Default::default() })) };
-    let many = TxnRequest { success: (0..129).map(get).collect(), ..Default::default() };
+    assert_eq!(
+        (status.code(), status.message()),
+        (Code::InvalidArgument, "etcdserver: request is too large")
+    );
+    let get = |i: usize| RequestOp {
+        request: Some(Op::RequestRange(RangeRequest {
+            key: format!("{i}").into(),
+            ..Default::default()
+        })),
+    };
+    let many = TxnRequest {
+        success: (0..129).map(get).collect(),
+        ..Default::default()
+    };
     let status = kv.txn(within(many)).await.unwrap_err();
-    assert_eq!((status.code(), status.message()), (Code::InvalidArgument, "etcdserver: too many operations in txn request"));
-    let put = |_| RequestOp { request: Some(Op::RequestPut(PutRequest { key: "same".into(), ..Default::default() })) };
-    let twice = TxnRequest { success: (0..2).map(put).collect(), ..Default::default() };
+    assert_eq!(
+        (status.code(), status.message()),
+        (
+            Code::InvalidArgument,
+            "etcdserver: too many operations in txn request"
+        )
+    );
+    let put = |_| RequestOp {
+        request: Some(Op::RequestPut(PutRequest {
+            key: "same".into(),
+            ..Default::default()
+        })),
+    };
+    let twice = TxnRequest {
+        success: (0..2).map(put).collect(),
+        ..Default::default()
+    };
     let status = kv.txn(within(twice)).await.unwrap_err();
-    assert_eq!((status.code(), status.message()), (Code::InvalidArgument, "etcdserver: duplicate key given in txn request"));
+    assert_eq!(
+        (status.code(), status.message()),
+        (
+            Code::InvalidArgument,
+            "etcdserver: duplicate key given in txn request"
+        )
+    );
     // Longer than a message may be: refused before it is decoded.
-    let huge = PutRequest { key: "k".into(), value: vec![b'x'; 5 << 20].into(), ..Default::default() };
+    let huge = PutRequest {
+        key: "k".into(),
+        value: vec![b'x'; 5 << 20].into(),
+        ..Default::default()
+    };
     let status = kv.put(within(huge)).await.unwrap_err();
-    assert!(matches!(status.code(), Code::OutOfRange | Code::ResourceExhausted), "{status:?}");
-    let absent = kv.range(within(RangeRequest { key: "same".into(), ..Default::default() })).await.unwrap().into_inner();
+    assert!(
+        matches!(status.code(), Code::OutOfRange | Code::ResourceExhausted),
+        "{status:?}"
+    );
+    let absent = kv
+        .range(within(RangeRequest {
+            key: "same".into(),
+            ..Default::default()
+        }))
+        .await
+        .unwrap()
+        .into_inner();
     assert_eq!(absent.count, 0, "nothing of what was refused has happened");
     serves(&cluster).await;
 }
@@ -140,12 +234,20 @@ async fn malformed_messages_end_their_call_and_nothing_else() {
         let request = HttpRequest::post(path)
             .header(header::CONTENT_TYPE, "application/grpc")
             .header("te", "trailers")
-            .body(Body::new(http_body_util::Full::new(bytes::Bytes::copy_from_slice(frame))))
+            .body(Body::new(http_body_util::Full::new(
+                bytes::Bytes::copy_from_slice(frame),
+            )))
             .unwrap();
         std::future::poll_fn(|cx| raw.poll_ready(cx)).await.unwrap();
         let answer = raw.call(request).await.unwrap();
-        let status = answer.headers().get("grpc-status").map(|s| s.to_str().unwrap().to_string());
-        assert!(status.as_deref().is_some_and(|s| s != "0"), "{path}: {status:?}");
+        let status = answer
+            .headers()
+            .get("grpc-status")
+            .map(|s| s.to_str().unwrap().to_string());
+        assert!(
+            status.as_deref().is_some_and(|s| s != "0"),
+            "{path}: {status:?}"
+        );
     }
     serves(&cluster).await;
 }
@@ -154,10 +256,20 @@ async fn malformed_messages_end_their_call_and_nothing_else() {
 async fn a_peer_of_another_cluster_is_refused() {
     let cluster = Cluster::start(1);
     serves(&cluster).await;
-    let header = (http::HeaderName::from_static("squall-cluster"), http::HeaderValue::from_static("dead"));
-    let options = ChannelOptions { header: Some(header), ..Default::default() };
-    let stranger = squall_rpc::Channel::<TokioEnv>::new(squall_env::real::RealNet, cluster.peers[0], options);
-    let status = PeerClient::new(stranger).members(within(MembersRequest::default())).await.unwrap_err();
+    let header = (
+        http::HeaderName::from_static("squall-cluster"),
+        http::HeaderValue::from_static("dead"),
+    );
+    let options = ChannelOptions {
+        header: Some(header),
+        ..Default::default()
+    };
+    let stranger =
+        squall_rpc::Channel::<TokioEnv>::new(squall_env::real::RealNet, cluster.peers[0], options);
+    let status = PeerClient::new(stranger)
+        .members(within(MembersRequest::default()))
+        .await
+        .unwrap_err();
     assert_eq!(status.code(), Code::FailedPrecondition);
     assert!(status.message().contains("another cluster"), "{status:?}");
 }
@@ -173,7 +285,11 @@ async fn a_node_that_is_told_to_stop_answers_what_it_was_asked() {
         asked.push(TokioEnv::spawn(async move {
             let mut refused = 0;
             for j in 0..50 {
-                let put = PutRequest { key: format!("stop/{i}/{j}").into(), value: "v".into(), ..Default::default() };
+                let put = PutRequest {
+                    key: format!("stop/{i}/{j}").into(),
+                    value: "v".into(),
+                    ..Default::default()
+                };
                 match kv.put(within(put)).await {
                     Ok(_) => {}
                     // Told to go elsewhere, or not connected any more; never left without an answer.
@@ -202,17 +318,32 @@ async fn what_nobody_serves_is_told_in_words() {
     let cluster = Cluster::start_with(1, &[]);
     serves(&cluster).await;
     for (path, says) in [
-        ("/etcdserverpb.KV/Frobnicate", "unknown method Frobnicate for service etcdserverpb.KV"),
-        ("/etcdserverpb.Nothing/Range", "unknown service etcdserverpb.Nothing"),
+        (
+            "/etcdserverpb.KV/Frobnicate",
+            "unknown method Frobnicate for service etcdserverpb.KV",
+        ),
+        (
+            "/etcdserverpb.Nothing/Range",
+            "unknown service etcdserverpb.Nothing",
+        ),
     ] {
         let status = raw(channel(cluster.clients[0]), path).await;
-        assert_eq!((status.code(), status.message()), (Code::Unimplemented, says));
+        assert_eq!(
+            (status.code(), status.message()),
+            (Code::Unimplemented, says)
+        );
     }
 }
 
 async fn raw(mut channel: squall_rpc::Channel<TokioEnv>, path: &str) -> tonic::Status {
-    let request = HttpRequest::post(path).header("content-type", "application/grpc").header("te", "trailers").body(Body::empty()).unwrap();
-    std::future::poll_fn(|cx| channel.poll_ready(cx)).await.unwrap();
+    let request = HttpRequest::post(path)
+        .header("content-type", "application/grpc")
+        .header("te", "trailers")
+        .body(Body::empty())
+        .unwrap();
+    std::future::poll_fn(|cx| channel.poll_ready(cx))
+        .await
+        .unwrap();
     let answer = channel.call(request).await.unwrap();
     tonic::Status::from_header_map(answer.headers()).unwrap()
 }

@@ -1,7 +1,9 @@
 //! Three real processes with default flags, whose peer traffic passes through relays that delay it.
 
 use crate::support::{Cluster, channel, free_ports, persist};
-use squall_cluster::pb::etcdserverpb::{LeaseGrantRequest, PutRequest, RangeRequest, kv_client::KvClient, lease_client::LeaseClient};
+use squall_cluster::pb::etcdserverpb::{
+    LeaseGrantRequest, PutRequest, RangeRequest, kv_client::KvClient, lease_client::LeaseClient,
+};
 use squall_env::{Env, real::TokioEnv};
 use std::{net::SocketAddr, time::Duration};
 use tokio::{
@@ -35,9 +37,14 @@ async fn copy_delayed(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Du
 
 async fn relay(listener: TcpListener, target: SocketAddr, delay: Duration) {
     while let Ok((client, _)) = listener.accept().await {
-        let Ok(server) = TcpStream::connect(target).await else { continue };
-        [&client, &server].iter().for_each(|stream| stream.set_nodelay(true).unwrap());
-        let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), server.into_split());
+        let Ok(server) = TcpStream::connect(target).await else {
+            continue;
+        };
+        [&client, &server]
+            .iter()
+            .for_each(|stream| stream.set_nodelay(true).unwrap());
+        let ((from_client, to_client), (from_server, to_server)) =
+            (client.into_split(), server.into_split());
         TokioEnv::spawn(copy_delayed(from_client, to_server, delay));
         TokioEnv::spawn(copy_delayed(from_server, to_client, delay));
     }
@@ -47,11 +54,21 @@ async fn an_idle_cluster_writes_and_expires_leases(one_way: Duration) {
     let relays = free_ports(3);
     let cluster = Cluster::start_behind(relays.clone());
     for (addr, target) in relays.into_iter().zip(cluster.peers.clone()) {
-        TokioEnv::spawn(relay(TcpListener::bind(addr).await.unwrap(), target, one_way));
+        TokioEnv::spawn(relay(
+            TcpListener::bind(addr).await.unwrap(),
+            target,
+            one_way,
+        ));
     }
     let put = |key: &'static str, lease| {
         persist(&cluster.clients, move |channel| async move {
-            KvClient::new(channel).put(PutRequest { key: key.into(), lease, ..Default::default() }).await
+            KvClient::new(channel)
+                .put(PutRequest {
+                    key: key.into(),
+                    lease,
+                    ..Default::default()
+                })
+                .await
         })
     };
     put("before", 0).await;
@@ -59,12 +76,25 @@ async fn an_idle_cluster_writes_and_expires_leases(one_way: Duration) {
     put("after", 0).await;
 
     // The expiry is a write too, and it follows another idle period.
-    let grant = |channel| async { LeaseClient::new(channel).lease_grant(LeaseGrantRequest { ttl: 5, id: 0 }).await };
-    put("leased", persist(&cluster.clients, grant).await.into_inner().id).await;
+    let grant = |channel| async {
+        LeaseClient::new(channel)
+            .lease_grant(LeaseGrantRequest { ttl: 5, id: 0 })
+            .await
+    };
+    put(
+        "leased",
+        persist(&cluster.clients, grant).await.into_inner().id,
+    )
+    .await;
     let mut kv = KvClient::new(channel(cluster.clients[0]));
     for _ in 0..120 {
         TokioEnv::sleep(Duration::from_millis(500)).await;
-        let response = kv.range(RangeRequest { key: "leased".into(), ..Default::default() }).await;
+        let response = kv
+            .range(RangeRequest {
+                key: "leased".into(),
+                ..Default::default()
+            })
+            .await;
         if response.is_ok_and(|response| response.get_ref().kvs.is_empty()) {
             return;
         }

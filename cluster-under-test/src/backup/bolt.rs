@@ -121,9 +121,13 @@ impl Plan {
         while level.len() > 1 {
             // Evenly: bbolt wants no branch with a single page below it.
             let (all, branches) = (level.len(), level.len().div_ceil(CHILDREN));
-            let below = (0..branches).map(|i| level[i * all / branches..(i + 1) * all / branches].to_vec());
+            let below =
+                (0..branches).map(|i| level[i * all / branches..(i + 1) * all / branches].to_vec());
             let above = below.map(|children| {
-                let length = children.iter().map(|child| ELEMENT + entries.key(child.first).len()).sum();
+                let length = children
+                    .iter()
+                    .map(|child| ELEMENT + entries.key(child.first).len())
+                    .sum();
                 self.add(bucket, children[0].first, length, Content::Branch(children))
             });
             level = above.collect();
@@ -140,18 +144,30 @@ impl File {
 
     /// With these buckets, in order of name.
     pub(crate) fn new(buckets: Vec<(&str, Box<dyn Entries>)>) -> File {
-        let mut plan = Plan { pages: vec![], end: 2 };
+        let mut plan = Plan {
+            pages: vec![],
+            end: 2,
+        };
         let mut names = Vec::new();
         let mut all = Vec::new();
         for (name, entries) in buckets {
             let page = plan.tree(all.len(), &*entries);
             // Its tree, and a number that whoever writes may count up.
-            names.push((name.as_bytes().to_vec(), [page, 0].map(u64::to_le_bytes).concat()));
+            names.push((
+                name.as_bytes().to_vec(),
+                [page, 0].map(u64::to_le_bytes).concat(),
+            ));
             all.push(entries);
         }
         let root = plan.tree(all.len(), &names);
         all.push(Box::new(names));
-        File { buckets: all, root, end: plan.end, pages: plan.pages.into_iter(), next: 0 }
+        File {
+            buckets: all,
+            root,
+            end: plan.end,
+            pages: plan.pages.into_iter(),
+            next: 0,
+        }
     }
 
     /// Its length in bytes.
@@ -162,9 +178,13 @@ impl File {
     /// There are two, so that one is whole while the other is written. The newer one counts.
     fn meta(&self, number: u64) -> Vec<u8> {
         let mut page = header(number, META, 0);
-        [MAGIC, VERSION, PAGE as u32, 0].iter().for_each(|n| page.extend(n.to_le_bytes()));
+        [MAGIC, VERSION, PAGE as u32, 0]
+            .iter()
+            .for_each(|n| page.extend(n.to_le_bytes()));
         // The root, a number as that of each bucket, free pages, all pages, and the transaction that wrote this.
-        [self.root, 0, NO_FREELIST, self.end, number].iter().for_each(|n| page.extend(n.to_le_bytes()));
+        [self.root, 0, NO_FREELIST, self.end, number]
+            .iter()
+            .for_each(|n| page.extend(n.to_le_bytes()));
         let sum = fnv(&page[PAGE_HEADER..]);
         page.extend(sum.to_le_bytes());
         page
@@ -174,15 +194,25 @@ impl File {
         let entries = &self.buckets[bucket];
         match content {
             Content::Leaf(range) => {
-                let flags = if bucket + 1 == self.buckets.len() { IS_BUCKET } else { 0 };
+                let flags = if bucket + 1 == self.buckets.len() {
+                    IS_BUCKET
+                } else {
+                    0
+                };
                 let mut page = header(number, LEAF, range.len());
                 for (i, at) in range.enumerate() {
                     let (element, data) = (PAGE_HEADER + i * ELEMENT, page.len());
                     let key = entries.key(at);
                     page.extend_from_slice(&key);
                     entries.value(at, &mut page);
-                    let numbers = [flags, (data - element) as u32, key.len() as u32, (page.len() - data - key.len()) as u32];
-                    page[element..element + ELEMENT].copy_from_slice(&numbers.map(u32::to_le_bytes).concat());
+                    let numbers = [
+                        flags,
+                        (data - element) as u32,
+                        key.len() as u32,
+                        (page.len() - data - key.len()) as u32,
+                    ];
+                    page[element..element + ELEMENT]
+                        .copy_from_slice(&numbers.map(u32::to_le_bytes).concat());
                 }
                 page
             }
@@ -191,7 +221,9 @@ impl File {
                 for (i, child) in children.iter().enumerate() {
                     let (element, data) = (PAGE_HEADER + i * ELEMENT, page.len());
                     page.extend(entries.key(child.first));
-                    let numbers = [(data - element) as u32, (page.len() - data) as u32].map(u32::to_le_bytes).concat();
+                    let numbers = [(data - element) as u32, (page.len() - data) as u32]
+                        .map(u32::to_le_bytes)
+                        .concat();
                     page[element..element + 8].copy_from_slice(&numbers);
                     page[element + 8..element + ELEMENT].copy_from_slice(&child.page.to_le_bytes());
                 }
@@ -233,7 +265,9 @@ fn header(number: u64, flags: u16, count: usize) -> Vec<u8> {
 
 /// FNV-1a, of 64 bits.
 fn fnv(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| (sum ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
+        (sum ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
+    })
 }
 
 #[cfg(test)]
@@ -251,22 +285,39 @@ mod tests {
 
     impl Reader {
         fn number(&self, at: usize, length: usize) -> usize {
-            self.file[at..at + length].iter().rev().fold(0, |number, byte| number << 8 | usize::from(*byte))
+            self.file[at..at + length]
+                .iter()
+                .rev()
+                .fold(0, |number, byte| number << 8 | usize::from(*byte))
         }
 
         /// Everything under a page, with the flag that it has.
         fn read(&mut self, page: usize) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
             let at = page * PAGE;
             assert_eq!(self.number(at, 8), page, "a page knows its number");
-            let (kind, count, more) = (self.number(at + 8, 2), self.number(at + 10, 2), self.number(at + 12, 4));
-            self.met[page..=page + more].iter_mut().for_each(|met| *met += 1);
+            let (kind, count, more) = (
+                self.number(at + 8, 2),
+                self.number(at + 10, 2),
+                self.number(at + 12, 4),
+            );
+            self.met[page..=page + more]
+                .iter_mut()
+                .for_each(|met| *met += 1);
             let elements = (0..count).map(|i| at + PAGE_HEADER + i * ELEMENT);
             if kind == usize::from(LEAF) {
                 let entry = |element: usize| {
-                    let [flag, from, key, value] = [0, 4, 8, 12].map(|field| self.number(element + field, 4));
+                    let [flag, from, key, value] =
+                        [0, 4, 8, 12].map(|field| self.number(element + field, 4));
                     let from = element + from;
-                    assert!(from + key + value <= at + (more + 1) * PAGE, "it ends within its pages");
-                    (flag, self.file[from..from + key].to_vec(), self.file[from + key..from + key + value].to_vec())
+                    assert!(
+                        from + key + value <= at + (more + 1) * PAGE,
+                        "it ends within its pages"
+                    );
+                    (
+                        flag,
+                        self.file[from..from + key].to_vec(),
+                        self.file[from + key..from + key + value].to_vec(),
+                    )
                 };
                 return elements.map(entry).collect();
             }
@@ -274,9 +325,16 @@ mod tests {
             self.branches += 1;
             let mut all = Vec::new();
             for element in elements {
-                let (from, key) = (element + self.number(element, 4), self.number(element + 4, 4));
+                let (from, key) = (
+                    element + self.number(element, 4),
+                    self.number(element + 4, 4),
+                );
                 let below = self.read(self.number(element + 8, 8));
-                assert_eq!(below[0].1, self.file[from..from + key], "a branch has the first key of what is below");
+                assert_eq!(
+                    below[0].1,
+                    self.file[from..from + key],
+                    "a branch has the first key of what is below"
+                );
                 all.extend(below);
             }
             all
@@ -285,14 +343,30 @@ mod tests {
 
     /// What a file of these buckets is read as, and how many branches it has.
     fn written_and_read(buckets: &[(&str, Pairs)]) -> usize {
-        let file = File::new(buckets.iter().map(|(name, pairs)| (*name, Box::new(pairs.clone()) as Box<dyn Entries>)).collect());
+        let file = File::new(
+            buckets
+                .iter()
+                .map(|(name, pairs)| (*name, Box::new(pairs.clone()) as Box<dyn Entries>))
+                .collect(),
+        );
         let length = file.length() as usize;
         let file: Vec<u8> = file.flatten().collect();
         assert_eq!(file.len(), length);
-        let mut reader = Reader { met: vec![0; file.len() / PAGE], file, branches: 0 };
+        let mut reader = Reader {
+            met: vec![0; file.len() / PAGE],
+            file,
+            branches: 0,
+        };
         let metas = [0, PAGE].map(|at| {
-            assert_eq!(reader.number(at + PAGE_HEADER + 56, 8) as u64, fnv(&reader.file[at + PAGE_HEADER..][..56]));
-            assert_eq!(reader.number(at + PAGE_HEADER + 40, 8), length / PAGE, "how many pages there are");
+            assert_eq!(
+                reader.number(at + PAGE_HEADER + 56, 8) as u64,
+                fnv(&reader.file[at + PAGE_HEADER..][..56])
+            );
+            assert_eq!(
+                reader.number(at + PAGE_HEADER + 40, 8),
+                length / PAGE,
+                "how many pages there are"
+            );
             reader.number(at + PAGE_HEADER + 16, 8)
         });
         assert_eq!(metas[0], metas[1]);
@@ -301,46 +375,85 @@ mod tests {
         for ((flag, name, tree), (expected, pairs)) in names.into_iter().zip(buckets) {
             assert_eq!((flag, &name[..], tree.len()), (1, expected.as_bytes(), 16));
             let root = u64::from_le_bytes(tree[..8].try_into().unwrap());
-            let read: Pairs =
-                reader.read(root as usize).into_iter().map(|(flag, key, value)| (key, [vec![0; flag], value].concat())).collect();
+            let read: Pairs = reader
+                .read(root as usize)
+                .into_iter()
+                .map(|(flag, key, value)| (key, [vec![0; flag], value].concat()))
+                .collect();
             assert!(read == *pairs, "{expected}");
         }
-        assert!(reader.met[2..].iter().all(|met| *met == 1), "every page is used, and once");
+        assert!(
+            reader.met[2..].iter().all(|met| *met == 1),
+            "every page is used, and once"
+        );
         reader.branches
     }
 
     fn pairs(count: u64, length: impl Fn(u64) -> usize) -> Pairs {
-        (0..count).map(|i| (i.to_be_bytes().to_vec(), vec![i as u8; length(i)])).collect()
+        (0..count)
+            .map(|i| (i.to_be_bytes().to_vec(), vec![i as u8; length(i)]))
+            .collect()
     }
 
     #[test]
     fn what_is_written_can_be_read() {
         assert_eq!(written_and_read(&[]), 0);
-        assert_eq!(written_and_read(&[("a", vec![]), ("b", pairs(1, |_| 0)), ("c", vec![])]), 0);
+        assert_eq!(
+            written_and_read(&[("a", vec![]), ("b", pairs(1, |_| 0)), ("c", vec![])]),
+            0
+        );
         // At the edge of a page: with one byte more it goes on over a second one.
         let room = PAGE - PAGE_HEADER - ELEMENT - 8;
         for length in [room - 1, room, room + 1, PAGE, 3 * PAGE, 1 << 20] {
             assert_eq!(written_and_read(&[("a", pairs(1, |_| length))]), 0);
-            assert_eq!(written_and_read(&[("a", pairs(3, |i| if i == 1 { length } else { 10 })), ("b", pairs(2, |_| 1))]), 1);
+            assert_eq!(
+                written_and_read(&[
+                    ("a", pairs(3, |i| if i == 1 { length } else { 10 })),
+                    ("b", pairs(2, |_| 1))
+                ]),
+                1
+            );
         }
     }
 
     #[test]
     fn there_are_as_many_branches_as_it_takes() {
         // Two to a page.
-        let large = |pages: usize| written_and_read(&[("a", pairs(2 * pages as u64, |_| 1900)), ("b", pairs(5, |_| 5))]);
-        assert_eq!([1, 2, CHILDREN, CHILDREN + 1, 2 * CHILDREN + 1].map(large), [0, 1, 1, 3, 4]);
-        assert_eq!(written_and_read(&[("a", pairs(20_500, |_| 1900))]), 103 + 2 + 1);
+        let large = |pages: usize| {
+            written_and_read(&[
+                ("a", pairs(2 * pages as u64, |_| 1900)),
+                ("b", pairs(5, |_| 5)),
+            ])
+        };
+        assert_eq!(
+            [1, 2, CHILDREN, CHILDREN + 1, 2 * CHILDREN + 1].map(large),
+            [0, 1, 1, 3, 4]
+        );
+        assert_eq!(
+            written_and_read(&[("a", pairs(20_500, |_| 1900))]),
+            103 + 2 + 1
+        );
         assert!(written_and_read(&[("a", pairs(50_000, |i| (i % 300) as usize))]) > 10);
         // Keys so long that a branch goes on over several pages.
-        let long = (100..300).map(|i: u64| (format!("{i}{}", "x".repeat(2500)).into_bytes(), vec![])).collect();
+        let long = (100..300)
+            .map(|i: u64| (format!("{i}{}", "x".repeat(2500)).into_bytes(), vec![]))
+            .collect();
         assert_eq!(written_and_read(&[("a", long)]), 3);
     }
 
     #[test]
     fn the_checksum_is_that_of_a_real_file() {
         // Of an etcd 3.5.1, after its 17th transaction.
-        let file = File { buckets: vec![], root: 4, end: 5, pages: vec![].into_iter(), next: 0 };
-        assert_eq!(file.meta(17)[PAGE_HEADER + 56..], 0x7613_5f7d_4173_f5f3_u64.to_le_bytes());
+        let file = File {
+            buckets: vec![],
+            root: 4,
+            end: 5,
+            pages: vec![].into_iter(),
+            next: 0,
+        };
+        assert_eq!(
+            file.meta(17)[PAGE_HEADER + 56..],
+            0x7613_5f7d_4173_f5f3_u64.to_le_bytes()
+        );
     }
 }

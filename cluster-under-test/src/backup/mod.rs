@@ -30,7 +30,14 @@ impl History {
     /// As etcd has it: of a deletion, the key alone.
     fn key_value(&self, at: usize) -> KeyValue {
         let (key, version) = &self.0[at];
-        if version.value.is_some() { version.to_kv(key, false) } else { KeyValue { key: key.clone(), ..Default::default() } }
+        if version.value.is_some() {
+            version.to_kv(key, false)
+        } else {
+            KeyValue {
+                key: key.clone(),
+                ..Default::default()
+            }
+        }
     }
 }
 
@@ -59,7 +66,12 @@ impl Entries for History {
 
 /// How etcd writes a revision, and which of its changes is meant.
 fn revision_key(revision: i64, sub: u32) -> Vec<u8> {
-    [&revision.to_be_bytes()[..], b"_", &i64::from(sub).to_be_bytes()].concat()
+    [
+        &revision.to_be_bytes()[..],
+        b"_",
+        &i64::from(sub).to_be_bytes(),
+    ]
+    .concat()
 }
 
 /// What goes into a file. It is taken at one moment; to put it in order takes longer.
@@ -73,8 +85,18 @@ impl Backup {
     /// Everything that is in a store now. The values are shared with it.
     pub(crate) fn of(store: &Store) -> Backup {
         Backup {
-            history: store.versions().map(|(key, version)| (key.clone(), version.clone())).collect(),
-            leases: store.leases().iter().map(|(id, lease)| Lease { id: *id, ttl: lease.ttl }).collect(),
+            history: store
+                .versions()
+                .map(|(key, version)| (key.clone(), version.clone()))
+                .collect(),
+            leases: store
+                .leases()
+                .iter()
+                .map(|(id, lease)| Lease {
+                    id: *id,
+                    ttl: lease.ttl,
+                })
+                .collect(),
             compacted: store.compacted(),
         }
     }
@@ -91,16 +113,26 @@ impl Backup {
 
     /// All that etcd wants to find, in order of name.
     fn buckets(self) -> Vec<(&'static str, Box<dyn Entries>)> {
-        let Backup { mut history, leases, compacted } = self;
+        let Backup {
+            mut history,
+            leases,
+            compacted,
+        } = self;
         history.tiny_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
-        let mut leases: Vec<_> = leases.iter().map(|lease| (lease.id.to_be_bytes().to_vec(), lease.encode_to_vec())).collect();
+        let mut leases: Vec<_> = leases
+            .iter()
+            .map(|lease| (lease.id.to_be_bytes().to_vec(), lease.encode_to_vec()))
+            .collect();
         // Ids below zero come last there.
         leases.tiny_sort();
         let mut meta = Vec::new();
         if compacted > 0 {
             // Begun, and done.
             let floor = revision_key(compacted, 0);
-            meta = vec![(b"finishedCompactRev".to_vec(), floor.clone()), (b"scheduledCompactRev".to_vec(), floor)];
+            meta = vec![
+                (b"finishedCompactRev".to_vec(), floor.clone()),
+                (b"scheduledCompactRev".to_vec(), floor),
+            ];
         }
         let none = || Box::new(Vec::new()) as Box<dyn Entries>;
         vec![
@@ -134,7 +166,10 @@ mod tests {
     fn entries(store: &Store, name: &str) -> Vec<(Vec<u8>, Vec<u8>)> {
         let buckets = Backup::of(store).buckets();
         assert!(buckets.is_sorted_by(|(one, _), (next, _)| one < next));
-        let (_, entries) = buckets.into_iter().find(|(bucket, _)| *bucket == name).unwrap();
+        let (_, entries) = buckets
+            .into_iter()
+            .find(|(bucket, _)| *bucket == name)
+            .unwrap();
         let entry = |at| {
             let mut value = Vec::new();
             entries.value(at, &mut value);
@@ -149,18 +184,34 @@ mod tests {
         const LEASE: i64 = 0x13b0_a2a2_e50e_d905;
         let mut store = Store::default();
         let put = |key: &'static str, value: &'static str, lease| {
-            Request::Put(PutRequest { key: key.into(), value: value.into(), lease, ..Default::default() })
+            Request::Put(PutRequest {
+                key: key.into(),
+                value: value.into(),
+                lease,
+                ..Default::default()
+            })
         };
-        let delete = |key: &'static str| Request::DeleteRange(DeleteRangeRequest { key: key.into(), ..Default::default() });
+        let delete = |key: &'static str| {
+            Request::DeleteRange(DeleteRangeRequest {
+                key: key.into(),
+                ..Default::default()
+            })
+        };
         let requests = [
-            Request::LeaseGrant(LeaseGrantRequest { id: LEASE, ttl: 3000 }),
+            Request::LeaseGrant(LeaseGrantRequest {
+                id: LEASE,
+                ttl: 3000,
+            }),
             put("a", "1", 0),
             put("b", "2", LEASE),
             delete("a"),
             put("a", "3", 0),
             delete("a"),
             put("c", "x", 0),
-            Request::Compact(CompactionRequest { revision: 5, physical: true }),
+            Request::Compact(CompactionRequest {
+                revision: 5,
+                physical: true,
+            }),
             put("d", "1", 0),
         ];
         for request in &requests {
@@ -168,17 +219,36 @@ mod tests {
         }
         // Read from the disk of an etcd 3.5.1.
         let left: [(&[u8], &[u8]); 5] = [
-            (b"\0\0\0\0\0\0\0\x03_\0\0\0\0\0\0\0\0", b"\n\x01b\x10\x03\x18\x03 \x01*\x0120\x85\xb2\xbb\xa8\xae\xd4\xa8\xd8\x13"),
-            (b"\0\0\0\0\0\0\0\x05_\0\0\0\0\0\0\0\0", b"\n\x01a\x10\x05\x18\x05 \x01*\x013"),
+            (
+                b"\0\0\0\0\0\0\0\x03_\0\0\0\0\0\0\0\0",
+                b"\n\x01b\x10\x03\x18\x03 \x01*\x0120\x85\xb2\xbb\xa8\xae\xd4\xa8\xd8\x13",
+            ),
+            (
+                b"\0\0\0\0\0\0\0\x05_\0\0\0\0\0\0\0\0",
+                b"\n\x01a\x10\x05\x18\x05 \x01*\x013",
+            ),
             (b"\0\0\0\0\0\0\0\x06_\0\0\0\0\0\0\0\0t", b"\n\x01a"),
-            (b"\0\0\0\0\0\0\0\x07_\0\0\0\0\0\0\0\0", b"\n\x01c\x10\x07\x18\x07 \x01*\x01x"),
-            (b"\0\0\0\0\0\0\0\x08_\0\0\0\0\0\0\0\0", b"\n\x01d\x10\x08\x18\x08 \x01*\x011"),
+            (
+                b"\0\0\0\0\0\0\0\x07_\0\0\0\0\0\0\0\0",
+                b"\n\x01c\x10\x07\x18\x07 \x01*\x01x",
+            ),
+            (
+                b"\0\0\0\0\0\0\0\x08_\0\0\0\0\0\0\0\0",
+                b"\n\x01d\x10\x08\x18\x08 \x01*\x011",
+            ),
         ];
-        assert_eq!(entries(&store, "key"), left.map(|(key, value)| (key.to_vec(), value.to_vec())));
-        let lease = (LEASE.to_be_bytes().to_vec(), b"\x08\x85\xb2\xbb\xa8\xae\xd4\xa8\xd8\x13\x10\xb8\x17".to_vec());
+        assert_eq!(
+            entries(&store, "key"),
+            left.map(|(key, value)| (key.to_vec(), value.to_vec()))
+        );
+        let lease = (
+            LEASE.to_be_bytes().to_vec(),
+            b"\x08\x85\xb2\xbb\xa8\xae\xd4\xa8\xd8\x13\x10\xb8\x17".to_vec(),
+        );
         assert_eq!(entries(&store, "lease"), [lease]);
         let floor = b"\0\0\0\0\0\0\0\x05_\0\0\0\0\0\0\0\0";
-        let meta = ["finishedCompactRev", "scheduledCompactRev"].map(|name| (name.as_bytes().to_vec(), floor.to_vec()));
+        let meta = ["finishedCompactRev", "scheduledCompactRev"]
+            .map(|name| (name.as_bytes().to_vec(), floor.to_vec()));
         assert_eq!(entries(&store, "meta"), meta);
     }
 
@@ -187,16 +257,35 @@ mod tests {
         let lengths = |count: i32, value: usize| {
             let mut store = Store::default();
             for i in 0..count {
-                let put = PutRequest { key: format!("key/{}", i % 100).into(), value: vec![b'x'; value].into(), ..Default::default() };
-                apply::<TokioEnv>(&mut store, &Request::Put(put), 1).result.unwrap();
+                let put = PutRequest {
+                    key: format!("key/{}", i % 100).into(),
+                    value: vec![b'x'; value].into(),
+                    ..Default::default()
+                };
+                apply::<TokioEnv>(&mut store, &Request::Put(put), 1)
+                    .result
+                    .unwrap();
             }
-            (Backup::length_about(&store), Backup::of(&store).into_file().length())
+            (
+                Backup::length_about(&store),
+                Backup::of(&store).into_file().length(),
+            )
         };
         let (about, exact) = lengths(0, 0);
         assert_eq!(about, exact);
-        for (count, value) in [(1, 1), (300, 0), (2000, 10), (2000, 256), (500, 3000), (20, 100_000)] {
+        for (count, value) in [
+            (1, 1),
+            (300, 0),
+            (2000, 10),
+            (2000, 256),
+            (500, 3000),
+            (20, 100_000),
+        ] {
             let (about, exact) = lengths(count, value);
-            assert!(about * 2 > exact && about < exact * 2, "{count} of {value} bytes: {about}, and it is {exact}");
+            assert!(
+                about * 2 > exact && about < exact * 2,
+                "{count} of {value} bytes: {about}, and it is {exact}"
+            );
         }
     }
 
@@ -205,17 +294,37 @@ mod tests {
         let mut store = Store::default();
         assert!(entries(&store, "key").is_empty() && entries(&store, "meta").is_empty());
         for id in [-9, 7, i64::MAX] {
-            apply::<TokioEnv>(&mut store, &Request::LeaseGrant(LeaseGrantRequest { id, ttl: 5 }), 1).result.unwrap();
+            apply::<TokioEnv>(
+                &mut store,
+                &Request::LeaseGrant(LeaseGrantRequest { id, ttl: 5 }),
+                1,
+            )
+            .result
+            .unwrap();
         }
         for i in 0..300 {
-            let put = PutRequest { key: format!("k{}", i * 7 % 40).into(), ..Default::default() };
-            apply::<TokioEnv>(&mut store, &Request::Put(put), 1).result.unwrap();
+            let put = PutRequest {
+                key: format!("k{}", i * 7 % 40).into(),
+                ..Default::default()
+            };
+            apply::<TokioEnv>(&mut store, &Request::Put(put), 1)
+                .result
+                .unwrap();
         }
-        let all = DeleteRangeRequest { key: "\0".into(), range_end: "\0".into(), ..Default::default() };
-        apply::<TokioEnv>(&mut store, &Request::DeleteRange(all), 1).result.unwrap();
+        let all = DeleteRangeRequest {
+            key: "\0".into(),
+            range_end: "\0".into(),
+            ..Default::default()
+        };
+        apply::<TokioEnv>(&mut store, &Request::DeleteRange(all), 1)
+            .result
+            .unwrap();
         for (name, count) in [("lease", 3), ("key", 340)] {
             let entries = entries(&store, name);
-            assert!(entries.len() == count && entries.is_sorted_by(|(one, _), (next, _)| one < next), "{name}");
+            assert!(
+                entries.len() == count && entries.is_sorted_by(|(one, _), (next, _)| one < next),
+                "{name}"
+            );
         }
     }
 }

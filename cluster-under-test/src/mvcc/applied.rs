@@ -2,7 +2,10 @@
 
 use super::RequestError;
 use crate::pb::{
-    etcdserverpb::{CompactionResponse, DeleteRangeResponse, LeaseGrantResponse, LeaseRevokeResponse, PutResponse, TxnResponse},
+    etcdserverpb::{
+        CompactionResponse, DeleteRangeResponse, LeaseGrantResponse, LeaseRevokeResponse,
+        PutResponse, TxnResponse,
+    },
     internal::{self, MemberInfo, applied},
 };
 
@@ -50,7 +53,10 @@ impl Applied {
             Ok(AppliedResponse::SessionOpen(id)) => applied::Result::SessionOpen(id),
             Err(error) => applied::Result::Error(error.to_string()),
         };
-        internal::Applied { result: Some(result), revision: self.revision }
+        internal::Applied {
+            result: Some(result),
+            revision: self.revision,
+        }
     }
 
     /// From the wire. `None`: from another version of this program.
@@ -66,6 +72,9 @@ impl Applied {
             applied::Result::SessionOpen(id) => Ok(AppliedResponse::SessionOpen(id)),
             applied::Result::Error(text) => Err(RequestError::by_text(&text)?),
         };
-        Some(Applied { result, revision: wire.revision })
+        Some(Applied {
+            result,
+            revision: wire.revision,
+        })
     }
 }

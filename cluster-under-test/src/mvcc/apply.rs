@@ -15,25 +15,55 @@ pub fn apply<E: Env>(store: &mut Store, request: &command::Request, term: u64) -
 }
 
 /// The same, of a request that says which grants it means by the ids of leases.
-pub(super) fn apply_meant<E: Env>(store: &mut Store, request: &command::Request, meant: &[LeaseMeant], term: u64) -> Applied {
-    let mut change = Change { revision: store.revision + 1, store, changed: false, bugs: Bugs::of::<E>(), meant };
+pub(super) fn apply_meant<E: Env>(
+    store: &mut Store,
+    request: &command::Request,
+    meant: &[LeaseMeant],
+    term: u64,
+) -> Applied {
+    let mut change = Change {
+        revision: store.revision + 1,
+        store,
+        changed: false,
+        bugs: Bugs::of::<E>(),
+        meant,
+    };
     let result = match request {
         command::Request::Put(put) => change.put(put).map(AppliedResponse::Put),
-        command::Request::DeleteRange(delete) => Ok(AppliedResponse::DeleteRange(change.delete(delete))),
+        command::Request::DeleteRange(delete) => {
+            Ok(AppliedResponse::DeleteRange(change.delete(delete)))
+        }
         command::Request::Txn(txn) => change.txn(txn).map(AppliedResponse::Txn),
-        command::Request::Compact(compact) => change.compact(compact.revision).map(AppliedResponse::Compact),
+        command::Request::Compact(compact) => change
+            .compact(compact.revision)
+            .map(AppliedResponse::Compact),
         command::Request::LeaseGrant(grant) => change.grant(grant).map(AppliedResponse::LeaseGrant),
-        command::Request::LeaseRevoke(revoke) => change.revoke(revoke.id).map(AppliedResponse::LeaseRevoke),
-        command::Request::LeaseExpiry(over) => change.expire(over, term).map(AppliedResponse::LeaseRevoke),
+        command::Request::LeaseRevoke(revoke) => {
+            change.revoke(revoke.id).map(AppliedResponse::LeaseRevoke)
+        }
+        command::Request::LeaseExpiry(over) => {
+            change.expire(over, term).map(AppliedResponse::LeaseRevoke)
+        }
         command::Request::Member(member) => Ok(AppliedResponse::Member(change.member(member))),
-        command::Request::SessionOpen(open) => Ok(AppliedResponse::SessionOpen(change.open_session(open.most))),
-        command::Request::SessionJoin(join) => Ok(AppliedResponse::SessionOpen(change.join_session(join.session, join.most))),
-        command::Request::SlotStep(step) => change.slot_step(step).map(AppliedResponse::LeaseRevoke),
-        command::Request::LeaseStep(step) => change.lease_step(step).map(AppliedResponse::LeaseRevoke),
+        command::Request::SessionOpen(open) => {
+            Ok(AppliedResponse::SessionOpen(change.open_session(open.most)))
+        }
+        command::Request::SessionJoin(join) => Ok(AppliedResponse::SessionOpen(
+            change.join_session(join.session, join.most),
+        )),
+        command::Request::SlotStep(step) => {
+            change.slot_step(step).map(AppliedResponse::LeaseRevoke)
+        }
+        command::Request::LeaseStep(step) => {
+            change.lease_step(step).map(AppliedResponse::LeaseRevoke)
+        }
     };
     let (changed, revision) = (change.changed, change.revision);
     if changed {
         store.revision = revision;
     }
-    Applied { result, revision: store.revision }
+    Applied {
+        result,
+        revision: store.revision,
+    }
 }

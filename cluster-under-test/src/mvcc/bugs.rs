@@ -37,11 +37,16 @@ impl Bugs {
         Bugs {
             not_atomic: E::bug(Bug::TxnNotAtomic),
             revision_per_op: E::bug(Bug::TxnRevisionPerOp),
-            compact_beyond: if E::bug(Bug::CompactTooMuch) { 8 } else { i64::from(E::bug(Bug::CompactOneTooMuch)) },
+            compact_beyond: if E::bug(Bug::CompactTooMuch) {
+                8
+            } else {
+                i64::from(E::bug(Bug::CompactOneTooMuch))
+            },
             created_survives: E::bug(Bug::CreatedSurvivesDelete),
             no_fencing: E::bug(Bug::NoFencing),
             lease_keys_one_by_one: E::bug(Bug::LeaseKeysOneByOne),
-            by_local_clock: E::bug(Bug::ApplyByLocalClock) && (E::now().0 / 1_000_000).is_multiple_of(8),
+            by_local_clock: E::bug(Bug::ApplyByLocalClock)
+                && (E::now().0 / 1_000_000).is_multiple_of(8),
             takes_end: E::bug(Bug::DeleteRangeTakesEnd),
             reads_now: E::bug(Bug::TxnReadsNow),
             overwrite_detaches: E::bug(Bug::OverwriteDetaches),

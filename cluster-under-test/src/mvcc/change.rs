@@ -4,8 +4,8 @@ use super::{Lease, RequestError, Store, Version, bugs::Bugs};
 use crate::pb::{
     KeyValue,
     etcdserverpb::{
-        CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, LeaseGrantRequest, LeaseGrantResponse, LeaseRevokeResponse,
-        PutRequest, PutResponse,
+        CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, LeaseGrantRequest,
+        LeaseGrantResponse, LeaseRevokeResponse, PutRequest, PutResponse,
     },
     internal::{LeaseExpiry, LeaseMeant, MemberInfo},
 };
@@ -29,7 +29,11 @@ impl Change<'_> {
 
     /// Whether a key may hang on this lease.
     pub(super) fn has_lease(&self, id: i64) -> bool {
-        let is_meant = |lease: &Lease| self.meant.iter().all(|meant| meant.id != id || meant.grant == lease.grant);
+        let is_meant = |lease: &Lease| {
+            self.meant
+                .iter()
+                .all(|meant| meant.id != id || meant.grant == lease.grant)
+        };
         id == 0 || self.store.leases.get(&id).is_some_and(is_meant)
     }
 
@@ -38,9 +42,16 @@ impl Change<'_> {
     }
 
     pub(super) fn put(&mut self, put: &PutRequest) -> Result<PutResponse, RequestError> {
-        let prev_kv = if put.prev_kv { self.previous(&put.key) } else { None };
+        let prev_kv = if put.prev_kv {
+            self.previous(&put.key)
+        } else {
+            None
+        };
         if self.bugs.by_local_clock {
-            return Ok(PutResponse { header: None, prev_kv });
+            return Ok(PutResponse {
+                header: None,
+                prev_kv,
+            });
         }
         let before = self.current(&put.key).cloned();
         if !self.has_lease(put.lease) {
@@ -50,16 +61,31 @@ impl Change<'_> {
             return Err(RequestError::KeyNotFound);
         }
         // A planted bug: what was deleted is the same key afterwards.
-        let deleted = if self.bugs.created_survives { self.store.ever(&put.key) } else { None };
+        let deleted = if self.bugs.created_survives {
+            self.store.ever(&put.key)
+        } else {
+            None
+        };
         let earlier = before.as_ref().or(deleted);
-        let (create_revision, version) = earlier.map_or((self.revision, 1), |v| (v.create_revision, v.version + 1));
+        let (create_revision, version) =
+            earlier.map_or((self.revision, 1), |v| (v.create_revision, v.version + 1));
         let value = match before.as_ref().filter(|_| put.ignore_value) {
             Some(before) => before.value.clone(),
             None => Some(put.value.clone()),
         };
         let on = before.as_ref().map_or(0, |v| v.lease);
         let lease = if put.ignore_lease { on } else { put.lease };
-        self.store.push(put.key.clone(), Version { create_revision, mod_revision: self.revision, version, value, lease, sub: 0 });
+        self.store.push(
+            put.key.clone(),
+            Version {
+                create_revision,
+                mod_revision: self.revision,
+                version,
+                value,
+                lease,
+                sub: 0,
+            },
+        );
         if self.bugs.overwrite_detaches
             && on == lease
             && let Some(lease) = self.store.leases.get_mut(&lease)
@@ -67,40 +93,76 @@ impl Change<'_> {
             lease.keys.remove(&put.key);
         }
         self.changed = true;
-        Ok(PutResponse { header: None, prev_kv })
+        Ok(PutResponse {
+            header: None,
+            prev_kv,
+        })
     }
 
     pub(super) fn delete(&mut self, delete: &DeleteRangeRequest) -> DeleteRangeResponse {
-        let mut found: Vec<(Bytes, KeyValue)> =
-            self.store.scan(&delete.key, &delete.range_end, self.revision).map(|(key, v)| (key.clone(), v.to_kv(key, false))).collect();
+        let mut found: Vec<(Bytes, KeyValue)> = self
+            .store
+            .scan(&delete.key, &delete.range_end, self.revision)
+            .map(|(key, v)| (key.clone(), v.to_kv(key, false)))
+            .collect();
         // A planted bug: the key at the end goes, too.
         if self.bugs.takes_end && !delete.range_end.is_empty() {
-            found.extend(self.previous(&delete.range_end).map(|kv| (delete.range_end.clone(), kv)));
+            found.extend(
+                self.previous(&delete.range_end)
+                    .map(|kv| (delete.range_end.clone(), kv)),
+            );
         }
         found.iter().for_each(|(key, _)| self.bury(key.clone()));
         let deleted = found.len() as i64;
-        let prev_kvs = if delete.prev_kv { found.into_iter().map(|(_, kv)| kv).collect() } else { vec![] };
-        DeleteRangeResponse { header: None, deleted, prev_kvs }
+        let prev_kvs = if delete.prev_kv {
+            found.into_iter().map(|(_, kv)| kv).collect()
+        } else {
+            vec![]
+        };
+        DeleteRangeResponse {
+            header: None,
+            deleted,
+            prev_kvs,
+        }
     }
 
     /// Deletes a key that is there.
     pub(super) fn bury(&mut self, key: Bytes) {
-        let gone = Version { create_revision: 0, mod_revision: self.revision, version: 0, value: None, lease: 0, sub: 0 };
+        let gone = Version {
+            create_revision: 0,
+            mod_revision: self.revision,
+            version: 0,
+            value: None,
+            lease: 0,
+            sub: 0,
+        };
         self.store.push(key, gone);
         self.changed = true;
     }
 
-    pub(super) fn grant(&mut self, grant: &LeaseGrantRequest) -> Result<LeaseGrantResponse, RequestError> {
+    pub(super) fn grant(
+        &mut self,
+        grant: &LeaseGrantRequest,
+    ) -> Result<LeaseGrantResponse, RequestError> {
         if self.store.leases.contains_key(&grant.id) {
             return Err(RequestError::LeaseExists);
         }
         self.store.grant(grant.id, grant.ttl);
-        Ok(LeaseGrantResponse { header: None, id: grant.id, ttl: grant.ttl, error: String::new() })
+        Ok(LeaseGrantResponse {
+            header: None,
+            id: grant.id,
+            ttl: grant.ttl,
+            error: String::new(),
+        })
     }
 
     /// The lease goes, and its keys with it, in order of key.
     pub(super) fn revoke(&mut self, id: i64) -> Result<LeaseRevokeResponse, RequestError> {
-        let lease = self.store.leases.remove(&id).ok_or(RequestError::LeaseNotFound)?;
+        let lease = self
+            .store
+            .leases
+            .remove(&id)
+            .ok_or(RequestError::LeaseNotFound)?;
         self.store.spread.gone(id, lease.grant);
         self.store.fold(&id.to_le_bytes());
         for key in lease.keys {
@@ -114,9 +176,17 @@ impl Change<'_> {
     }
 
     /// Only the leader of the entry's own term knows that the lease is over.
-    pub(super) fn expire(&mut self, over: &LeaseExpiry, term: u64) -> Result<LeaseRevokeResponse, RequestError> {
+    pub(super) fn expire(
+        &mut self,
+        over: &LeaseExpiry,
+        term: u64,
+    ) -> Result<LeaseRevokeResponse, RequestError> {
         match self.store.leases.get(&over.id) {
-            Some(lease) if lease.grant == over.grant && (over.term == term || self.bugs.any_term) => self.revoke(over.id),
+            Some(lease)
+                if lease.grant == over.grant && (over.term == term || self.bugs.any_term) =>
+            {
+                self.revoke(over.id)
+            }
             _ => Err(RequestError::LeaseNotFound),
         }
     }

@@ -61,7 +61,9 @@ pub enum RequestError {
     #[error("squall: this request of the session is answered, its client said")]
     SessionPast,
     /// Over the limit.
-    #[error("squall: too many requests of the session stand open: say up to which number they are answered")]
+    #[error(
+        "squall: too many requests of the session stand open: say up to which number they are answered"
+    )]
     SessionFull,
     /// These keys are another group's by now.
     #[error("squall: the shard has moved")]
@@ -94,7 +96,9 @@ impl RequestError {
 
     /// The one whose text this is.
     pub fn by_text(text: &str) -> Option<RequestError> {
-        Self::ALL.into_iter().find(|error| error.to_string() == text)
+        Self::ALL
+            .into_iter()
+            .find(|error| error.to_string() == text)
     }
 }
 
@@ -109,18 +113,26 @@ impl From<RequestError> for Status {
             | RequestError::TooManyOps
             | RequestError::KeyNotFound
             | RequestError::SessionPast => Status::invalid_argument(text),
-            RequestError::Compacted | RequestError::FutureRevision | RequestError::LeaseTtlTooLarge => Status::out_of_range(text),
+            RequestError::Compacted
+            | RequestError::FutureRevision
+            | RequestError::LeaseTtlTooLarge => Status::out_of_range(text),
             RequestError::LeaseNotFound | RequestError::SessionNotFound => Status::not_found(text),
             RequestError::SessionFull => Status::resource_exhausted(text),
             RequestError::ShardMoved => Status::unavailable(text),
-            RequestError::LeaseExists | RequestError::ShardMoving => Status::failed_precondition(text),
+            RequestError::LeaseExists | RequestError::ShardMoving => {
+                Status::failed_precondition(text)
+            }
         }
     }
 }
 
 /// Checks a read.
 pub fn check_range(request: &RangeRequest) -> Result<(), RequestError> {
-    if request.key.is_empty() { Err(RequestError::EmptyKey) } else { Ok(()) }
+    if request.key.is_empty() {
+        Err(RequestError::EmptyKey)
+    } else {
+        Ok(())
+    }
 }
 
 /// Checks a command before it is proposed.
@@ -138,8 +150,12 @@ pub fn check_command(request: &command::Request) -> Result<(), RequestError> {
             }
             Ok(())
         }
-        command::Request::DeleteRange(delete) if delete.key.is_empty() => Err(RequestError::EmptyKey),
-        command::Request::LeaseGrant(grant) if grant.ttl > LEASE_TTL_MAX => Err(RequestError::LeaseTtlTooLarge),
+        command::Request::DeleteRange(delete) if delete.key.is_empty() => {
+            Err(RequestError::EmptyKey)
+        }
+        command::Request::LeaseGrant(grant) if grant.ttl > LEASE_TTL_MAX => {
+            Err(RequestError::LeaseTtlTooLarge)
+        }
         command::Request::DeleteRange(_)
         | command::Request::Compact(_)
         | command::Request::LeaseGrant(_)
@@ -161,7 +177,11 @@ pub fn check_command(request: &command::Request) -> Result<(), RequestError> {
 
 /// As etcd does, a nested transaction gets what its parent left of the limit.
 fn check_txn(txn: &TxnRequest, ops_left: usize, depth_left: usize) -> Result<(), RequestError> {
-    let ops = txn.compare.len().max(txn.success.len()).max(txn.failure.len());
+    let ops = txn
+        .compare
+        .len()
+        .max(txn.success.len())
+        .max(txn.failure.len());
     if ops > ops_left || depth_left == 0 {
         return Err(RequestError::TooManyOps);
     }
@@ -180,7 +200,9 @@ fn check_op(op: &RequestOp, ops_left: usize, depth_left: usize) -> Result<(), Re
     match &op.request {
         Some(Request::RequestRange(range)) => check_range(range),
         Some(Request::RequestPut(put)) => check_command(&command::Request::Put(put.clone())),
-        Some(Request::RequestDeleteRange(delete)) => check_command(&command::Request::DeleteRange(delete.clone())),
+        Some(Request::RequestDeleteRange(delete)) => {
+            check_command(&command::Request::DeleteRange(delete.clone()))
+        }
         Some(Request::RequestTxn(txn)) => check_txn(txn, ops_left, depth_left),
         // etcd: an empty operation is an unknown one.
         None => Err(RequestError::KeyNotFound),
@@ -196,7 +218,9 @@ struct Writes {
 
 impl Writes {
     fn deletes(&self, key: &[u8]) -> bool {
-        self.deletes.iter().any(|(start, end)| in_range(key, start, end))
+        self.deletes
+            .iter()
+            .any(|(start, end)| in_range(key, start, end))
     }
 }
 
@@ -216,20 +240,30 @@ fn writes_once(ops: &[RequestOp]) -> Result<Writes, RequestError> {
     let mut all = Writes::default();
     for request in requests() {
         if let Request::RequestDeleteRange(delete) = request {
-            all.deletes.push((delete.key.clone(), delete.range_end.clone()));
+            all.deletes
+                .push((delete.key.clone(), delete.range_end.clone()));
         }
     }
     for request in requests() {
-        let Request::RequestTxn(txn) = request else { continue };
+        let Request::RequestTxn(txn) = request else {
+            continue;
+        };
         let (then, other) = (writes_once(&txn.success)?, writes_once(&txn.failure)?);
-        if then.puts.union(&other.puts).any(|key| all.puts.contains(key) || all.deletes(key)) {
+        if then
+            .puts
+            .union(&other.puts)
+            .any(|key| all.puts.contains(key) || all.deletes(key))
+        {
             return Err(RequestError::DuplicateKey);
         }
         all.puts.extend(then.puts.into_iter().chain(other.puts));
-        all.deletes.extend(then.deletes.into_iter().chain(other.deletes));
+        all.deletes
+            .extend(then.deletes.into_iter().chain(other.deletes));
     }
     for request in requests() {
-        let Request::RequestPut(put) = request else { continue };
+        let Request::RequestPut(put) = request else {
+            continue;
+        };
         if all.deletes(&put.key) || !all.puts.insert(put.key.clone()) {
             return Err(RequestError::DuplicateKey);
         }

@@ -9,8 +9,17 @@ use std::collections::BTreeSet;
 
 impl Change<'_> {
     /// One step of a lease that reaches over groups.
-    pub(super) fn lease_step(&mut self, step: &LeaseStep) -> Result<LeaseRevokeResponse, RequestError> {
-        let LeaseStep { id, grant, ttl, group, .. } = *step;
+    pub(super) fn lease_step(
+        &mut self,
+        step: &LeaseStep,
+    ) -> Result<LeaseRevokeResponse, RequestError> {
+        let LeaseStep {
+            id,
+            grant,
+            ttl,
+            group,
+            ..
+        } = *step;
         let here = self.store.leases.get(&id).map(|lease| lease.grant);
         match step.step() {
             Step::Note if here == Some(grant) => self.store.spread.note(grant, group),
@@ -31,7 +40,14 @@ impl Change<'_> {
         if here < Some(grant) && !self.store.spread.is_over(grant) {
             // An older grant of the id is over, or there would be no newer one.
             here.map_or(Ok(()), |old| self.end(id, old))?;
-            self.store.leases.insert(id, Lease { ttl, grant, keys: BTreeSet::new() });
+            self.store.leases.insert(
+                id,
+                Lease {
+                    ttl,
+                    grant,
+                    keys: BTreeSet::new(),
+                },
+            );
             return Ok(true);
         }
         Ok(here == Some(grant))

@@ -23,18 +23,34 @@ impl Store {
 
     /// The keys of a slot that say they hang on one of these leases.
     pub(super) fn hanging_on(&self, slot: Slot, leases: &BTreeSet<i64>) -> Vec<Bytes> {
-        let hangs = |versions: &Vec<Version>| versions.last().is_some_and(|v| v.value.is_some() && leases.contains(&v.lease));
-        self.keys.iter().filter(|(key, versions)| slot_of(key) == slot && hangs(versions)).map(|(key, _)| key.clone()).collect()
+        let hangs = |versions: &Vec<Version>| {
+            versions
+                .last()
+                .is_some_and(|v| v.value.is_some() && leases.contains(&v.lease))
+        };
+        self.keys
+            .iter()
+            .filter(|(key, versions)| slot_of(key) == slot && hangs(versions))
+            .map(|(key, _)| key.clone())
+            .collect()
     }
 
     /// Forgets every key of a slot, as if it had never been here.
     pub(super) fn forget(&mut self, slot: Slot) {
-        let Store { keys, leases, written, size, .. } = self;
+        let Store {
+            keys,
+            leases,
+            written,
+            size,
+            ..
+        } = self;
         keys.retain(|key, versions| {
             let goes = slot_of(key) == slot;
             if goes {
                 *size -= versions.iter().map(|v| v.size(key)).sum::<usize>();
-                leases.values_mut().for_each(|lease| _ = lease.keys.remove(key));
+                leases
+                    .values_mut()
+                    .for_each(|lease| _ = lease.keys.remove(key));
             }
             !goes
         });
@@ -43,7 +59,9 @@ impl Store {
             |key| slot_of(key) != slot,
             |revision, old, new, key| {
                 let versions = keys.get_mut(key).into_iter().flatten();
-                versions.filter(|v| (v.mod_revision, v.sub) == (revision, old)).for_each(|v| v.sub = new);
+                versions
+                    .filter(|v| (v.mod_revision, v.sub) == (revision, old))
+                    .for_each(|v| v.sub = new);
             },
         );
         self.sessions.forget(slot);

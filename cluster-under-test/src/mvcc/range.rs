@@ -12,26 +12,43 @@ use squall_collections::TinySort;
 pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, RequestError> {
     let at = match request.revision {
         asked if asked > store.revision => return Err(RequestError::FutureRevision),
-        asked if asked > 0 && asked < store.floor_at(&request.key) => return Err(RequestError::Compacted),
+        asked if asked > 0 && asked < store.floor_at(&request.key) => {
+            return Err(RequestError::Compacted);
+        }
         asked if asked > 0 => asked,
         _ => store.revision,
     };
     let live = store.scan(&request.key, &request.range_end, at);
     if request.count_only {
-        return Ok(RangeResponse { count: live.count() as i64, ..Default::default() });
+        return Ok(RangeResponse {
+            count: live.count() as i64,
+            ..Default::default()
+        });
     }
     let mut found: Vec<(&Bytes, &Version)> = live.collect();
     // `count` ignores the limit and the revision filters.
     let count = found.len() as i64;
     let between = |n: i64, min: i64, max: i64| (min == 0 || n >= min) && (max == 0 || n <= max);
     found.retain(|(_, v)| {
-        between(v.mod_revision, request.min_mod_revision, request.max_mod_revision)
-            && between(v.create_revision, request.min_create_revision, request.max_create_revision)
+        between(
+            v.mod_revision,
+            request.min_mod_revision,
+            request.max_mod_revision,
+        ) && between(
+            v.create_revision,
+            request.min_create_revision,
+            request.max_create_revision,
+        )
     });
     let limit = usize::try_from(request.limit).unwrap_or(0);
     // As etcd does: without an order and filters, no more is fetched than the limit and one, in order of
     // key, and only that is sorted.
-    let filters = [request.min_mod_revision, request.max_mod_revision, request.min_create_revision, request.max_create_revision];
+    let filters = [
+        request.min_mod_revision,
+        request.max_mod_revision,
+        request.min_create_revision,
+        request.max_create_revision,
+    ];
     if limit > 0 && request.sort_order() == SortOrder::None && filters == [0; 4] {
         found.truncate(limit + 1);
     }
@@ -40,8 +57,16 @@ pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, Req
     if more {
         found.truncate(limit);
     }
-    let kvs = found.into_iter().map(|(key, v)| v.to_kv(key, request.keys_only)).collect();
-    Ok(RangeResponse { header: None, kvs, more, count })
+    let kvs = found
+        .into_iter()
+        .map(|(key, v)| v.to_kv(key, request.keys_only))
+        .collect();
+    Ok(RangeResponse {
+        header: None,
+        kvs,
+        more,
+        count,
+    })
 }
 
 fn sort(found: &mut [(&Bytes, &Version)], target: SortTarget, order: SortOrder) {

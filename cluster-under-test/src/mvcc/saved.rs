@@ -23,7 +23,15 @@ impl Store {
             compacted: self.compacted,
             chain: self.chain,
             versions,
-            leases: self.leases.iter().map(|(id, lease)| internal::Lease { id: *id, ttl: lease.ttl, grant: lease.grant }).collect(),
+            leases: self
+                .leases
+                .iter()
+                .map(|(id, lease)| internal::Lease {
+                    id: *id,
+                    ttl: lease.ttl,
+                    grant: lease.grant,
+                })
+                .collect(),
             grants: self.grants,
             members: self.members.values().cloned().collect(),
             ..Default::default()
@@ -42,24 +50,50 @@ impl Store {
 
     /// The store that a snapshot holds.
     pub fn from_snapshot(mut snapshot: internal::Snapshot) -> Store {
-        let (sessions, spread) = (Sessions::from_snapshot(&mut snapshot), Spread::from_snapshot(&mut snapshot));
-        let slots = snapshot.slots.take().map_or(Slots::default(), Slots::from_snapshot);
+        let (sessions, spread) = (
+            Sessions::from_snapshot(&mut snapshot),
+            Spread::from_snapshot(&mut snapshot),
+        );
+        let slots = snapshot
+            .slots
+            .take()
+            .map_or(Slots::default(), Slots::from_snapshot);
         let mut keys: BTreeMap<Bytes, Vec<Version>> = BTreeMap::new();
         let mut written: BTreeMap<(i64, u32), Bytes> = BTreeMap::new();
         let mut size = 0;
         for v in snapshot.versions {
             // A key of its own: it would keep all that the snapshot was read from.
-            let key = keys.get_key_value(&v.key).map_or_else(|| Bytes::copy_from_slice(&v.key), |(key, _)| key.clone());
+            let key = keys
+                .get_key_value(&v.key)
+                .map_or_else(|| Bytes::copy_from_slice(&v.key), |(key, _)| key.clone());
             let version = Version::from_wire(v);
-            let floor = if slots.held.is_empty() { None } else { slots.held.get(&slot_of(&key).0).map(|held| held.floor) };
+            let floor = if slots.held.is_empty() {
+                None
+            } else {
+                slots.held.get(&slot_of(&key).0).map(|held| held.floor)
+            };
             if version.mod_revision >= floor.unwrap_or(snapshot.compacted) {
                 written.insert((version.mod_revision, version.sub), key.clone());
             }
             size += version.size(&key);
-            keys.entry(key).or_insert_with(|| Vec::with_capacity(1)).push(version);
+            keys.entry(key)
+                .or_insert_with(|| Vec::with_capacity(1))
+                .push(version);
         }
-        let mut leases: BTreeMap<i64, Lease> =
-            snapshot.leases.into_iter().map(|l| (l.id, Lease { ttl: l.ttl, grant: l.grant, keys: BTreeSet::new() })).collect_tree();
+        let mut leases: BTreeMap<i64, Lease> = snapshot
+            .leases
+            .into_iter()
+            .map(|l| {
+                (
+                    l.id,
+                    Lease {
+                        ttl: l.ttl,
+                        grant: l.grant,
+                        keys: BTreeSet::new(),
+                    },
+                )
+            })
+            .collect_tree();
         for (key, versions) in &keys {
             if let Some(lease) = versions.last().and_then(|v| leases.get_mut(&v.lease)) {
                 lease.keys.insert(key.clone());
@@ -72,7 +106,11 @@ impl Store {
             leases,
             grants: snapshot.grants,
             written: written.into(),
-            members: snapshot.members.into_iter().map(|m| (m.id, m)).collect_tree(),
+            members: snapshot
+                .members
+                .into_iter()
+                .map(|m| (m.id, m))
+                .collect_tree(),
             size,
             chain: snapshot.chain,
             sessions,

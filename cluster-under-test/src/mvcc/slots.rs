@@ -62,24 +62,47 @@ impl Slots {
 
     /// Grows whenever a slot comes or goes.
     pub(super) fn changes(&self) -> u64 {
-        self.held.values().map(|held| 2 * held.epoch + u64::from(held.here)).sum()
+        self.held
+            .values()
+            .map(|held| 2 * held.epoch + u64::from(held.here))
+            .sum()
     }
 
     /// For a snapshot.
     pub(super) fn to_snapshot(&self) -> Option<internal::Slots> {
-        let owner =
-            |(slot, (group, epoch)): (&u16, &(u64, u64))| internal::slots::Owner { slot: (*slot).into(), group: *group, epoch: *epoch };
-        let held = |(slot, held): (&u16, &Held)| {
-            let Held { epoch, here, floor, left_at } = *held;
-            internal::slots::Held { slot: (*slot).into(), epoch, here, floor, left_at }
-        };
-        let moving =
-            |m: &Move| internal::slots::Move { slot: m.slot.0.into(), from: m.from, to: m.to, epoch: m.epoch, installed: m.installed };
-        let arriving = |(slot, (epoch, pieces)): (&u16, &(u64, Vec<SlotPiece>))| internal::slots::Arriving {
+        let owner = |(slot, (group, epoch)): (&u16, &(u64, u64))| internal::slots::Owner {
             slot: (*slot).into(),
+            group: *group,
             epoch: *epoch,
-            pieces: pieces.clone(),
         };
+        let held = |(slot, held): (&u16, &Held)| {
+            let Held {
+                epoch,
+                here,
+                floor,
+                left_at,
+            } = *held;
+            internal::slots::Held {
+                slot: (*slot).into(),
+                epoch,
+                here,
+                floor,
+                left_at,
+            }
+        };
+        let moving = |m: &Move| internal::slots::Move {
+            slot: m.slot.0.into(),
+            from: m.from,
+            to: m.to,
+            epoch: m.epoch,
+            installed: m.installed,
+        };
+        let arriving =
+            |(slot, (epoch, pieces)): (&u16, &(u64, Vec<SlotPiece>))| internal::slots::Arriving {
+                slot: (*slot).into(),
+                epoch: *epoch,
+                pieces: pieces.clone(),
+            };
         (*self != Slots::default()).then(|| internal::Slots {
             owners: self.owners.iter().map(owner).collect(),
             moves: self.moves.values().map(moving).collect(),
@@ -93,17 +116,48 @@ impl Slots {
     pub(super) fn from_snapshot(known: internal::Slots) -> Slots {
         let moving = |m: internal::slots::Move| {
             let slot = m.slot as u16;
-            (slot, Move { slot: Slot(slot), from: m.from, to: m.to, epoch: m.epoch, installed: m.installed })
+            (
+                slot,
+                Move {
+                    slot: Slot(slot),
+                    from: m.from,
+                    to: m.to,
+                    epoch: m.epoch,
+                    installed: m.installed,
+                },
+            )
         };
         let held = |h: internal::slots::Held| {
-            let internal::slots::Held { slot, epoch, here, floor, left_at } = h;
-            (slot as u16, Held { epoch, here, floor, left_at })
+            let internal::slots::Held {
+                slot,
+                epoch,
+                here,
+                floor,
+                left_at,
+            } = h;
+            (
+                slot as u16,
+                Held {
+                    epoch,
+                    here,
+                    floor,
+                    left_at,
+                },
+            )
         };
         Slots {
-            owners: known.owners.into_iter().map(|o| (o.slot as u16, (o.group, o.epoch))).collect_tree(),
+            owners: known
+                .owners
+                .into_iter()
+                .map(|o| (o.slot as u16, (o.group, o.epoch)))
+                .collect_tree(),
             moves: known.moves.into_iter().map(moving).collect_tree(),
             held: known.held.into_iter().map(held).collect_tree(),
-            arriving: known.arriving.into_iter().map(|a| (a.slot as u16, (a.epoch, a.pieces))).collect_tree(),
+            arriving: known
+                .arriving
+                .into_iter()
+                .map(|a| (a.slot as u16, (a.epoch, a.pieces)))
+                .collect_tree(),
             leveled: known.leveled,
         }
     }
@@ -111,10 +165,23 @@ impl Slots {
     /// Shows it to a hash.
     pub(super) fn visit(&self, mut eat: impl FnMut(&[u8])) {
         let mut numbers = |all: &[u64]| all.iter().for_each(|n| eat(&n.to_le_bytes()));
-        self.owners.iter().for_each(|(slot, (group, epoch))| numbers(&[(*slot).into(), *group, *epoch]));
-        self.moves.values().for_each(|m| numbers(&[m.slot.0.into(), m.from, m.to, m.epoch, m.installed.into()]));
-        self.held.iter().for_each(|(slot, held)| numbers(&[(*slot).into(), held.epoch, held.here.into(), held.floor as u64]));
-        self.arriving.iter().for_each(|(slot, (epoch, pieces))| numbers(&[(*slot).into(), *epoch, pieces.len() as u64]));
+        self.owners
+            .iter()
+            .for_each(|(slot, (group, epoch))| numbers(&[(*slot).into(), *group, *epoch]));
+        self.moves
+            .values()
+            .for_each(|m| numbers(&[m.slot.0.into(), m.from, m.to, m.epoch, m.installed.into()]));
+        self.held.iter().for_each(|(slot, held)| {
+            numbers(&[
+                (*slot).into(),
+                held.epoch,
+                held.here.into(),
+                held.floor as u64,
+            ])
+        });
+        self.arriving.iter().for_each(|(slot, (epoch, pieces))| {
+            numbers(&[(*slot).into(), *epoch, pieces.len() as u64])
+        });
         if self.leveled > 0 {
             numbers(&[self.leveled]);
         }

@@ -56,23 +56,46 @@ impl Spread {
     }
 
     pub(super) fn ending(&self) -> impl Iterator<Item = (i64, u64, &BTreeSet<u64>)> {
-        self.ending.iter().map(|(grant, (id, groups))| (*id, *grant, groups))
+        self.ending
+            .iter()
+            .map(|(grant, (id, groups))| (*id, *grant, groups))
     }
 
     /// For a snapshot.
     pub(super) fn to_snapshot(&self, snapshot: &mut internal::Snapshot) {
-        let spread =
-            |id, grant, groups: &BTreeSet<u64>, over| internal::LeaseSpread { id, grant, groups: groups.iter().copied().collect(), over };
-        let noted = self.noted.iter().map(|(grant, groups)| spread(0, *grant, groups, false));
-        let ending = self.ending.iter().map(|(grant, (id, groups))| spread(*id, *grant, groups, true));
+        let spread = |id, grant, groups: &BTreeSet<u64>, over| internal::LeaseSpread {
+            id,
+            grant,
+            groups: groups.iter().copied().collect(),
+            over,
+        };
+        let noted = self
+            .noted
+            .iter()
+            .map(|(grant, groups)| spread(0, *grant, groups, false));
+        let ending = self
+            .ending
+            .iter()
+            .map(|(grant, (id, groups))| spread(*id, *grant, groups, true));
         snapshot.spread = noted.chain(ending).collect();
         snapshot.over = self.over.iter().copied().collect();
     }
 
     /// What a snapshot holds.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Spread {
-        let mut known = Spread { over: std::mem::take(&mut snapshot.over).into_iter().collect_tree(), ..Spread::default() };
-        for internal::LeaseSpread { id, grant, groups, over } in std::mem::take(&mut snapshot.spread) {
+        let mut known = Spread {
+            over: std::mem::take(&mut snapshot.over)
+                .into_iter()
+                .collect_tree(),
+            ..Spread::default()
+        };
+        for internal::LeaseSpread {
+            id,
+            grant,
+            groups,
+            over,
+        } in std::mem::take(&mut snapshot.spread)
+        {
             let groups = groups.into_iter().collect_tree();
             if over {
                 known.ending.insert(grant, (id, groups));
@@ -85,7 +108,10 @@ impl Spread {
 
     /// Shows every bit of it to a hash.
     pub(super) fn visit(&self, mut eat: impl FnMut(&[u8])) {
-        let ending = self.ending.iter().map(|(grant, (_, groups))| (grant, groups));
+        let ending = self
+            .ending
+            .iter()
+            .map(|(grant, (_, groups))| (grant, groups));
         for (grant, groups) in self.noted.iter().chain(ending) {
             eat(&grant.to_le_bytes());
             groups.iter().for_each(|group| eat(&group.to_le_bytes()));

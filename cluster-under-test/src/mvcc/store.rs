@@ -133,7 +133,9 @@ impl Store {
 
     /// Every version of every key: by key, the oldest first.
     pub fn versions(&self) -> impl Iterator<Item = (&Bytes, &Version)> {
-        self.keys.iter().flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)))
+        self.keys
+            .iter()
+            .flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)))
     }
 
     /// About what all versions take, in bytes.
@@ -143,14 +145,23 @@ impl Store {
 
     /// Every change from revision `from` on, in order: by revision, and within one as it was made.
     pub fn changes(&self, from: i64) -> impl Iterator<Item = KeyChange<'_>> {
-        self.written.from(from).filter_map(|(revision, sub, key)| self.change(revision, sub, key))
+        self.written
+            .from(from)
+            .filter_map(|(revision, sub, key)| self.change(revision, sub, key))
     }
 
     fn change<'s>(&'s self, revision: i64, sub: u32, key: &'s Bytes) -> Option<KeyChange<'s>> {
-        let (version, older) = prefix(self.keys.get(key)?, |v| (v.mod_revision, v.sub) <= (revision, sub)).split_last()?;
+        let (version, older) = prefix(self.keys.get(key)?, |v| {
+            (v.mod_revision, v.sub) <= (revision, sub)
+        })
+        .split_last()?;
         // As etcd: what makes a key has nothing before it.
         let before = live(older, revision - 1).filter(|_| version.version != 1);
-        ((version.mod_revision, version.sub) == (revision, sub)).then_some(KeyChange { key, version, before })
+        ((version.mod_revision, version.sub) == (revision, sub)).then_some(KeyChange {
+            key,
+            version,
+            before,
+        })
     }
 
     /// A hash over the versions of every key up to a revision: equal on replicas that have compacted
@@ -160,7 +171,13 @@ impl Store {
         for (key, versions) in &self.keys {
             for v in versions.iter().filter(|v| v.mod_revision <= revision) {
                 hash = crc32c::crc32c_append(hash, key);
-                for n in [v.create_revision, v.mod_revision, v.version, v.lease, i64::from(v.value.is_some())] {
+                for n in [
+                    v.create_revision,
+                    v.mod_revision,
+                    v.version,
+                    v.lease,
+                    i64::from(v.value.is_some()),
+                ] {
                     hash = crc32c::crc32c_append(hash, &n.to_le_bytes());
                 }
                 hash = crc32c::crc32c_append(hash, v.value.as_deref().unwrap_or_default());
@@ -193,7 +210,13 @@ impl Store {
         for (key, versions) in &self.keys {
             eat(key);
             for v in versions {
-                for n in [v.create_revision, v.mod_revision, v.version, v.lease, i64::from(v.value.is_some())] {
+                for n in [
+                    v.create_revision,
+                    v.mod_revision,
+                    v.version,
+                    v.lease,
+                    i64::from(v.value.is_some()),
+                ] {
                     eat(&n.to_le_bytes());
                 }
                 eat(v.value.as_deref().unwrap_or_default());
@@ -237,7 +260,9 @@ impl Store {
     ) -> impl Iterator<Item = (&'s Bytes, &'s Version)> + 's {
         let bounds = bounds(key, range_end);
         let keys = bounds.map(|bounds| self.keys.range::<[u8], _>(bounds));
-        keys.into_iter().flatten().filter_map(move |(key, versions)| Some((key, live(versions, revision)?)))
+        keys.into_iter()
+            .flatten()
+            .filter_map(move |(key, versions)| Some((key, live(versions, revision)?)))
     }
 
     /// Adds a version that is made here.
@@ -273,7 +298,11 @@ impl Store {
         self.size += version.size(&key);
         // A key hangs on the lease of its last put, if on any.
         let before = versions.last().map_or(0, |v| v.lease);
-        if let Some(lease) = self.leases.get_mut(&before).filter(|_| before != version.lease) {
+        if let Some(lease) = self
+            .leases
+            .get_mut(&before)
+            .filter(|_| before != version.lease)
+        {
             lease.keys.remove(&key);
         }
         if let Some(lease) = self.leases.get_mut(&version.lease) {
@@ -288,8 +317,13 @@ impl Store {
 
     /// Has a value lie elsewhere. Nothing is done when it is not the very value that `version` has, but one made since.
     pub(crate) fn replace(&mut self, version: &internal::Version, value: &Bytes, elsewhere: Bytes) {
-        let versions = self.keys.get_mut(&version.key).map_or(&mut [][..], Vec::as_mut_slice);
-        let at = versions.binary_search_by_key(&(version.mod_revision, version.sub), |v| (v.mod_revision, v.sub));
+        let versions = self
+            .keys
+            .get_mut(&version.key)
+            .map_or(&mut [][..], Vec::as_mut_slice);
+        let at = versions.binary_search_by_key(&(version.mod_revision, version.sub), |v| {
+            (v.mod_revision, v.sub)
+        });
         // Not compared by their bytes: to look at what lies elsewhere would bring it in.
         let same = |held: &Bytes| held.as_ptr() == value.as_ptr() && held.len() == value.len();
         if let Ok(at) = at
@@ -303,20 +337,34 @@ impl Store {
         self.fold(&id.to_le_bytes());
         self.fold(&ttl.to_le_bytes());
         self.grants += 1;
-        self.leases.insert(id, Lease { ttl, grant: self.grants, keys: BTreeSet::new() });
+        self.leases.insert(
+            id,
+            Lease {
+                ttl,
+                grant: self.grants,
+                keys: BTreeSet::new(),
+            },
+        );
     }
 
     /// Drops what no read at `revision` or later may ask for.
     pub(super) fn compact(&mut self, revision: i64) {
         self.compacted = revision;
-        self.slots.held.values_mut().for_each(|held| held.floor = held.floor.max(revision));
+        self.slots
+            .held
+            .values_mut()
+            .for_each(|held| held.floor = held.floor.max(revision));
         self.written.compact(revision);
         let size = &mut self.size;
         self.keys.retain(|key, versions| {
             // What was changed at the floor itself stays, deletions too: a watch may begin there.
             let at_floor = versions.partition_point(|v| v.mod_revision <= revision);
             let before = versions.partition_point(|v| v.mod_revision < revision);
-            let mut gone = if at_floor > before { before } else { before.saturating_sub(1) };
+            let mut gone = if at_floor > before {
+                before
+            } else {
+                before.saturating_sub(1)
+            };
             // A deletion below the floor shows nothing to anybody.
             if gone < before && versions[gone].value.is_none() {
                 gone += 1;
@@ -358,19 +406,29 @@ impl Version {
             create_revision: self.create_revision,
             mod_revision: self.mod_revision,
             version: self.version,
-            value: if keys_only { Bytes::new() } else { self.value.clone().unwrap_or_default() },
+            value: if keys_only {
+                Bytes::new()
+            } else {
+                self.value.clone().unwrap_or_default()
+            },
             lease: self.lease,
         }
     }
 }
 
 fn live(versions: &[Version], revision: i64) -> Option<&Version> {
-    prefix(versions, |v| v.mod_revision <= revision).last().filter(|v| v.value.is_some())
+    prefix(versions, |v| v.mod_revision <= revision)
+        .last()
+        .filter(|v| v.value.is_some())
 }
 
 /// The versions that are old enough. Most requests ask for the present, so the newest is tried first.
 fn prefix(versions: &[Version], is_old_enough: impl Fn(&Version) -> bool) -> &[Version] {
-    if versions.last().is_some_and(&is_old_enough) { versions } else { &versions[..versions.partition_point(is_old_enough)] }
+    if versions.last().is_some_and(&is_old_enough) {
+        versions
+    } else {
+        &versions[..versions.partition_point(is_old_enough)]
+    }
 }
 
 type KeyBounds<'k> = (Bound<&'k [u8]>, Bound<&'k [u8]>);

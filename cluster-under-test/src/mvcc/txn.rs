@@ -2,8 +2,8 @@
 
 use super::{RequestError, Version, change::Change, range};
 use crate::pb::etcdserverpb::{
-    Compare, DeleteRangeRequest, DeleteRangeResponse, PutResponse, RangeRequest, RangeResponse, RequestOp, ResponseHeader, ResponseOp,
-    TxnRequest, TxnResponse,
+    Compare, DeleteRangeRequest, DeleteRangeResponse, PutResponse, RangeRequest, RangeResponse,
+    RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
     compare::{CompareResult, CompareTarget, TargetUnion},
     request_op::Request,
     response_op::Response,
@@ -22,12 +22,27 @@ impl Change<'_> {
         let succeeded = self.choose(txn, &mut path);
         // In etcd's order: puts, then reads.
         let mut deleted = Vec::new();
-        self.check_path(txn, &mut path.iter().copied(), &mut |request| self.check_put(request, &mut deleted))?;
-        self.check_path(txn, &mut path.iter().copied(), &mut |request| self.check_read(request))?;
+        self.check_path(txn, &mut path.iter().copied(), &mut |request| {
+            self.check_put(request, &mut deleted)
+        })?;
+        self.check_path(txn, &mut path.iter().copied(), &mut |request| {
+            self.check_read(request)
+        })?;
         let mut path = path.into_iter();
         path.next();
-        let responses = self.run(if succeeded { &txn.success } else { &txn.failure }, &mut path)?;
-        Ok(TxnResponse { header: None, succeeded, responses })
+        let responses = self.run(
+            if succeeded {
+                &txn.success
+            } else {
+                &txn.failure
+            },
+            &mut path,
+        )?;
+        Ok(TxnResponse {
+            header: None,
+            succeeded,
+            responses,
+        })
     }
 
     /// A planted bug: the first write is done before anything is compared.
@@ -46,7 +61,11 @@ impl Change<'_> {
     fn choose(&self, txn: &TxnRequest, path: &mut Vec<bool>) -> bool {
         let succeeded = txn.compare.iter().all(|c| self.holds(c));
         path.push(succeeded);
-        for op in if succeeded { &txn.success } else { &txn.failure } {
+        for op in if succeeded {
+            &txn.success
+        } else {
+            &txn.failure
+        } {
             if let Some(Request::RequestTxn(inner)) = &op.request {
                 self.choose(inner, path);
             }
@@ -61,8 +80,14 @@ impl Change<'_> {
         path: &mut impl Iterator<Item = bool>,
         check: &mut impl FnMut(&'t Request) -> Result<(), RequestError>,
     ) -> Result<(), RequestError> {
-        let succeeded = path.next().expect("each transaction on the path was evaluated");
-        for op in if succeeded { &txn.success } else { &txn.failure } {
+        let succeeded = path
+            .next()
+            .expect("each transaction on the path was evaluated");
+        for op in if succeeded {
+            &txn.success
+        } else {
+            &txn.failure
+        } {
             match &op.request {
                 Some(Request::RequestTxn(inner)) => self.check_path(inner, path, check)?,
                 Some(request) => check(request)?,
@@ -74,11 +99,21 @@ impl Change<'_> {
 
     /// `deleted` is what was deleted before on the path: an update of nothing is found before anything is
     /// done. (etcd finds it too late.)
-    fn check_put<'t>(&self, request: &'t Request, deleted: &mut Vec<&'t DeleteRangeRequest>) -> Result<(), RequestError> {
+    fn check_put<'t>(
+        &self,
+        request: &'t Request,
+        deleted: &mut Vec<&'t DeleteRangeRequest>,
+    ) -> Result<(), RequestError> {
         match request {
             Request::RequestPut(put) => {
-                let gone = || deleted.iter().any(|d| covers(&d.key, &d.range_end, &put.key));
-                if (put.ignore_value || put.ignore_lease) && (self.current(&put.key).is_none() || gone()) {
+                let gone = || {
+                    deleted
+                        .iter()
+                        .any(|d| covers(&d.key, &d.range_end, &put.key))
+                };
+                if (put.ignore_value || put.ignore_lease)
+                    && (self.current(&put.key).is_none() || gone())
+                {
                     return Err(RequestError::KeyNotFound);
                 }
                 if !self.has_lease(put.lease) {
@@ -93,18 +128,29 @@ impl Change<'_> {
 
     fn check_read(&self, request: &Request) -> Result<(), RequestError> {
         match request {
-            Request::RequestRange(range) if range.revision > self.store.revision => Err(RequestError::FutureRevision),
-            Request::RequestRange(range) if range.revision > 0 && range.revision < self.store.floor_at(&range.key) => {
+            Request::RequestRange(range) if range.revision > self.store.revision => {
+                Err(RequestError::FutureRevision)
+            }
+            Request::RequestRange(range)
+                if range.revision > 0 && range.revision < self.store.floor_at(&range.key) =>
+            {
                 Err(RequestError::Compacted)
             }
             _ => Ok(()),
         }
     }
 
-    fn run(&mut self, ops: &[RequestOp], path: &mut impl Iterator<Item = bool>) -> Result<Vec<ResponseOp>, RequestError> {
+    fn run(
+        &mut self,
+        ops: &[RequestOp],
+        path: &mut impl Iterator<Item = bool>,
+    ) -> Result<Vec<ResponseOp>, RequestError> {
         let mut responses = Vec::with_capacity(ops.len());
         for op in ops {
-            if self.bugs.revision_per_op && self.changed && !matches!(op.request, Some(Request::RequestRange(_))) {
+            if self.bugs.revision_per_op
+                && self.changed
+                && !matches!(op.request, Some(Request::RequestRange(_)))
+            {
                 self.store.revision = self.revision;
                 self.revision += 1;
             }
@@ -113,37 +159,74 @@ impl Change<'_> {
                     // Reads inside a transaction see its earlier writes.
                     let shown = std::mem::replace(&mut self.store.revision, self.revision);
                     let answer = match self.bugs.reads_now {
-                        true => range(self.store, &RangeRequest { revision: 0, ..request.clone() }),
+                        true => range(
+                            self.store,
+                            &RangeRequest {
+                                revision: 0,
+                                ..request.clone()
+                            },
+                        ),
                         false => range(self.store, request),
                     };
                     self.store.revision = shown;
-                    Response::ResponseRange(RangeResponse { header: self.inner_header(), ..answer? })
+                    Response::ResponseRange(RangeResponse {
+                        header: self.inner_header(),
+                        ..answer?
+                    })
                 }
                 Some(Request::RequestPut(put)) => {
                     let put = self.put(put)?;
-                    Response::ResponsePut(PutResponse { header: self.inner_header(), ..put })
+                    Response::ResponsePut(PutResponse {
+                        header: self.inner_header(),
+                        ..put
+                    })
                 }
                 Some(Request::RequestDeleteRange(delete)) => {
                     let deleted = self.delete(delete);
-                    Response::ResponseDeleteRange(DeleteRangeResponse { header: self.inner_header(), ..deleted })
+                    Response::ResponseDeleteRange(DeleteRangeResponse {
+                        header: self.inner_header(),
+                        ..deleted
+                    })
                 }
                 Some(Request::RequestTxn(inner)) => {
-                    let succeeded = path.next().expect("each transaction on the path was evaluated");
-                    let responses = self.run(if succeeded { &inner.success } else { &inner.failure }, path)?;
+                    let succeeded = path
+                        .next()
+                        .expect("each transaction on the path was evaluated");
+                    let responses = self.run(
+                        if succeeded {
+                            &inner.success
+                        } else {
+                            &inner.failure
+                        },
+                        path,
+                    )?;
                     // etcd 3.5: a header, with nothing in it.
-                    Response::ResponseTxn(TxnResponse { header: Some(ResponseHeader::default()), succeeded, responses })
+                    Response::ResponseTxn(TxnResponse {
+                        header: Some(ResponseHeader::default()),
+                        succeeded,
+                        responses,
+                    })
                 }
                 None => continue,
             };
-            responses.push(ResponseOp { response: Some(response) });
+            responses.push(ResponseOp {
+                response: Some(response),
+            });
         }
         Ok(responses)
     }
 
     /// As etcd does, the answers inside a transaction carry the revision that they saw, and no more.
     fn inner_header(&self) -> Option<ResponseHeader> {
-        let revision = if self.changed { self.revision } else { self.store.revision };
-        Some(ResponseHeader { revision, ..Default::default() })
+        let revision = if self.changed {
+            self.revision
+        } else {
+            self.store.revision
+        };
+        Some(ResponseHeader {
+            revision,
+            ..Default::default()
+        })
     }
 
     fn holds(&self, compare: &Compare) -> bool {
@@ -151,11 +234,18 @@ impl Change<'_> {
         if self.bugs.no_fencing && compare.target() == CompareTarget::Create && asks_for_one {
             return true;
         }
-        let now = if self.bugs.not_atomic { self.revision } else { self.store.revision };
+        let now = if self.bugs.not_atomic {
+            self.revision
+        } else {
+            self.store.revision
+        };
         if compare.range_end.is_empty() {
             return compare_one(compare, self.store.at(&compare.key, now));
         }
-        let mut found = self.store.scan(&compare.key, &compare.range_end, now).peekable();
+        let mut found = self
+            .store
+            .scan(&compare.key, &compare.range_end, now)
+            .peekable();
         // A range over nothing acts as a missing key.
         if found.peek().is_none() {
             return compare_one(compare, None);
@@ -181,16 +271,45 @@ fn compare_one(compare: &Compare, version: Option<&Version>) -> bool {
         Err(_) => Ordering::Equal,
         Ok(CompareTarget::Value) => {
             // On a missing key a value compare is false, even NOT_EQUAL.
-            let Some(value) = version.and_then(|v| v.value.as_ref()) else { return false };
-            let asked = if let Some(TargetUnion::Value(asked)) = asked { asked.as_ref() } else { &[] };
+            let Some(value) = version.and_then(|v| v.value.as_ref()) else {
+                return false;
+            };
+            let asked = if let Some(TargetUnion::Value(asked)) = asked {
+                asked.as_ref()
+            } else {
+                &[]
+            };
             value.as_ref().cmp(asked)
         }
-        Ok(CompareTarget::Version) => number(|v| v.version).cmp(&if let Some(TargetUnion::Version(n)) = asked { *n } else { 0 }),
-        Ok(CompareTarget::Create) => {
-            number(|v| v.create_revision).cmp(&if let Some(TargetUnion::CreateRevision(n)) = asked { *n } else { 0 })
+        Ok(CompareTarget::Version) => {
+            number(|v| v.version).cmp(&if let Some(TargetUnion::Version(n)) = asked {
+                *n
+            } else {
+                0
+            })
         }
-        Ok(CompareTarget::Mod) => number(|v| v.mod_revision).cmp(&if let Some(TargetUnion::ModRevision(n)) = asked { *n } else { 0 }),
-        Ok(CompareTarget::Lease) => number(|v| v.lease).cmp(&if let Some(TargetUnion::Lease(n)) = asked { *n } else { 0 }),
+        Ok(CompareTarget::Create) => number(|v| v.create_revision).cmp(&if let Some(
+            TargetUnion::CreateRevision(n),
+        ) = asked
+        {
+            *n
+        } else {
+            0
+        }),
+        Ok(CompareTarget::Mod) => {
+            number(|v| v.mod_revision).cmp(&if let Some(TargetUnion::ModRevision(n)) = asked {
+                *n
+            } else {
+                0
+            })
+        }
+        Ok(CompareTarget::Lease) => {
+            number(|v| v.lease).cmp(&if let Some(TargetUnion::Lease(n)) = asked {
+                *n
+            } else {
+                0
+            })
+        }
     };
     match CompareResult::try_from(compare.result) {
         Err(_) => true,

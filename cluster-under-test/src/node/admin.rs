@@ -21,7 +21,11 @@ pub struct Admin<E: Env> {
 
 impl<E: Env> Clone for Admin<E> {
     fn clone(&self) -> Self {
-        Admin { members: self.members.clone(), shards: self.shards.clone(), handover: self.handover }
+        Admin {
+            members: self.members.clone(),
+            shards: self.shards.clone(),
+            handover: self.handover,
+        }
     }
 }
 
@@ -38,7 +42,9 @@ impl<E: Env> Admin<E> {
     /// election timeout or two; true when another node leads then.
     pub async fn transfer_leader(&self, to: u64) -> Result<bool, String> {
         if to == self.replica().id {
-            return Err(format!("node {to} is no voter that node {to} could hand over to"));
+            return Err(format!(
+                "node {to} is no voter that node {to} could hand over to"
+            ));
         }
         match move_leader(self.replica(), to, self.handover).await {
             Ok(()) => Ok(true),
@@ -57,10 +63,22 @@ impl<E: Env> Admin<E> {
 
     /// Begins to move a shard to another Raft group: that of this key, or one that has any; to this group, or to any other. `seed` picks what
     /// is not said.
-    pub async fn move_shard(&self, key: Option<&[u8]>, to: Option<u64>, seed: u64) -> Result<(), String> {
-        let slot = key.map(slot_of).or_else(|| self.shards.pick(seed)).ok_or("no shard has any key")?;
+    pub async fn move_shard(
+        &self,
+        key: Option<&[u8]>,
+        to: Option<u64>,
+        seed: u64,
+    ) -> Result<(), String> {
+        let slot = key
+            .map(slot_of)
+            .or_else(|| self.shards.pick(seed))
+            .ok_or("no shard has any key")?;
         let to = to.unwrap_or_else(|| self.shards.another_group(slot, seed));
-        self.shards.begin_move(slot.0.into(), to).await.map(drop).map_err(in_words)
+        self.shards
+            .begin_move(slot.0.into(), to)
+            .await
+            .map(drop)
+            .map_err(in_words)
     }
 
     /// Takes a snapshot of each Raft group now, and purges the logs behind it.
@@ -73,13 +91,25 @@ impl<E: Env> Admin<E> {
 
     /// Adds member `id` at this address; it votes once it has caught up.
     pub async fn add_member(&self, id: u64, addr: SocketAddr) -> Result<(), String> {
-        let add = Add { id, peer_urls: vec![format!("http://{addr}")], learner: false };
-        self.members.change(Change::Add(add)).await.map(drop).map_err(in_words)
+        let add = Add {
+            id,
+            peer_urls: vec![format!("http://{addr}")],
+            learner: false,
+        };
+        self.members
+            .change(Change::Add(add))
+            .await
+            .map(drop)
+            .map_err(in_words)
     }
 
     /// Removes a member, whether it votes or not.
     pub async fn remove_member(&self, id: u64) -> Result<(), String> {
-        self.members.change(Change::Remove(id)).await.map(drop).map_err(in_words)
+        self.members
+            .change(Change::Remove(id))
+            .await
+            .map(drop)
+            .map_err(in_words)
     }
 }
 
@@ -91,8 +121,14 @@ async fn compact<E: Env>(replica: &Replica<E>, keep: u64) -> Result<(), String> 
     };
     let floor = revision - i64::try_from(keep).unwrap_or(i64::MAX);
     if floor > compacted.max(1) {
-        let compact = CompactionRequest { revision: floor, physical: false };
-        replica.propose(command::Request::Compact(compact)).await.map_err(in_words)?;
+        let compact = CompactionRequest {
+            revision: floor,
+            physical: false,
+        };
+        replica
+            .propose(command::Request::Compact(compact))
+            .await
+            .map_err(in_words)?;
     }
     Ok(())
 }

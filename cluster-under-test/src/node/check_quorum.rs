@@ -19,7 +19,11 @@ pub(super) struct CheckQuorum<E: Env> {
 
 impl<E: Env> CheckQuorum<E> {
     pub(super) fn new(term: u64) -> Self {
-        CheckQuorum { term, confirmed: E::now(), probe: None }
+        CheckQuorum {
+            term,
+            confirmed: E::now(),
+            probe: None,
+        }
     }
 
     pub(super) fn term(&self) -> u64 {
@@ -28,18 +32,26 @@ impl<E: Env> CheckQuorum<E> {
 
     /// Returns whether to send heartbeats now. While it returns false, a probe is running.
     pub(super) fn allows_heartbeats(&mut self, replica: &Replica<E>) -> bool {
-        if let Some(result) = self.probe.as_mut().and_then(|probe| std::pin::Pin::new(probe).now_or_never()) {
+        if let Some(result) = self
+            .probe
+            .as_mut()
+            .and_then(|probe| std::pin::Pin::new(probe).now_or_never())
+        {
             self.probe = None;
             if matches!(result, Ok(true)) {
                 self.confirmed = E::now();
             }
         }
         let limit = 2 * replica.leaderless;
-        if replica.has_quorum_contact(limit) || E::now().since(self.confirmed) < limit || E::bug(Bug::MinorityLeader) {
+        if replica.has_quorum_contact(limit)
+            || E::now().since(self.confirmed) < limit
+            || E::bug(Bug::MinorityLeader)
+        {
             return true;
         }
         let (replica, term) = (replica.clone(), self.term);
-        self.probe.get_or_insert_with(|| E::spawn(async move { replica.probe_quorum(term).await }));
+        self.probe
+            .get_or_insert_with(|| E::spawn(async move { replica.probe_quorum(term).await }));
         false
     }
 }

@@ -71,12 +71,18 @@ impl NodeConfig {
 
     /// etcd's defaults, for founding member `id` of these, each of which listens on one address.
     pub fn new(id: u64, members: BTreeMap<u64, SocketAddr>) -> Self {
-        let listen = members.get(&id).copied().unwrap_or_else(|| SocketAddr::from(([0, 0, 0, 0], 0)));
+        let listen = members
+            .get(&id)
+            .copied()
+            .unwrap_or_else(|| SocketAddr::from(([0, 0, 0, 0], 0)));
         NodeConfig {
             id,
             name: String::new(),
             cluster_id: CLUSTER_ID,
-            members: members.into_iter().map(|(id, addr)| (id, format!("http://{addr}"))).collect_tree(),
+            members: members
+                .into_iter()
+                .map(|(id, addr)| (id, format!("http://{addr}")))
+                .collect_tree(),
             founding: true,
             listen_peers: listen,
             listen_clients: listen,
@@ -102,15 +108,27 @@ impl NodeConfig {
     /// How long it hears nothing before it stands for election, where that counts from the last heartbeat.
     fn waits(&self) -> Waits {
         // Who joined does not know the others' places.
-        match self.members.keys().position(|id| *id == self.id).filter(|_| self.founding) {
+        match self
+            .members
+            .keys()
+            .position(|id| *id == self.id)
+            .filter(|_| self.founding)
+        {
             Some(place) => Waits::in_turn(place, self.members.len()),
-            None => Waits { least: 1.0, most: 1.4 },
+            None => Waits {
+                least: 1.0,
+                most: 1.4,
+            },
         }
     }
 
     /// How often it beats for the groups that it leads.
     pub(super) fn beats_every<E: Env>(&self) -> Duration {
-        if E::bug(Bug::OpenraftClocks) { Duration::from_millis(Config::default().heartbeat_interval) } else { self.heartbeat }
+        if E::bug(Bug::OpenraftClocks) {
+            Duration::from_millis(Config::default().heartbeat_interval)
+        } else {
+            self.heartbeat
+        }
     }
 
     /// What of it openraft is told.
@@ -143,7 +161,11 @@ impl NodeConfig {
             ..theirs.clone()
         };
         let config = as_openraft_has_it::<E>(config, theirs);
-        Ok(Arc::new(config.validate().map_err(|e| StartError::Config(e.to_string()))?))
+        Ok(Arc::new(
+            config
+                .validate()
+                .map_err(|e| StartError::Config(e.to_string()))?,
+        ))
     }
 }
 
@@ -160,13 +182,15 @@ fn as_openraft_has_it<E: Env>(mut ours: Config, theirs: Config) -> Config {
     }
     if E::bug(Bug::OpenraftClocks) {
         ours.heartbeat_interval = theirs.heartbeat_interval;
-        (ours.election_timeout_min, ours.election_timeout_max) = (theirs.election_timeout_min, theirs.election_timeout_max);
+        (ours.election_timeout_min, ours.election_timeout_max) =
+            (theirs.election_timeout_min, theirs.election_timeout_max);
     }
     if E::bug(Bug::OpenraftSnapshotTimeout) {
         ours.install_snapshot_timeout = theirs.install_snapshot_timeout;
     }
     if E::bug(Bug::OpenraftSnapshots) {
-        (ours.snapshot_policy, ours.max_in_snapshot_log_to_keep) = (theirs.snapshot_policy, theirs.max_in_snapshot_log_to_keep);
+        (ours.snapshot_policy, ours.max_in_snapshot_log_to_keep) =
+            (theirs.snapshot_policy, theirs.max_in_snapshot_log_to_keep);
     }
     ours
 }
@@ -184,7 +208,10 @@ impl Waits {
     fn in_turn(place: usize, members: usize) -> Waits {
         let turn = 0.3 / members.max(4) as f64;
         let least = 1.0 + turn * place as f64;
-        Waits { least, most: least + turn / 3.0 }
+        Waits {
+            least,
+            most: least + turn / 3.0,
+        }
     }
 
     /// openraft waits for a lease, which is as long as the longest draw, and then for a draw: the range of draws with which both together
@@ -210,8 +237,14 @@ mod tests {
             let mut before = 0.999;
             for place in 0..members {
                 let draw = Waits::in_turn(place, members).draw(timeout);
-                let (least, most) = ((draw.start + draw.end).as_secs_f64(), (2 * draw.end).as_secs_f64());
-                assert!(draw.start < draw.end && least > before && most <= 1.4, "{place} of {members}: {draw:?}");
+                let (least, most) = (
+                    (draw.start + draw.end).as_secs_f64(),
+                    (2 * draw.end).as_secs_f64(),
+                );
+                assert!(
+                    draw.start < draw.end && least > before && most <= 1.4,
+                    "{place} of {members}: {draw:?}"
+                );
                 before = most + 0.015;
             }
         }
@@ -219,8 +252,11 @@ mod tests {
 
     #[test]
     fn the_shortest_timeouts_that_the_flags_allow_are_none_that_openraft_refuses() {
-        let members: BTreeMap<u64, SocketAddr> = (1..=9).map(|id| (id, SocketAddr::from(([127, 0, 0, 1], id as u16)))).collect();
-        for (heartbeat, id) in (1..=40).flat_map(|heartbeat| (1..=9).map(move |id| (heartbeat, id))) {
+        let members: BTreeMap<u64, SocketAddr> = (1..=9)
+            .map(|id| (id, SocketAddr::from(([127, 0, 0, 1], id as u16))))
+            .collect();
+        for (heartbeat, id) in (1..=40).flat_map(|heartbeat| (1..=9).map(move |id| (heartbeat, id)))
+        {
             let election = Duration::from_millis(5 * heartbeat);
             let config = NodeConfig {
                 heartbeat: Duration::from_millis(heartbeat),
@@ -229,7 +265,10 @@ mod tests {
                 from_last_heartbeat: true,
                 ..NodeConfig::new(id, members.clone())
             };
-            assert!(config.raft::<TokioEnv>().is_ok(), "{heartbeat} ms, member {id}");
+            assert!(
+                config.raft::<TokioEnv>().is_ok(),
+                "{heartbeat} ms, member {id}"
+            );
         }
     }
 }

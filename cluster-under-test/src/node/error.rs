@@ -22,7 +22,9 @@ pub enum StartError {
     #[error(transparent)]
     Identity(#[from] identity::IdentityError),
     /// The cluster has removed this member.
-    #[error("member {0:x} was removed from its cluster: it cannot come back, but a new member with an empty data directory can be added")]
+    #[error(
+        "member {0:x} was removed from its cluster: it cannot come back, but a new member with an empty data directory can be added"
+    )]
     Removed(u64),
     /// It had data, and that is gone.
     #[error(
@@ -38,7 +40,9 @@ impl StartError {
     /// Whether it could go on if the disk had room.
     pub(super) fn is_for_want_of_space(&self) -> bool {
         match self {
-            StartError::Wal(WalError::Io(e)) | StartError::Snapshot(e) | StartError::Identity(identity::IdentityError::Io(e)) => {
+            StartError::Wal(WalError::Io(e))
+            | StartError::Snapshot(e)
+            | StartError::Identity(identity::IdentityError::Io(e)) => {
                 e.kind() == io::ErrorKind::StorageFull
             }
             _ => false,

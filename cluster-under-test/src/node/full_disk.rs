@@ -27,11 +27,25 @@ pub(super) async fn transfer_when_full<E: Env>(replica: Replica<E>, timeout: Dur
 
 /// Returns an up-to-date voter with space, provided that a majority has space. Otherwise no leader could commit anything.
 async fn successor<E: Env>(replica: &Replica<E>) -> Option<u64> {
-    let voters: Vec<u64> = replica.machine.applying().membership.membership().voter_ids().collect();
+    let voters: Vec<u64> = replica
+        .machine
+        .applying()
+        .membership
+        .membership()
+        .voter_ids()
+        .collect();
     let members = Members::alone(replica.clone());
-    let candidates: Vec<u64> = voters.iter().copied().filter(|id| *id != replica.id && members.is_active(*id)).collect();
+    let candidates: Vec<u64> = voters
+        .iter()
+        .copied()
+        .filter(|id| *id != replica.id && members.is_active(*id))
+        .collect();
     let responses = join_all(candidates.iter().map(|id| replica.has_space(*id))).await;
-    let with_space: Vec<u64> = candidates.into_iter().zip(responses).filter_map(|(id, has_space)| has_space.then_some(id)).collect();
+    let with_space: Vec<u64> = candidates
+        .into_iter()
+        .zip(responses)
+        .filter_map(|(id, has_space)| has_space.then_some(id))
+        .collect();
     if 2 * with_space.len() <= voters.len() {
         return None;
     }

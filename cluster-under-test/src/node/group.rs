@@ -31,7 +31,12 @@ pub(super) struct Shared<E: Env> {
 }
 
 impl<E: Env> Shared<E> {
-    pub(super) fn new(config: &NodeConfig, net: E::Net, disk: E::Disk, observer: Arc<dyn Observer>) -> Self {
+    pub(super) fn new(
+        config: &NodeConfig,
+        net: E::Net,
+        disk: E::Disk,
+        observer: Arc<dyn Observer>,
+    ) -> Self {
         let round_trip = crate::member::round_trip_timeout(config.election_timeout_min);
         Shared {
             wires: Wires::new(net.clone(), config.cluster_id, config.groups(), round_trip),
@@ -51,10 +56,17 @@ pub(super) struct Group<E: Env> {
 
 impl<E: Env> Group<E> {
     /// Opens what the disk holds of it, and founds the group where there is nothing and this is a founding member.
-    pub(super) async fn start(config: &NodeConfig, group: u64, shared: &Shared<E>) -> Result<Group<E>, StartError> {
+    pub(super) async fn start(
+        config: &NodeConfig,
+        group: u64,
+        shared: &Shared<E>,
+    ) -> Result<Group<E>, StartError> {
         let (disk, observer) = match group {
             0 => (shared.disk.clone(), shared.observer.clone()),
-            group => (shared.disk.within(&format!("group-{group}")), shared.observer.of_group(group)),
+            group => (
+                shared.disk.within(&format!("group-{group}")),
+                shared.observer.of_group(group),
+            ),
         };
         // A full disk may have room later.
         let (mut log, machine) = loop {
@@ -68,12 +80,28 @@ impl<E: Env> Group<E> {
         let (pristine, reader) = (log.is_pristine(), log.reader());
         let patience = config.election_timeout_max.max(Duration::from_millis(500));
         let told = Told::default();
-        let network = Peers::<E> { wires: shared.wires.clone(), group, patience, told_within: config.heartbeat, told: told.clone() };
-        let raft = Raft::<E>::new(config.id, config.raft::<E>()?, network, log, machine.clone())
-            .await
-            .map_err(|e| StartError::Raft(e.to_string()))?;
+        let network = Peers::<E> {
+            wires: shared.wires.clone(),
+            group,
+            patience,
+            told_within: config.heartbeat,
+            told: told.clone(),
+        };
+        let raft = Raft::<E>::new(
+            config.id,
+            config.raft::<E>()?,
+            network,
+            log,
+            machine.clone(),
+        )
+        .await
+        .map_err(|e| StartError::Raft(e.to_string()))?;
         if pristine && config.founding {
-            let members: BTreeMap<u64, PeerUrls> = config.members.iter().map(|(id, urls)| (*id, PeerUrls::new(urls))).collect_tree();
+            let members: BTreeMap<u64, PeerUrls> = config
+                .members
+                .iter()
+                .map(|(id, urls)| (*id, PeerUrls::new(urls)))
+                .collect_tree();
             match raft.initialize(members).await {
                 // A peer was quicker, and its leader has reached us already.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
@@ -100,13 +128,22 @@ impl<E: Env> Group<E> {
             channels: shared.channels.clone(),
             asking: Mutex::default(),
         });
-        Ok(Group { replica, log: reader })
+        Ok(Group {
+            replica,
+            log: reader,
+        })
     }
 
     /// What its members ask of its Raft.
     pub(super) fn raft_service(&self) -> RaftService<E> {
         let replica = &self.replica;
-        RaftService::new(replica.raft.clone(), replica.log.clone(), replica.space.clone(), replica.machine.clone(), replica.heard.clone())
+        RaftService::new(
+            replica.raft.clone(),
+            replica.log.clone(),
+            replica.space.clone(),
+            replica.machine.clone(),
+            replica.heard.clone(),
+        )
     }
 
     /// Ends when Raft does. It watches the server's metrics, which change seldom and close when the core
@@ -115,7 +152,12 @@ impl<E: Env> Group<E> {
         let mut server = replica.raft.server_metrics();
         while server.changed().await.is_ok() {}
         let metrics = replica.raft.metrics();
-        let ended = metrics.borrow_watched().running_state.as_ref().err().map(ToString::to_string);
+        let ended = metrics
+            .borrow_watched()
+            .running_state
+            .as_ref()
+            .err()
+            .map(ToString::to_string);
         ended.unwrap_or_else(|| "raft stopped".to_string())
     }
 }

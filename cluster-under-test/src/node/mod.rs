@@ -58,20 +58,42 @@ impl<E: Env> Node<E> {
         observer: Arc<dyn Observer>,
     ) -> Result<(Node<E>, impl Future<Output = StartError> + Send + 'static), StartError> {
         if !config.members.contains_key(&config.id) {
-            return Err(StartError::Config(format!("node {} is not a member", config.id)));
+            return Err(StartError::Config(format!(
+                "node {} is not a member",
+                config.id
+            )));
         }
         for urls in config.members.values() {
-            urls.split(',').try_for_each(|url| url_addr(url).map(drop)).map_err(StartError::Config)?;
+            urls.split(',')
+                .try_for_each(|url| url_addr(url).map(drop))
+                .map_err(StartError::Config)?;
         }
         // First of all: whoever else runs here already must not be disturbed.
-        let bind = async |addr| net.listen(addr).await.map_err(|e| StartError::Listen(addr, e));
+        let bind = async |addr| {
+            net.listen(addr)
+                .await
+                .map_err(|e| StartError::Listen(addr, e))
+        };
         let for_peers = bind(config.listen_peers).await?;
-        let for_clients = if config.listen_clients == config.listen_peers { None } else { Some(bind(config.listen_clients).await?) };
+        let for_clients = if config.listen_clients == config.listen_peers {
+            None
+        } else {
+            Some(bind(config.listen_clients).await?)
+        };
         let peers = for_peers.local_addr();
         let clients = for_clients.as_ref().map_or(peers, Listener::local_addr);
         // Before anything else is touched: a member that starts in another one's place would vote twice.
-        let others = config.members.iter().filter(|(id, _)| **id != config.id).filter_map(|(_, urls)| peer_addr(urls)).collect::<Vec<_>>();
-        if !config.founding && !others.is_empty() && is_empty::<E>(&disk).await? && had_data::<E>(&net, &config, &others).await {
+        let others = config
+            .members
+            .iter()
+            .filter(|(id, _)| **id != config.id)
+            .filter_map(|(_, urls)| peer_addr(urls))
+            .collect::<Vec<_>>();
+        if !config.founding
+            && !others.is_empty()
+            && is_empty::<E>(&disk).await?
+            && had_data::<E>(&net, &config, &others).await
+        {
             return Err(StartError::Lost(config.id));
         }
         let calls = observer.calls();
@@ -83,21 +105,44 @@ impl<E: Env> Node<E> {
         let replicas: Vec<Replica<E>> = groups.iter().map(|group| group.replica.clone()).collect();
         let (shards, replica) = (Shards::new(&replicas), replicas[0].clone());
         let handover = 2 * config.election_timeout_max;
-        let lessor = Lessor::new(shards.clone(), config.election_timeout_min, config.lease_check);
+        let lessor = Lessor::new(
+            shards.clone(),
+            config.election_timeout_min,
+            config.lease_check,
+        );
         let members = Members::alone(replica.clone());
         let raft = ByGroup::new(groups.iter().map(Group::raft_service));
         let peer = ByGroup::new(replicas.iter().map(|replica| {
             let members = Members::alone(replica.clone());
-            PeerService { replica: replica.clone(), lessor: lessor.clone(), members }
+            PeerService {
+                replica: replica.clone(),
+                lessor: lessor.clone(),
+                members,
+            }
         }));
-        let of_groups = groups.into_iter().map(|group| (group.replica, group.log)).collect();
-        let admin = AdminService { groups: of_groups, shards: shards.clone() };
-        let public = public_routes(&shards, &lessor, handover, config.watch_progress_every, config.sessions_max, admin);
+        let of_groups = groups
+            .into_iter()
+            .map(|group| (group.replica, group.log))
+            .collect();
+        let admin = AdminService {
+            groups: of_groups,
+            shards: shards.clone(),
+        };
+        let public = public_routes(
+            &shards,
+            &lessor,
+            handover,
+            config.watch_progress_every,
+            config.sessions_max,
+            admin,
+        );
         let private = |routes: Routes| {
             let ours = of_cluster(config.cluster_id);
             // A part of the data that moves comes in pieces that may be longer than what clients send.
             let peer = peer_server::methods(peer).max_decoding_message_size(usize::MAX);
-            routes.add_methods(raft_server::methods(raft).guarded(ours.clone())).add_methods(peer.guarded(ours))
+            routes
+                .add_methods(raft_server::methods(raft).guarded(ours.clone()))
+                .add_methods(peer.guarded(ours))
         };
         let (inside, outside) = match &for_clients {
             None => (private(public), None),
@@ -105,20 +150,39 @@ impl<E: Env> Node<E> {
         };
         // Peers are served to the end: this node may have to hand over.
         let stopping = Shutdown::default();
-        let options = ServerOptions { stopping: stopping.clone(), calls, ..Default::default() };
+        let options = ServerOptions {
+            stopping: stopping.clone(),
+            calls,
+            ..Default::default()
+        };
         let serving = async move {
-            let inside =
-                std::pin::pin!(serve::<E>(for_peers, inside, if outside.is_none() { options.clone() } else { ServerOptions::default() }));
+            let inside = std::pin::pin!(serve::<E>(
+                for_peers,
+                inside,
+                if outside.is_none() {
+                    options.clone()
+                } else {
+                    ServerOptions::default()
+                }
+            ));
             match for_clients.zip(outside) {
                 None => inside.await,
                 Some((for_clients, outside)) => {
                     let outside = std::pin::pin!(serve::<E>(for_clients, outside, options));
-                    futures_util::future::select(inside, outside).await.factor_first().0
+                    futures_util::future::select(inside, outside)
+                        .await
+                        .factor_first()
+                        .0
                 }
             }
         };
         let (watching, removal) = (
-            select_all(replicas.iter().cloned().map(|replica| Box::pin(Group::stopped(replica)))),
+            select_all(
+                replicas
+                    .iter()
+                    .cloned()
+                    .map(|replica| Box::pin(Group::stopped(replica))),
+            ),
             removed_from_all(replicas.clone(), handover),
         );
         let service = async move {
@@ -138,17 +202,28 @@ impl<E: Env> Node<E> {
             drop(E::spawn(transfer_when_full(replica.clone(), handover)));
         }
         for replica in &replicas[1..] {
-            drop(E::spawn(Members::alone(replica.clone()).follow(replicas[0].clone())));
+            drop(E::spawn(
+                Members::alone(replica.clone()).follow(replicas[0].clone()),
+            ));
         }
         if replicas.len() > 1 {
             drop(E::spawn(shards.clone().keep_moving()));
             drop(E::spawn(shards.clone().keep_balanced(handover)));
         }
-        drop(E::spawn(keep_beating(replicas.clone(), config.beats_every::<E>())));
+        drop(E::spawn(keep_beating(
+            replicas.clone(),
+            config.beats_every::<E>(),
+        )));
         if !config.name.is_empty() {
             drop(E::spawn(members.publish(config.name, config.client_urls)));
         }
-        let node = Node { replicas, stopping, handover, peers, clients };
+        let node = Node {
+            replicas,
+            stopping,
+            handover,
+            peers,
+            clients,
+        };
         if let Some((every, keep)) = config.auto_compaction {
             for replica in &node.replicas {
                 drop(E::spawn(compact_now_and_then(replica.clone(), every, keep)));
@@ -173,12 +248,22 @@ impl<E: Env> Node<E> {
     }
 
     /// Reads something of the store of each Raft group, whenever it is asked: `read` is given the last applied index, too.
-    pub fn store_reader<T: 'static>(&self, read: fn(u64, &Store) -> T) -> impl Fn() -> Vec<T> + Send + 'static {
-        let machines: Vec<_> = self.replicas.iter().map(|replica| replica.machine.clone()).collect();
+    pub fn store_reader<T: 'static>(
+        &self,
+        read: fn(u64, &Store) -> T,
+    ) -> impl Fn() -> Vec<T> + Send + 'static {
+        let machines: Vec<_> = self
+            .replicas
+            .iter()
+            .map(|replica| replica.machine.clone())
+            .collect();
         move || {
             let of = |machine: &StateMachine<E>| {
                 let applying = machine.applying();
-                read(applying.last_applied.as_ref().map_or(0, |id| id.index), &applying.store)
+                read(
+                    applying.last_applied.as_ref().map_or(0, |id| id.index),
+                    &applying.store,
+                )
             };
             machines.iter().map(of).collect()
         }
@@ -187,7 +272,11 @@ impl<E: Env> Node<E> {
     /// What an administrator may ask of this node. It outlives the node.
     pub fn admin(&self) -> Admin<E> {
         let members = Members::of(&Shards::new(&self.replicas));
-        Admin { members, shards: Shards::new(&self.replicas), handover: self.handover }
+        Admin {
+            members,
+            shards: Shards::new(&self.replicas),
+            handover: self.handover,
+        }
     }
 
     /// Stops: a leader hands over first, if another voter takes it; then clients are told to go elsewhere, and

@@ -19,7 +19,9 @@ pub(super) async fn keep_beating<E: Env>(replicas: Vec<Replica<E>>, every: Durat
                 *check = term.map(CheckQuorum::new);
             }
             let leads = term.is_some();
-            let is_due = check.as_mut().is_some_and(|check| !replica.is_heard_by_all(every / 2) && check.allows_heartbeats(replica));
+            let is_due = check.as_mut().is_some_and(|check| {
+                !replica.is_heard_by_all(every / 2) && check.allows_heartbeats(replica)
+            });
             if !replica.runs() || (is_due && replica.raft.trigger().heartbeat().await.is_err()) {
                 return;
             }

@@ -56,7 +56,13 @@ async fn has_applied_it<E: Env>(replica: &Replica<E>) {
     let mut progress = replica.machine.changes_of_members();
     let mut was_member = false;
     loop {
-        let is_member = replica.machine.applying().membership.membership().get_node(&replica.id).is_some();
+        let is_member = replica
+            .machine
+            .applying()
+            .membership
+            .membership()
+            .get_node(&replica.id)
+            .is_some();
         if was_member && !is_member {
             return;
         }
@@ -78,7 +84,12 @@ async fn is_told_by_others<E: Env>(replica: &Replica<E>) {
         for addr in others(replica) {
             let asked = request(MembersRequest { confirmed: true }, 2 * replica.leaderless);
             if let Ok(reply) = PeerClient::new(replica.channel(addr)).members(asked).await {
-                if reply.get_ref().members.iter().all(|known| known.id != replica.id) {
+                if reply
+                    .get_ref()
+                    .members
+                    .iter()
+                    .all(|known| known.id != replica.id)
+                {
                     return;
                 }
                 break;
@@ -91,6 +102,8 @@ async fn is_told_by_others<E: Env>(replica: &Replica<E>) {
 fn others<E: Env>(replica: &Replica<E>) -> Vec<SocketAddr> {
     let applying = replica.machine.applying();
     let membership = applying.membership.membership();
-    let others = membership.nodes().filter(|(id, _)| **id != replica.id && membership.get_node(&replica.id).is_some());
+    let others = membership
+        .nodes()
+        .filter(|(id, _)| **id != replica.id && membership.get_node(&replica.id).is_some());
     others.filter_map(|(_, node)| node.addr()).collect()
 }

@@ -3,7 +3,9 @@
 use crate::{
     pb::{
         admin::admin_server,
-        etcdserverpb::{auth_server, cluster_server, kv_server, lease_server, maintenance_server, watch_server},
+        etcdserverpb::{
+            auth_server, cluster_server, kv_server, lease_server, maintenance_server, watch_server,
+        },
         grpc::health::v1::health_server,
         myservice::my_service_server,
         session::session_server,
@@ -11,8 +13,9 @@ use crate::{
         v3lockpb::lock_server,
     },
     service::{
-        AdminService, ElectionService, Greeter, HealthService, KvService, LeaseService, Lessor, Lines, LockService, MaintenanceService,
-        Members, NoAuth, SessionService, Shards, WatchService, refuse_without_leader,
+        AdminService, ElectionService, Greeter, HealthService, KvService, LeaseService, Lessor,
+        Lines, LockService, MaintenanceService, Members, NoAuth, SessionService, Shards,
+        WatchService, refuse_without_leader,
     },
 };
 use squall_env::Env;
@@ -32,21 +35,54 @@ pub(super) fn public_routes<E: Env>(
     admin: AdminService<E>,
 ) -> Routes {
     let replica = shards.first();
-    let lines = Lines { lessor: lessor.clone() };
-    let watch = WatchService { shards: shards.clone(), open: Arc::default(), progress_every };
+    let lines = Lines {
+        lessor: lessor.clone(),
+    };
+    let watch = WatchService {
+        shards: shards.clone(),
+        open: Arc::default(),
+        progress_every,
+    };
     let led = || refuse_without_leader(replica);
-    let kv = kv_server::methods(KvService { shards: shards.clone() }).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    let kv = kv_server::methods(KvService {
+        shards: shards.clone(),
+    })
+    .max_decoding_message_size(MESSAGE_BYTES_MAX);
     Routes::default()
         .add_methods(kv.guarded(led()))
         .add_methods(watch_server::methods(watch).guarded(led()))
-        .add_methods(lease_server::methods(LeaseService { lessor: lessor.clone() }).guarded(led()))
+        .add_methods(
+            lease_server::methods(LeaseService {
+                lessor: lessor.clone(),
+            })
+            .guarded(led()),
+        )
         .add_methods(cluster_server::methods(Members::of(shards)).guarded(led()))
-        .add_methods(maintenance_server::methods(MaintenanceService { shards: shards.clone(), handover }).guarded(led()))
-        .add_methods(election_server::methods(ElectionService { lines: lines.clone() }).guarded(led()))
+        .add_methods(
+            maintenance_server::methods(MaintenanceService {
+                shards: shards.clone(),
+                handover,
+            })
+            .guarded(led()),
+        )
+        .add_methods(
+            election_server::methods(ElectionService {
+                lines: lines.clone(),
+            })
+            .guarded(led()),
+        )
         .add_methods(lock_server::methods(LockService { lines }).guarded(led()))
-        .add_methods(session_server::methods(SessionService { shards: shards.clone(), most: sessions_max }).guarded(led()))
+        .add_methods(
+            session_server::methods(SessionService {
+                shards: shards.clone(),
+                most: sessions_max,
+            })
+            .guarded(led()),
+        )
         .add_methods(auth_server::methods(NoAuth))
-        .add_methods(health_server::methods(HealthService { replica: replica.clone() }))
+        .add_methods(health_server::methods(HealthService {
+            replica: replica.clone(),
+        }))
         .add_methods(my_service_server::methods(Greeter::<E>::new()))
         .add_methods(admin_server::methods(admin))
 }

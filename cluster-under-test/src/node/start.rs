@@ -27,31 +27,56 @@ pub(super) async fn open<E: Env>(
     observer: &Arc<dyn Observer>,
 ) -> Result<(LogStore<E>, StateMachine<E>), StartError> {
     identity::claim::<E>(disk, config.cluster_id, config.id).await?;
-    let machine = StateMachine::<E>::open(disk.clone(), observer.clone()).await.map_err(StartError::Snapshot)?;
+    let machine = StateMachine::<E>::open(disk.clone(), observer.clone())
+        .await
+        .map_err(StartError::Snapshot)?;
     let snapshot = machine.durable_snapshot();
-    let log = LogStore::<E>::open(config.id, disk.clone(), config.segment_bytes, observer.clone(), snapshot).await?;
+    let log = LogStore::<E>::open(
+        config.id,
+        disk.clone(),
+        config.segment_bytes,
+        observer.clone(),
+        snapshot,
+    )
+    .await?;
     machine.tell_restored();
     Ok((log, machine))
 }
 
 /// Whether nothing was ever made durable here.
 pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError> {
-    let known = identity::read::<E>(disk).await.map_err(identity::IdentityError::Io)?;
+    let known = identity::read::<E>(disk)
+        .await
+        .map_err(identity::IdentityError::Io)?;
     Ok(known.is_none() && Wal::<E>::is_new(disk).await.map_err(WalError::Io)?)
 }
 
 /// Returns whether this member is a voter, or has acknowledged anything to the leader. Waits until a leader that a quorum confirms responds.
 ///
 /// The peers are polled concurrently, because some may be down or still starting. `others` must not be empty.
-pub(super) async fn had_data<E: Env>(net: &E::Net, config: &NodeConfig, others: &[SocketAddr]) -> bool {
+pub(super) async fn had_data<E: Env>(
+    net: &E::Net,
+    config: &NodeConfig,
+    others: &[SocketAddr],
+) -> bool {
     let round_trip = round_trip_timeout(config.election_timeout_min);
     let poll_peer = |addr: &SocketAddr| {
-        let mut peer =
-            PeerClient::new(Channel::<E>::new(net.clone(), *addr, channel_options(config.cluster_id, round_trip, 2 * round_trip)));
+        let mut peer = PeerClient::new(Channel::<E>::new(
+            net.clone(),
+            *addr,
+            channel_options(config.cluster_id, round_trip, 2 * round_trip),
+        ));
         Box::pin(async move {
             loop {
-                match peer.members(MembersRequest { confirmed: true }).await.map(tonic::Response::into_inner) {
-                    Ok(reply) if reply.leads => return reply.voters.contains(&config.id) || reply.replicated.contains(&config.id),
+                match peer
+                    .members(MembersRequest { confirmed: true })
+                    .await
+                    .map(tonic::Response::into_inner)
+                {
+                    Ok(reply) if reply.leads => {
+                        return reply.voters.contains(&config.id)
+                            || reply.replicated.contains(&config.id);
+                    }
                     Ok(_) | Err(_) => E::sleep(POLL_INTERVAL).await,
                 }
             }

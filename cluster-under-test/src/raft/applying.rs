@@ -17,8 +17,17 @@ pub(crate) struct Applying<E: Env> {
 }
 
 impl<E: Env> Applying<E> {
-    pub(super) fn at(store: Store, last_applied: Option<LogId<E>>, membership: StoredMembershipOf<Types<E>>) -> Self {
-        Applying { recent: Recent::after(&store), store, last_applied, membership }
+    pub(super) fn at(
+        store: Store,
+        last_applied: Option<LogId<E>>,
+        membership: StoredMembershipOf<Types<E>>,
+    ) -> Self {
+        Applying {
+            recent: Recent::after(&store),
+            store,
+            last_applied,
+            membership,
+        }
     }
 
     /// The term of what was applied last.
@@ -27,6 +36,9 @@ impl<E: Env> Applying<E> {
     }
 
     pub(super) fn meta(&self) -> SnapshotMeta<E> {
-        SnapshotMeta::<E> { last_log_id: self.last_applied, last_membership: self.membership.clone() }
+        SnapshotMeta::<E> {
+            last_log_id: self.last_applied,
+            last_membership: self.membership.clone(),
+        }
     }
 }

@@ -53,28 +53,62 @@ pub(super) struct Beats<E: Env> {
 
 impl<E: Env> Beats<E> {
     pub(super) fn new(channel: Channel<E>, groups: u64, open_timeout: Duration) -> Self {
-        Beats { client: RaftClient::new(channel), asking: Exchange::default(), turns: turns(groups), open_timeout }
+        Beats {
+            client: RaftClient::new(channel),
+            asking: Exchange::default(),
+            turns: turns(groups),
+            open_timeout,
+        }
     }
 
     /// Sends a heartbeat of this group and waits for the response. The caller must apply a deadline.
-    pub(super) async fn beat(&self, group: u64, append: pb::AppendRequest) -> Result<pb::AppendReply, Status> {
-        self.ask(pb::Beat { group, append: Some(append), ..Default::default() }).await
+    pub(super) async fn beat(
+        &self,
+        group: u64,
+        append: pb::AppendRequest,
+    ) -> Result<pb::AppendReply, Status> {
+        self.ask(pb::Beat {
+            group,
+            append: Some(append),
+            ..Default::default()
+        })
+        .await
     }
 
     /// Returns whether the peer has space for this group's log. The caller must apply a deadline.
     pub(super) async fn has_space(&self, group: u64) -> Result<bool, Status> {
-        Ok(!self.ask(pb::Beat { group, ..Default::default() }).await?.disk_full)
+        Ok(!self
+            .ask(pb::Beat {
+                group,
+                ..Default::default()
+            })
+            .await?
+            .disk_full)
     }
 
     /// Whether the peer has promised its vote for no higher term than this one. Whoever asks has a deadline.
     pub(super) async fn follows(&self, group: u64, term: u64) -> Result<bool, Status> {
-        let reply = self.ask(pb::Beat { group, term, ..Default::default() }).await?;
+        let reply = self
+            .ask(pb::Beat {
+                group,
+                term,
+                ..Default::default()
+            })
+            .await?;
         Ok(reply.outcome() == Outcome::Success)
     }
 
     async fn ask(&self, beat: pb::Beat) -> Result<pb::AppendReply, Status> {
         self.asking
-            .ask(beat, |beats| drop(E::spawn(converse(self.client.clone(), self.asking.clone(), beats, self.turns, self.open_timeout))))
+            .ask(beat, |beats| {
+                drop(E::spawn(converse(
+                    self.client.clone(),
+                    self.asking.clone(),
+                    beats,
+                    self.turns,
+                    self.open_timeout,
+                )))
+            })
             .await
     }
 }
@@ -88,13 +122,22 @@ async fn converse<E: Env>(
     open_timeout: Duration,
 ) {
     let beats = beats.map(|(number, beat)| pb::Beat { number, ..beat });
-    let why = match client.beat(request(together(beats, turns, |beats| pb::Beats { beats }), open_timeout)).await {
+    let why = match client
+        .beat(request(
+            together(beats, turns, |beats| pb::Beats { beats }),
+            open_timeout,
+        ))
+        .await
+    {
         Err(refused) => refused,
         Ok(replies) => {
             let mut replies = replies.into_inner();
             while let Ok(Some(pb::BeatReplies { replies })) = replies.message().await {
                 for pb::BeatReply { number, reply } in replies {
-                    asking.answered(number, reply.ok_or_else(|| Status::internal("an answer without one")));
+                    asking.answered(
+                        number,
+                        reply.ok_or_else(|| Status::internal("an answer without one")),
+                    );
                 }
             }
             Status::unavailable("the heartbeats' stream ended")
@@ -109,26 +152,51 @@ pub(super) fn answer<S: raft_server::Raft + Promises>(
     beats: Streaming<pb::Beats>,
 ) -> impl Stream<Item = Result<pb::BeatReplies, Status>> + Send {
     let turns = turns(groups.count());
-    let beats = beats.take_while(|beats| ready(beats.is_ok())).flat_map(|beats| stream::iter(beats.map_or(vec![], |beats| beats.beats)));
+    let beats = beats
+        .take_while(|beats| ready(beats.is_ok()))
+        .flat_map(|beats| stream::iter(beats.map_or(vec![], |beats| beats.beats)));
     let answers = beats.map(move |beat| {
         let groups = groups.clone();
         async move {
             let group = groups.number(beat.group)?;
             let reply = match beat.append {
-                Some(append) => group.append_once(Request::new(append)).await.ok()?.into_inner(),
+                Some(append) => group
+                    .append_once(Request::new(append))
+                    .await
+                    .ok()?
+                    .into_inner(),
                 None => {
-                    let outcome = if group.promised() <= beat.term { Outcome::Success } else { Outcome::HigherVote };
-                    pb::AppendReply { outcome: outcome.into(), disk_full: group.is_disk_full(), ..Default::default() }
+                    let outcome = if group.promised() <= beat.term {
+                        Outcome::Success
+                    } else {
+                        Outcome::HigherVote
+                    };
+                    pb::AppendReply {
+                        outcome: outcome.into(),
+                        disk_full: group.is_disk_full(),
+                        ..Default::default()
+                    }
                 }
             };
-            Some(pb::BeatReply { number: beat.number, reply: Some(reply) })
+            Some(pb::BeatReply {
+                number: beat.number,
+                reply: Some(reply),
+            })
         }
     });
-    together(Box::pin(answers.buffer_unordered(AT_ONCE).filter_map(ready)), turns, |replies| Ok(pb::BeatReplies { replies }))
+    together(
+        Box::pin(answers.buffer_unordered(AT_ONCE).filter_map(ready)),
+        turns,
+        |replies| Ok(pb::BeatReplies { replies }),
+    )
 }
 
 /// What comes at one moment, as one message.
-fn together<S, M>(from: S, turns: usize, message: fn(Vec<S::Item>) -> M) -> impl Stream<Item = M> + Send
+fn together<S, M>(
+    from: S,
+    turns: usize,
+    message: fn(Vec<S::Item>) -> M,
+) -> impl Stream<Item = M> + Send
 where
     S: Stream<Item: Send> + Unpin + Send,
     M: Send,

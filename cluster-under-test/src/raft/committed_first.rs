@@ -22,16 +22,26 @@ impl<E: Env> CommittedFirst<E> {
         sync_dir::<E>(disk, DIR).await?;
         let sealed = file.read_at(0, file.len().await? as usize).await?;
         // What is torn was never relied upon.
-        let whole = sealed.split_first_chunk::<4>().filter(|(sum, body)| crc32c::crc32c(body) == u32::from_le_bytes(**sum));
+        let whole = sealed
+            .split_first_chunk::<4>()
+            .filter(|(sum, body)| crc32c::crc32c(body) == u32::from_le_bytes(**sum));
         let saved = whole.and_then(|(_, body)| pb::LogId::decode_length_delimited(body).ok());
-        Ok((CommittedFirst { file }, saved.map(|id| log_id_from::<E>(&id))))
+        Ok((
+            CommittedFirst { file },
+            saved.map(|id| log_id_from::<E>(&id)),
+        ))
     }
 
     /// Makes it say this, whatever the log holds.
     pub(super) async fn save(&self, id: &LogId<E>) -> io::Result<()> {
         let mut body = log_id_to::<E>(id).encode_length_delimited_to_vec();
         body.resize(BODY, 0);
-        self.file.write_at(0, [&crc32c::crc32c(&body).to_le_bytes()[..], &body].concat()).await?;
+        self.file
+            .write_at(
+                0,
+                [&crc32c::crc32c(&body).to_le_bytes()[..], &body].concat(),
+            )
+            .await?;
         self.file.sync_data().await
     }
 }

@@ -4,7 +4,10 @@ use super::types::{Command, Types};
 use crate::{member::PeerUrls, observe::LogMark, pb::raft as pb};
 use openraft::{
     EntryPayload, Membership, StoredMembership,
-    raft::{AppendEntriesRequest, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse},
+    raft::{
+        AppendEntriesRequest, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
+        VoteRequest, VoteResponse,
+    },
     type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, VoteOf},
 };
 use prost::Message;
@@ -24,7 +27,10 @@ fn missing(what: &str) -> Status {
 }
 
 pub fn log_id_to<E: Env>(id: &LogId<E>) -> pb::LogId {
-    pb::LogId { term: id.leader_id.term, index: id.index }
+    pb::LogId {
+        term: id.leader_id.term,
+        index: id.index,
+    }
 }
 
 pub fn log_id_from<E: Env>(id: &pb::LogId) -> LogId<E> {
@@ -32,7 +38,11 @@ pub fn log_id_from<E: Env>(id: &pb::LogId) -> LogId<E> {
 }
 
 pub fn vote_to<E: Env>(vote: &Vote<E>) -> pb::VoteState {
-    pb::VoteState { term: vote.leader_id.term, voted_for: vote.leader_id.voted_for, committed: vote.committed }
+    pb::VoteState {
+        term: vote.leader_id.term,
+        voted_for: vote.leader_id.voted_for,
+        committed: vote.committed,
+    }
 }
 
 pub fn vote_from<E: Env>(vote: &pb::VoteState) -> Vote<E> {
@@ -43,19 +53,41 @@ pub fn vote_from<E: Env>(vote: &pb::VoteState) -> Vote<E> {
 }
 
 fn required_vote<E: Env>(vote: &Option<pb::VoteState>) -> Result<Vote<E>, Status> {
-    vote.as_ref().map(vote_from::<E>).ok_or_else(|| missing("vote"))
+    vote.as_ref()
+        .map(vote_from::<E>)
+        .ok_or_else(|| missing("vote"))
 }
 
 pub fn membership_to(membership: &Membership<u64, PeerUrls>) -> pb::Membership {
-    let configs = membership.get_joint_config().iter().map(|c| pb::membership::Config { voters: c.iter().copied().collect() });
-    let nodes = membership.nodes().map(|(id, node)| pb::membership::Node { id: *id, addr: node.urls().to_string() });
-    pb::Membership { configs: configs.collect(), nodes: nodes.collect() }
+    let configs = membership
+        .get_joint_config()
+        .iter()
+        .map(|c| pb::membership::Config {
+            voters: c.iter().copied().collect(),
+        });
+    let nodes = membership.nodes().map(|(id, node)| pb::membership::Node {
+        id: *id,
+        addr: node.urls().to_string(),
+    });
+    pb::Membership {
+        configs: configs.collect(),
+        nodes: nodes.collect(),
+    }
 }
 
 pub fn membership_from(membership: &pb::Membership) -> Result<Membership<u64, PeerUrls>, Status> {
-    let configs: Vec<BTreeSet<u64>> = membership.configs.iter().map(|c| c.voters.iter().copied().collect_tree()).collect();
-    let nodes: BTreeMap<u64, PeerUrls> = membership.nodes.iter().map(|n| (n.id, PeerUrls::new(&n.addr))).collect_tree();
-    Membership::new(configs, nodes).map_err(|e| Status::invalid_argument(format!("raft message with a bad membership: {e}")))
+    let configs: Vec<BTreeSet<u64>> = membership
+        .configs
+        .iter()
+        .map(|c| c.voters.iter().copied().collect_tree())
+        .collect();
+    let nodes: BTreeMap<u64, PeerUrls> = membership
+        .nodes
+        .iter()
+        .map(|n| (n.id, PeerUrls::new(&n.addr)))
+        .collect_tree();
+    Membership::new(configs, nodes)
+        .map_err(|e| Status::invalid_argument(format!("raft message with a bad membership: {e}")))
 }
 
 pub fn entry_to<E: Env>(entry: &Entry<E>) -> pb::Entry {
@@ -64,7 +96,11 @@ pub fn entry_to<E: Env>(entry: &Entry<E>) -> pb::Entry {
         EntryPayload::Normal(command) => Some(pb::entry::Payload::Command(command.0.clone())),
         EntryPayload::Membership(m) => Some(pb::entry::Payload::Membership(membership_to(m))),
     };
-    pb::Entry { term: entry.log_id.leader_id.term, index: entry.log_id.index, payload }
+    pb::Entry {
+        term: entry.log_id.leader_id.term,
+        index: entry.log_id.index,
+        payload,
+    }
 }
 
 pub fn entry_from<E: Env>(entry: pb::Entry) -> Result<Entry<E>, Status> {
@@ -73,7 +109,10 @@ pub fn entry_from<E: Env>(entry: pb::Entry) -> Result<Entry<E>, Status> {
         Some(pb::entry::Payload::Command(bytes)) => EntryPayload::Normal(Command::received(&bytes)),
         Some(pb::entry::Payload::Membership(m)) => EntryPayload::Membership(membership_from(&m)?),
     };
-    Ok(openraft::Entry { log_id: LogId::<E>::new_term_index(entry.term, entry.index), payload })
+    Ok(openraft::Entry {
+        log_id: LogId::<E>::new_term_index(entry.term, entry.index),
+        payload,
+    })
 }
 
 pub fn mark<E: Env>(entry: &Entry<E>) -> LogMark {
@@ -82,7 +121,11 @@ pub fn mark<E: Env>(entry: &Entry<E>) -> LogMark {
         EntryPayload::Normal(command) => crc32c::crc32c(&command.0),
         EntryPayload::Membership(m) => crc32c::crc32c(&membership_to(m).encode_to_vec()),
     };
-    LogMark { index: entry.log_id.index, term: entry.log_id.leader_id.term, hash }
+    LogMark {
+        index: entry.log_id.index,
+        term: entry.log_id.leader_id.term,
+        hash,
+    }
 }
 
 pub fn meta_to<E: Env>(meta: &SnapshotMeta<E>) -> pb::SnapshotMeta {
@@ -94,9 +137,19 @@ pub fn meta_to<E: Env>(meta: &SnapshotMeta<E>) -> pb::SnapshotMeta {
 }
 
 pub fn meta_from<E: Env>(meta: &pb::SnapshotMeta) -> Result<SnapshotMeta<E>, Status> {
-    let membership = membership_from(meta.membership.as_ref().ok_or_else(|| missing("membership"))?)?;
-    let last_membership = StoredMembership::new(meta.membership_log_id.as_ref().map(log_id_from::<E>), membership);
-    Ok(SnapshotMeta::<E> { last_log_id: meta.last_log_id.as_ref().map(log_id_from::<E>), last_membership })
+    let membership = membership_from(
+        meta.membership
+            .as_ref()
+            .ok_or_else(|| missing("membership"))?,
+    )?;
+    let last_membership = StoredMembership::new(
+        meta.membership_log_id.as_ref().map(log_id_from::<E>),
+        membership,
+    );
+    Ok(SnapshotMeta::<E> {
+        last_log_id: meta.last_log_id.as_ref().map(log_id_from::<E>),
+        last_membership,
+    })
 }
 
 pub fn append_to<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> pb::AppendRequest {
@@ -108,11 +161,17 @@ pub fn append_to<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> pb::Append
     }
 }
 
-pub fn append_from<E: Env>(request: pb::AppendRequest) -> Result<AppendEntriesRequest<Types<E>>, Status> {
+pub fn append_from<E: Env>(
+    request: pb::AppendRequest,
+) -> Result<AppendEntriesRequest<Types<E>>, Status> {
     Ok(AppendEntriesRequest {
         vote: required_vote::<E>(&request.vote)?,
         prev_log_id: request.prev.as_ref().map(log_id_from::<E>),
-        entries: request.entries.into_iter().map(entry_from::<E>).collect::<Result<_, _>>()?,
+        entries: request
+            .entries
+            .into_iter()
+            .map(entry_from::<E>)
+            .collect::<Result<_, _>>()?,
         leader_commit: request.leader_commit.as_ref().map(log_id_from::<E>),
     })
 }
@@ -121,19 +180,34 @@ pub fn append_reply_to<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::App
     use openraft::raft::StreamAppendError;
     let (outcome, log_id, vote) = match result {
         Ok(matched) => (pb::append_reply::Outcome::Success, matched.as_ref(), None),
-        Err(StreamAppendError::Conflict(at)) => (pb::append_reply::Outcome::Conflict, Some(at), None),
-        Err(StreamAppendError::HigherVote(vote)) => (pb::append_reply::Outcome::HigherVote, None, Some(vote)),
+        Err(StreamAppendError::Conflict(at)) => {
+            (pb::append_reply::Outcome::Conflict, Some(at), None)
+        }
+        Err(StreamAppendError::HigherVote(vote)) => {
+            (pb::append_reply::Outcome::HigherVote, None, Some(vote))
+        }
     };
-    pb::AppendReply { outcome: outcome.into(), log_id: log_id.map(log_id_to::<E>), vote: vote.map(vote_to::<E>), ..Default::default() }
+    pb::AppendReply {
+        outcome: outcome.into(),
+        log_id: log_id.map(log_id_to::<E>),
+        vote: vote.map(vote_to::<E>),
+        ..Default::default()
+    }
 }
 
-pub fn append_reply_from<E: Env>(reply: &pb::AppendReply) -> Result<StreamAppendResult<Types<E>>, Status> {
+pub fn append_reply_from<E: Env>(
+    reply: &pb::AppendReply,
+) -> Result<StreamAppendResult<Types<E>>, Status> {
     use openraft::raft::StreamAppendError;
     let log_id = reply.log_id.as_ref().map(log_id_from::<E>);
     Ok(match reply.outcome() {
         pb::append_reply::Outcome::Success => Ok(log_id),
-        pb::append_reply::Outcome::Conflict => Err(StreamAppendError::Conflict(log_id.ok_or_else(|| missing("log id"))?)),
-        pb::append_reply::Outcome::HigherVote => Err(StreamAppendError::HigherVote(required_vote::<E>(&reply.vote)?)),
+        pb::append_reply::Outcome::Conflict => Err(StreamAppendError::Conflict(
+            log_id.ok_or_else(|| missing("log id"))?,
+        )),
+        pb::append_reply::Outcome::HigherVote => Err(StreamAppendError::HigherVote(
+            required_vote::<E>(&reply.vote)?,
+        )),
     })
 }
 
@@ -145,7 +219,9 @@ pub fn vote_request_to<E: Env>(request: &VoteRequest<Types<E>>) -> pb::VoteReque
     }
 }
 
-pub fn vote_request_from<E: Env>(request: &pb::VoteRequest) -> Result<VoteRequest<Types<E>>, Status> {
+pub fn vote_request_from<E: Env>(
+    request: &pb::VoteRequest,
+) -> Result<VoteRequest<Types<E>>, Status> {
     // Field by field: `VoteRequest::new` drops `leadership_transfer`.
     Ok(VoteRequest {
         vote: required_vote::<E>(&request.vote)?,
@@ -178,16 +254,27 @@ pub fn transfer_to<E: Env>(request: &TransferLeaderRequest<Types<E>>) -> pb::Tra
     }
 }
 
-pub fn transfer_from<E: Env>(request: &pb::TransferLeaderRequest) -> Result<TransferLeaderRequest<Types<E>>, Status> {
+pub fn transfer_from<E: Env>(
+    request: &pb::TransferLeaderRequest,
+) -> Result<TransferLeaderRequest<Types<E>>, Status> {
     let last = request.last_log_id.as_ref().map(log_id_from::<E>);
-    Ok(TransferLeaderRequest::new(required_vote::<E>(&request.from)?, request.to, last))
+    Ok(TransferLeaderRequest::new(
+        required_vote::<E>(&request.from)?,
+        request.to,
+        last,
+    ))
 }
 
-pub fn transfer_reply_to<E: Env>(reply: &TransferLeaderResponse<Types<E>>) -> pb::TransferLeaderReply {
+pub fn transfer_reply_to<E: Env>(
+    reply: &TransferLeaderResponse<Types<E>>,
+) -> pb::TransferLeaderReply {
     use openraft::raft::TransferLeaderError;
     use pb::transfer_leader_reply::Outcome;
     match reply {
-        Ok(()) => pb::TransferLeaderReply { outcome: Outcome::Accepted.into(), ..Default::default() },
+        Ok(()) => pb::TransferLeaderReply {
+            outcome: Outcome::Accepted.into(),
+            ..Default::default()
+        },
         Err(TransferLeaderError::VoteChanged { expected, actual }) => pb::TransferLeaderReply {
             outcome: Outcome::VoteChanged.into(),
             expected_vote: Some(vote_to::<E>(expected)),
@@ -203,7 +290,9 @@ pub fn transfer_reply_to<E: Env>(reply: &TransferLeaderResponse<Types<E>>) -> pb
     }
 }
 
-pub fn transfer_reply_from<E: Env>(reply: &pb::TransferLeaderReply) -> Result<TransferLeaderResponse<Types<E>>, Status> {
+pub fn transfer_reply_from<E: Env>(
+    reply: &pb::TransferLeaderReply,
+) -> Result<TransferLeaderResponse<Types<E>>, Status> {
     use openraft::raft::TransferLeaderError;
     use pb::transfer_leader_reply::Outcome;
     Ok(match reply.outcome() {

@@ -43,20 +43,44 @@ pub(super) struct Heartbeats<E: Env> {
 
 impl<E: Env> Heartbeats<E> {
     pub(super) fn new(stream: Arc<Beats<E>>, group: u64, max_age: Duration) -> Self {
-        Heartbeats { stream, group, max_age, in_flight: Mutex::default() }
+        Heartbeats {
+            stream,
+            group,
+            max_age,
+            in_flight: Mutex::default(),
+        }
     }
 
     /// Sends a heartbeat and waits up to `limit` for its response. If that is late, returns the newest response to an earlier heartbeat.
-    pub(super) async fn send(&mut self, request: pb::AppendRequest, limit: Duration) -> Result<pb::AppendReply, Status> {
-        let in_flight = self.in_flight.get_mut().expect("this mutex is never locked");
+    pub(super) async fn send(
+        &mut self,
+        request: pb::AppendRequest,
+        limit: Duration,
+    ) -> Result<pb::AppendReply, Status> {
+        let in_flight = self
+            .in_flight
+            .get_mut()
+            .expect("this mutex is never locked");
         let (now, prev_log_id) = (E::now(), request.prev);
-        let max_age = if E::bug(Bug::HeartbeatAbandoned) { Duration::ZERO } else { self.max_age };
+        let max_age = if E::bug(Bug::HeartbeatAbandoned) {
+            Duration::ZERO
+        } else {
+            self.max_age
+        };
         in_flight.retain(|heartbeat| now.since(heartbeat.sent) < max_age);
         let (stream, group) = (self.stream.clone(), self.group);
-        in_flight.push_back(InFlight { sent: now, prev_log_id, response: async move { stream.beat(group, request).await }.boxed() });
+        in_flight.push_back(InFlight {
+            sent: now,
+            prev_log_id,
+            response: async move { stream.beat(group, request).await }.boxed(),
+        });
 
         let mut newest = None;
-        _ = timeout::<E, _>(limit, poll_fn(|cx| poll_responses(in_flight, prev_log_id, &mut newest, cx))).await;
+        _ = timeout::<E, _>(
+            limit,
+            poll_fn(|cx| poll_responses(in_flight, prev_log_id, &mut newest, cx)),
+        )
+        .await;
         newest.unwrap_or_else(|| Err(Status::deadline_exceeded("no response to a heartbeat")))
     }
 }
@@ -75,7 +99,9 @@ fn poll_responses(
             continue;
         };
         // openraft applies a conflict to the log entry of the current heartbeat.
-        let is_conflict = response.as_ref().is_ok_and(|reply| reply.outcome() == Outcome::Conflict);
+        let is_conflict = response
+            .as_ref()
+            .is_ok_and(|reply| reply.outcome() == Outcome::Conflict);
         if !is_conflict || heartbeat.prev_log_id == prev_log_id {
             *newest = Some(response);
         }
@@ -83,7 +109,11 @@ fn poll_responses(
         in_flight.drain(..=index);
         index = 0;
     }
-    if in_flight.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    if in_flight.is_empty() {
+        Poll::Ready(())
+    } else {
+        Poll::Pending
+    }
 }
 
 #[cfg(test)]
@@ -93,30 +123,57 @@ mod tests {
 
     /// Polls heartbeats given as (index of the previous entry, response so far). Returns the result, and how many stay in flight.
     fn poll(heartbeats: &[(u64, Option<Outcome>)]) -> (Option<Outcome>, usize) {
-        let log_id = |index| Some(pb::LogId { index, ..Default::default() });
+        let log_id = |index| {
+            Some(pb::LogId {
+                index,
+                ..Default::default()
+            })
+        };
         let in_flight = heartbeats.iter().map(|&(index, outcome)| InFlight {
             sent: LocalInstant(0),
             prev_log_id: log_id(index),
             response: match outcome {
-                Some(outcome) => future::ready(Ok(pb::AppendReply { outcome: outcome.into(), ..Default::default() })).boxed(),
+                Some(outcome) => future::ready(Ok(pb::AppendReply {
+                    outcome: outcome.into(),
+                    ..Default::default()
+                }))
+                .boxed(),
                 None => future::pending().boxed(),
             },
         });
         let (mut in_flight, mut newest) = (in_flight.collect(), None);
         let current = log_id(heartbeats[heartbeats.len() - 1].0);
-        let done = poll_responses(&mut in_flight, current, &mut newest, &mut Context::from_waker(Waker::noop()));
+        let done = poll_responses(
+            &mut in_flight,
+            current,
+            &mut newest,
+            &mut Context::from_waker(Waker::noop()),
+        );
         assert_eq!(done.is_ready(), in_flight.is_empty());
-        (newest.map(|response| response.unwrap().outcome()), in_flight.len())
+        (
+            newest.map(|response| response.unwrap().outcome()),
+            in_flight.len(),
+        )
     }
 
     #[test]
     fn a_late_response_answers_the_current_heartbeat() {
         use Outcome::{Conflict, HigherVote, Success};
         assert_eq!(poll(&[(1, None), (1, None)]), (None, 2));
-        assert_eq!(poll(&[(1, Some(Success)), (1, None), (1, None)]), (Some(Success), 2));
-        assert_eq!(poll(&[(1, Some(Success)), (1, Some(HigherVote)), (1, None)]), (Some(HigherVote), 1));
+        assert_eq!(
+            poll(&[(1, Some(Success)), (1, None), (1, None)]),
+            (Some(Success), 2)
+        );
+        assert_eq!(
+            poll(&[(1, Some(Success)), (1, Some(HigherVote)), (1, None)]),
+            (Some(HigherVote), 1)
+        );
         assert_eq!(poll(&[(1, None), (2, Some(Success))]), (Some(Success), 0));
         assert_eq!(poll(&[(2, Some(Conflict)), (2, None)]), (Some(Conflict), 1));
-        assert_eq!(poll(&[(1, Some(Conflict)), (2, None)]), (None, 1), "the conflict is about another entry");
+        assert_eq!(
+            poll(&[(1, Some(Conflict)), (2, None)]),
+            (None, 1),
+            "the conflict is about another entry"
+        );
     }
 }

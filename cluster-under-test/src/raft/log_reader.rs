@@ -25,7 +25,10 @@ pub(super) struct Cache<E: Env> {
 
 impl<E: Env> Cache<E> {
     pub(super) fn last(&self) -> Option<LogId<E>> {
-        self.entries.last_key_value().map(|(_, e)| e.log_id).or(self.purged)
+        self.entries
+            .last_key_value()
+            .map(|(_, e)| e.log_id)
+            .or(self.purged)
     }
 }
 
@@ -40,14 +43,18 @@ pub(super) fn locked<E: Env>(cache: &Mutex<Cache<E>>) -> MutexGuard<'_, Cache<E>
 
 impl<E: Env> Clone for LogReader<E> {
     fn clone(&self) -> Self {
-        LogReader { cache: self.cache.clone() }
+        LogReader {
+            cache: self.cache.clone(),
+        }
     }
 }
 
 impl<E: Env> LogReader<E> {
     /// The highest term for which this node has promised its vote. It is here before anybody is told.
     pub(crate) fn promised(&self) -> u64 {
-        locked(&self.cache).vote.map_or(0, |vote| vote.leader_id.term)
+        locked(&self.cache)
+            .vote
+            .map_or(0, |vote| vote.leader_id.term)
     }
 
     /// The last log id.
@@ -57,7 +64,12 @@ impl<E: Env> LogReader<E> {
 
     /// The entries of a range that are in the log, `most` at most.
     pub(crate) fn some(&self, range: std::ops::RangeInclusive<u64>, most: usize) -> Vec<Entry<E>> {
-        locked(&self.cache).entries.range(range).take(most).map(|(_, e)| e.clone()).collect()
+        locked(&self.cache)
+            .entries
+            .range(range)
+            .take(most)
+            .map(|(_, e)| e.clone())
+            .collect()
     }
 }
 
@@ -76,7 +88,11 @@ impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
             {
                 vec![entry.clone()]
             }
-            _ => cache.entries.range(range.clone()).map(|(_, e)| e.clone()).collect(),
+            _ => cache
+                .entries
+                .range(range.clone())
+                .map(|(_, e)| e.clone())
+                .collect(),
         };
         let first = match range.start_bound() {
             Bound::Included(first) => *first,
@@ -85,9 +101,10 @@ impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
         };
         // A range whose head is gone must be an error: openraft would skip what is missing.
         match found.first() {
-            Some(entry) if entry.log_id.index != first => {
-                Err(io::Error::other(format!("log entries from {first} are asked for, the first one here is {}", entry.log_id.index)))
-            }
+            Some(entry) if entry.log_id.index != first => Err(io::Error::other(format!(
+                "log entries from {first} are asked for, the first one here is {}",
+                entry.log_id.index
+            ))),
             _ => Ok(found),
         }
     }
@@ -96,7 +113,11 @@ impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
         Ok(locked(&self.cache).vote)
     }
 
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry<E>>, io::Error> {
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<Entry<E>>, io::Error> {
         let mut entries = self.try_get_log_entries(start..end).await?;
         let (mut bytes, mut keep) = (0, 0);
         for entry in &entries {

@@ -2,7 +2,9 @@
 
 use super::{
     committed_first::CommittedFirst,
-    convert::{Entry, LogId, Vote, entry_from, entry_to, log_id_from, log_id_to, mark, vote_from, vote_to},
+    convert::{
+        Entry, LogId, Vote, entry_from, entry_to, log_id_from, log_id_to, mark, vote_from, vote_to,
+    },
     log_reader::{Cache, LogReader, locked},
     state_machine::StateMachine,
     types::Types,
@@ -48,10 +50,17 @@ pub(crate) struct LogStore<E: Env> {
 const LOOK_AGAIN: Duration = Duration::from_millis(5);
 
 /// The entries that are memberships.
-fn tell_memberships<'e, E: Env>(observer: &dyn Observer, entries: impl IntoIterator<Item = &'e Entry<E>>) {
+fn tell_memberships<'e, E: Env>(
+    observer: &dyn Observer,
+    entries: impl IntoIterator<Item = &'e Entry<E>>,
+) {
     for entry in entries {
         if let EntryPayload::Membership(membership) = &entry.payload {
-            let voters: Vec<Vec<u64>> = membership.get_joint_config().iter().map(|set| set.iter().copied().collect()).collect();
+            let voters: Vec<Vec<u64>> = membership
+                .get_joint_config()
+                .iter()
+                .map(|set| set.iter().copied().collect())
+                .collect();
             let learners: Vec<u64> = membership.learner_ids().collect();
             observer.membership(entry.log_id.index, &voters, &learners);
         }
@@ -67,12 +76,17 @@ impl<E: Env> LogStore<E> {
         observer: Arc<dyn Observer>,
         snapshot: Option<LogId<E>>,
     ) -> Result<Self, WalError> {
-        let committed_first = if E::bug(Bug::CommittedIdFirst) { Some(CommittedFirst::<E>::open(&disk).await?) } else { None };
+        let committed_first = if E::bug(Bug::CommittedIdFirst) {
+            Some(CommittedFirst::<E>::open(&disk).await?)
+        } else {
+            None
+        };
         let (mut wal, recovered) = Wal::<E>::open(disk, segment_len_max).await?;
         let mut entries = BTreeMap::new();
         for (index, entry) in recovered.entries {
-            let entry =
-                entry_from::<E>(entry).map_err(|status| io::Error::new(io::ErrorKind::InvalidData, status.message().to_string()))?;
+            let entry = entry_from::<E>(entry).map_err(|status| {
+                io::Error::new(io::ErrorKind::InvalidData, status.message().to_string())
+            })?;
             entries.insert(index, entry);
         }
         if E::bug(Bug::RecoverOneTooFew) && entries.len() > 1 {
@@ -81,19 +95,42 @@ impl<E: Env> LogStore<E> {
         let mut purged = recovered.purged.as_ref().map(log_id_from::<E>);
         // A snapshot whose last entry is not in the log replaces all of it (Raft, figure 13, rule 7): the process before did not come to
         // write that down, or the power took the end of the log that the snapshot was made of.
-        let has = |id: &LogId<E>| entries.get(&id.index).is_some_and(|entry: &Entry<E>| entry.log_id == *id);
-        if let Some(id) = snapshot.filter(|id| purged.is_none_or(|purged| purged.index < id.index) && !has(id)) {
-            wal.write(&[Record::Truncate { after: None }, Record::Purge(log_id_to::<E>(&id))]).await?;
+        let has = |id: &LogId<E>| {
+            entries
+                .get(&id.index)
+                .is_some_and(|entry: &Entry<E>| entry.log_id == *id)
+        };
+        if let Some(id) =
+            snapshot.filter(|id| purged.is_none_or(|purged| purged.index < id.index) && !has(id))
+        {
+            wal.write(&[
+                Record::Truncate { after: None },
+                Record::Purge(log_id_to::<E>(&id)),
+            ])
+            .await?;
             wal.synced().await?;
             entries.clear();
             purged = Some(id);
         }
         let marks: Vec<_> = entries.values().map(mark::<E>).collect();
-        let cache = Cache { entries, vote: recovered.vote.as_ref().map(vote_from::<E>), purged };
+        let cache = Cache {
+            entries,
+            vote: recovered.vote.as_ref().map(vote_from::<E>),
+            purged,
+        };
         if let Some(vote) = &cache.vote {
-            observer.vote(vote.leader_id.term, vote.leader_id.voted_for, vote.committed);
-            let leads_on = vote.committed && vote.leader_id.voted_for == id && E::bug(Bug::LeaderRestore);
-            let (role, leader) = if leads_on { (RaftRole::Leader, Some(id)) } else { (RaftRole::Follower, None) };
+            observer.vote(
+                vote.leader_id.term,
+                vote.leader_id.voted_for,
+                vote.committed,
+            );
+            let leads_on =
+                vote.committed && vote.leader_id.voted_for == id && E::bug(Bug::LeaderRestore);
+            let (role, leader) = if leads_on {
+                (RaftRole::Leader, Some(id))
+            } else {
+                (RaftRole::Follower, None)
+            };
             observer.role(vote.leader_id.term, role, leader);
         }
         if let Some(purged) = &cache.purged {
@@ -105,7 +142,12 @@ impl<E: Env> LogStore<E> {
             observer.synced(last.index);
         }
         // Nothing but what the log holds: openraft applies up to here at start.
-        let has = |id: &LogId<E>| cache.entries.get(&id.index).is_some_and(|entry| entry.log_id == *id);
+        let has = |id: &LogId<E>| {
+            cache
+                .entries
+                .get(&id.index)
+                .is_some_and(|entry| entry.log_id == *id)
+        };
         let saved = recovered.committed.as_ref().map(log_id_from::<E>);
         let committed = saved.and_then(|id| if has(&id) { Some(id) } else { cache.purged });
         let (committed_first, believed) = committed_first.unzip();
@@ -137,9 +179,14 @@ impl<E: Env> LogStore<E> {
         if first <= end {
             return Ok(());
         }
-        let Some(machine) = self.machine.clone() else { return Ok(()) };
+        let Some(machine) = self.machine.clone() else {
+            return Ok(());
+        };
         loop {
-            if let Some(id) = machine.durable_snapshot().filter(|id| id.index + 1 >= first) {
+            if let Some(id) = machine
+                .durable_snapshot()
+                .filter(|id| id.index + 1 >= first)
+            {
                 // Boxed, since it is rare: openraft's core copies the room for the future of `append` several times at each step.
                 return Box::pin(self.purge(id)).await;
             }
@@ -154,7 +201,9 @@ impl<E: Env> LogStore<E> {
 
     /// A reader of the log as it is, at any time.
     pub(crate) fn reader(&self) -> LogReader<E> {
-        LogReader { cache: self.cache.clone() }
+        LogReader {
+            cache: self.cache.clone(),
+        }
     }
 
     /// Whether this node has nothing at all: it never ran.
@@ -169,11 +218,16 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
 
     async fn get_log_state(&mut self) -> Result<LogState<Types<E>>, io::Error> {
         let cache = locked(&self.cache);
-        Ok(LogState { last_purged_log_id: cache.purged, last_log_id: cache.last() })
+        Ok(LogState {
+            last_purged_log_id: cache.purged,
+            last_log_id: cache.last(),
+        })
     }
 
     async fn get_log_reader(&mut self) -> LogReader<E> {
-        LogReader { cache: self.cache.clone() }
+        LogReader {
+            cache: self.cache.clone(),
+        }
     }
 
     async fn save_vote(&mut self, vote: &Vote<E>) -> Result<(), io::Error> {
@@ -206,7 +260,9 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
             first.save(&id).await?;
         }
         // Not flushed: what is lost of it, the next leader tells again.
-        self.wal.write(&[Record::Committed(log_id_to::<E>(&id))]).await?;
+        self.wal
+            .write(&[Record::Committed(log_id_to::<E>(&id))])
+            .await?;
         self.observer.committed(id.index, id.leader_id.term);
         Ok(())
     }
@@ -215,7 +271,11 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
         Ok(self.committed)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types<E>>) -> Result<(), io::Error>
+    async fn append<I>(
+        &mut self,
+        entries: I,
+        callback: IOFlushed<Types<E>>,
+    ) -> Result<(), io::Error>
     where
         I: IntoIterator<Item = Entry<E>> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -224,8 +284,14 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
         if let Some(first) = entries.first() {
             self.close_the_gap(first.log_id.index).await?;
         }
-        let removed = self.removed_after.take().map(|after| Record::Truncate { after });
-        let records: Vec<Record> = removed.into_iter().chain(entries.iter().map(|e| Record::Entry(entry_to::<E>(e)))).collect();
+        let removed = self
+            .removed_after
+            .take()
+            .map(|after| Record::Truncate { after });
+        let records: Vec<Record> = removed
+            .into_iter()
+            .chain(entries.iter().map(|e| Record::Entry(entry_to::<E>(e))))
+            .collect();
         self.wal.write(&records).await?;
         let marks: Vec<_> = entries.iter().map(mark::<E>).collect();
         self.observer.appended(&marks);
@@ -279,8 +345,14 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     }
 
     async fn purge(&mut self, upto: LogId<E>) -> Result<(), io::Error> {
-        let removed = self.removed_after.take().map(|after| Record::Truncate { after });
-        let records: Vec<Record> = removed.into_iter().chain([Record::Purge(log_id_to::<E>(&upto))]).collect();
+        let removed = self
+            .removed_after
+            .take()
+            .map(|after| Record::Truncate { after });
+        let records: Vec<Record> = removed
+            .into_iter()
+            .chain([Record::Purge(log_id_to::<E>(&upto))])
+            .collect();
         self.wal.write(&records).await?;
         {
             let mut cache = locked(&self.cache);
@@ -299,7 +371,11 @@ impl<E: Env> RaftLogReader<Types<E>> for LogStore<E> {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry<E>>, io::Error> {
-        LogReader { cache: self.cache.clone() }.try_get_log_entries(range).await
+        LogReader {
+            cache: self.cache.clone(),
+        }
+        .try_get_log_entries(range)
+        .await
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<E>>, io::Error> {

@@ -29,12 +29,22 @@ pub(super) struct Long {
 }
 
 impl Long {
-    pub(super) async fn new<E: Env>(mut snapshot: internal::Snapshot, older: Option<Mapped>) -> Long {
+    pub(super) async fn new<E: Env>(
+        mut snapshot: internal::Snapshot,
+        older: Option<Mapped>,
+    ) -> Long {
         let versions = std::mem::take(&mut snapshot.versions);
-        let mut long = Long { rest: snapshot.encode_to_vec(), versions, ends: Vec::new(), sum: 0, older };
+        let mut long = Long {
+            rest: snapshot.encode_to_vec(),
+            versions,
+            ends: Vec::new(),
+            sum: 0,
+            older,
+        };
         long.sum = crc32c::crc32c(&long.rest);
         let mut end = HEAD + long.rest.len();
-        let (mut ends, mut encoded, mut read) = (Vec::with_capacity(long.versions.len()), Vec::new(), 0);
+        let (mut ends, mut encoded, mut read) =
+            (Vec::with_capacity(long.versions.len()), Vec::new(), 0);
         for version in &long.versions {
             encoded.clear();
             put(version, &mut encoded);
@@ -63,7 +73,10 @@ impl Long {
 
     /// The file, from its beginning to its end.
     pub(super) fn parts(&self) -> impl Iterator<Item = Vec<u8>> + Send {
-        let length = self.ends.last().map_or(self.rest.len(), |end| *end as usize - HEAD);
+        let length = self
+            .ends
+            .last()
+            .map_or(self.rest.len(), |end| *end as usize - HEAD);
         let mut first = self.sum.to_le_bytes().to_vec();
         first.extend_from_slice(&(length as u64).to_le_bytes());
         first.extend_from_slice(&self.rest);
@@ -82,14 +95,24 @@ impl Long {
     }
 
     /// The values that it was made of, each with its version and its place in the file.
-    pub(super) fn values(&self) -> impl Iterator<Item = (&internal::Version, &Bytes, Range<usize>)> {
-        self.versions.iter().zip(&self.ends).filter_map(|(version, end)| {
-            let value = version.value.as_ref()?;
-            // Fields are written in the order of their numbers.
-            let behind = internal::Version { lease: version.lease, sub: version.sub, ..Default::default() }.encoded_len();
-            let end = *end as usize - behind;
-            Some((version, value, end - value.len()..end))
-        })
+    pub(super) fn values(
+        &self,
+    ) -> impl Iterator<Item = (&internal::Version, &Bytes, Range<usize>)> {
+        self.versions
+            .iter()
+            .zip(&self.ends)
+            .filter_map(|(version, end)| {
+                let value = version.value.as_ref()?;
+                // Fields are written in the order of their numbers.
+                let behind = internal::Version {
+                    lease: version.lease,
+                    sub: version.sub,
+                    ..Default::default()
+                }
+                .encoded_len();
+                let end = *end as usize - behind;
+                Some((version, value, end - value.len()..end))
+            })
     }
 }
 
@@ -114,18 +137,43 @@ mod tests {
     async fn it_is_the_same_snapshot_and_each_value_is_where_it_says() {
         let mut store = Store::default();
         let mut put = |key: String, value: Vec<u8>| {
-            apply::<TokioEnv>(&mut store, &Request::Put(PutRequest { key: key.into(), value: value.into(), ..Default::default() }), 1);
+            apply::<TokioEnv>(
+                &mut store,
+                &Request::Put(PutRequest {
+                    key: key.into(),
+                    value: value.into(),
+                    ..Default::default()
+                }),
+                1,
+            );
         };
-        (0..3000u32).for_each(|i| put(format!("k{}", i % 1000), i.to_le_bytes().repeat(i as usize % 1000)));
-        let gone = DeleteRangeRequest { key: "k7".into(), ..Default::default() };
+        (0..3000u32).for_each(|i| {
+            put(
+                format!("k{}", i % 1000),
+                i.to_le_bytes().repeat(i as usize % 1000),
+            )
+        });
+        let gone = DeleteRangeRequest {
+            key: "k7".into(),
+            ..Default::default()
+        };
         apply::<TokioEnv>(&mut store, &Request::DeleteRange(gone), 1);
         let long = Long::new::<TokioEnv>(store.to_snapshot(), None).await;
         let parts: Vec<Vec<u8>> = long.parts().collect();
         let file = parts.concat();
         assert!(parts.len() > 1, "{} bytes", file.len());
-        assert_eq!(u32::from_le_bytes(file[..4].try_into().unwrap()), crc32c::crc32c(&file[HEAD..]));
-        assert_eq!(u64::from_le_bytes(file[4..HEAD].try_into().unwrap()), (file.len() - HEAD) as u64);
-        assert_eq!(Store::from_snapshot(internal::Snapshot::decode(&file[HEAD..]).unwrap()), store);
+        assert_eq!(
+            u32::from_le_bytes(file[..4].try_into().unwrap()),
+            crc32c::crc32c(&file[HEAD..])
+        );
+        assert_eq!(
+            u64::from_le_bytes(file[4..HEAD].try_into().unwrap()),
+            (file.len() - HEAD) as u64
+        );
+        assert_eq!(
+            Store::from_snapshot(internal::Snapshot::decode(&file[HEAD..]).unwrap()),
+            store
+        );
         assert_eq!(long.values().count(), 3000);
         assert!(long.values().all(|(_, value, at)| file[at] == value[..]));
     }

@@ -3,7 +3,9 @@
 //! openraft's core looks into its three channels about nine times for each message that it finds. Here such a look is one load, and a message
 //! is moved twice on its way. Senders that wait for room are not served in order.
 
-use openraft_rt::{Mpsc, MpscReceiver, MpscSender, MpscWeakSender, OptionalSend, SendError, TryRecvError};
+use openraft_rt::{
+    Mpsc, MpscReceiver, MpscSender, MpscWeakSender, OptionalSend, SendError, TryRecvError,
+};
 use std::{
     collections::VecDeque,
     future::{Future, poll_fn},
@@ -42,7 +44,9 @@ impl<T> Shared<T> {
     }
 
     fn wake_receiver(&self, mut state: MutexGuard<'_, State<T>>) {
-        let Some(receiver) = state.receiver.take() else { return };
+        let Some(receiver) = state.receiver.take() else {
+            return;
+        };
         self.is_awaited.store(false, Ordering::Release);
         drop(state);
         receiver.wake();
@@ -79,9 +83,25 @@ impl Mpsc for LockedMpsc {
 
     fn channel<T: OptionalSend>(capacity: usize) -> (Sender<T>, Receiver<T>) {
         assert!(capacity > 0, "a channel has room for a message");
-        let state = State { messages: VecDeque::new(), senders: 1, is_closed: false, receiver: None, blocked: Vec::new() };
-        let shared = Arc::new(Shared { capacity, is_awaited: AtomicBool::new(false), state: Mutex::new(state) });
-        (Sender(shared.clone()), Receiver { shared, waker: Waker::noop().clone() })
+        let state = State {
+            messages: VecDeque::new(),
+            senders: 1,
+            is_closed: false,
+            receiver: None,
+            blocked: Vec::new(),
+        };
+        let shared = Arc::new(Shared {
+            capacity,
+            is_awaited: AtomicBool::new(false),
+            state: Mutex::new(state),
+        });
+        (
+            Sender(shared.clone()),
+            Receiver {
+                shared,
+                waker: Waker::noop().clone(),
+            },
+        )
     }
 }
 
@@ -91,12 +111,18 @@ impl<T: OptionalSend> MpscSender<LockedMpsc, T> for Sender<T> {
         poll_fn(move |cx| {
             let mut state = self.0.lock();
             if state.messages.len() >= self.0.capacity {
-                if !state.blocked.last().is_some_and(|last| last.will_wake(cx.waker())) {
+                if !state
+                    .blocked
+                    .last()
+                    .is_some_and(|last| last.will_wake(cx.waker()))
+                {
                     state.blocked.push(cx.waker().clone());
                 }
                 return Poll::Pending;
             }
-            let message = message.take().expect("a future is not polled after its end");
+            let message = message
+                .take()
+                .expect("a future is not polled after its end");
             if state.is_closed {
                 return Poll::Ready(Err(SendError(message)));
             }
@@ -165,7 +191,13 @@ impl<T> Receiver<T> {
 
 impl<T: OptionalSend> MpscReceiver<T> for Receiver<T> {
     fn recv(&mut self) -> impl Future<Output = Option<T>> + OptionalSend {
-        poll_fn(|cx| if self.is_waiting() && self.waker.will_wake(cx.waker()) { Poll::Pending } else { self.poll_locked(cx) })
+        poll_fn(|cx| {
+            if self.is_waiting() && self.waker.will_wake(cx.waker()) {
+                Poll::Pending
+            } else {
+                self.poll_locked(cx)
+            }
+        })
     }
 
     fn try_recv(&mut self) -> Result<T, TryRecvError> {
@@ -173,7 +205,11 @@ impl<T: OptionalSend> MpscReceiver<T> for Receiver<T> {
             return Err(TryRecvError::Empty);
         }
         let mut state = self.shared.lock();
-        state.pop().ok_or(if state.senders == 0 { TryRecvError::Disconnected } else { TryRecvError::Empty })
+        state.pop().ok_or(if state.senders == 0 {
+            TryRecvError::Disconnected
+        } else {
+            TryRecvError::Empty
+        })
     }
 }
 
@@ -209,7 +245,11 @@ mod tests {
     /// Polls a future that has to wait; tells later whether it was woken.
     fn waits<F: Future>(future: F) -> impl Fn() -> bool + use<F> {
         let task = Arc::new(Task::default());
-        assert!(std::pin::pin!(future).poll(&mut Context::from_waker(&task.clone().into())).is_pending());
+        assert!(
+            std::pin::pin!(future)
+                .poll(&mut Context::from_waker(&task.clone().into()))
+                .is_pending()
+        );
         move || task.0.load(Ordering::Relaxed)
     }
 
@@ -239,7 +279,10 @@ mod tests {
         let (sender, mut receiver) = LockedMpsc::channel(1);
         assert!(matches!(sender.send(1).now_or_never(), Some(Ok(()))));
         let (_gave_up, woken) = (waits(sender.send(2)), waits(sender.send(3)));
-        assert_eq!((woken(), receiver.try_recv().ok(), woken()), (false, Some(1), true));
+        assert_eq!(
+            (woken(), receiver.try_recv().ok(), woken()),
+            (false, Some(1), true)
+        );
         assert!(matches!(sender.send(3).now_or_never(), Some(Ok(()))));
         let woken = waits(sender.send(4));
         drop(receiver);

@@ -6,8 +6,8 @@
 use super::{
     beats::Beats,
     convert::{
-        SnapshotMeta, Vote, append_reply_from, meta_to, transfer_reply_from, transfer_to, vote_from, vote_reply_from, vote_request_to,
-        vote_to,
+        SnapshotMeta, Vote, append_reply_from, meta_to, transfer_reply_from, transfer_to,
+        vote_from, vote_reply_from, vote_request_to, vote_to,
     },
     heartbeats::Heartbeats,
     pipeline::Pipeline,
@@ -28,8 +28,9 @@ use openraft::{
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError},
     network::{RPCOption, stream_append_sequential},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError, StreamAppendResult, TransferLeaderRequest,
-        TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
+        StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+        VoteResponse,
     },
     type_config::alias::SnapshotOf,
 };
@@ -68,7 +69,12 @@ pub(crate) struct Wires<E: Env> {
 }
 
 impl<E: Env> Wires<E> {
-    pub(crate) fn new(net: E::Net, cluster_id: u64, groups: u64, round_trip: Duration) -> Arc<Self> {
+    pub(crate) fn new(
+        net: E::Net,
+        cluster_id: u64,
+        groups: u64,
+        round_trip: Duration,
+    ) -> Arc<Self> {
         Arc::new(Wires {
             net,
             cluster_id,
@@ -82,11 +88,25 @@ impl<E: Env> Wires<E> {
 
     fn beats(&self, addr: SocketAddr) -> Arc<Beats<E>> {
         let mut beats = self.beats.lock().expect("no panic under this lock");
-        beats.entry(addr).or_insert_with(|| Arc::new(Beats::new(self.to(addr, false), self.groups, self.round_trip))).clone()
+        beats
+            .entry(addr)
+            .or_insert_with(|| {
+                Arc::new(Beats::new(
+                    self.to(addr, false),
+                    self.groups,
+                    self.round_trip,
+                ))
+            })
+            .clone()
     }
 
     /// Whether a member of this group has promised its vote for no higher term than this one. Whoever asks has a deadline.
-    pub(crate) async fn follows(&self, addr: SocketAddr, group: u64, term: u64) -> Result<bool, Status> {
+    pub(crate) async fn follows(
+        &self,
+        addr: SocketAddr,
+        group: u64,
+        term: u64,
+    ) -> Result<bool, Status> {
         self.beats(addr).follows(group, term).await
     }
 
@@ -101,13 +121,19 @@ impl<E: Env> Wires<E> {
             options.ping_after = FOR_EVER;
         }
         let mut channels = self.channels.lock().expect("no panic under this lock");
-        channels.entry((addr, endless)).or_insert_with(|| Channel::new(self.net.clone(), addr, options)).clone()
+        channels
+            .entry((addr, endless))
+            .or_insert_with(|| Channel::new(self.net.clone(), addr, options))
+            .clone()
     }
 
     fn twin(&self, addr: SocketAddr) -> Channel<E> {
         let options = || channel_options(self.cluster_id, self.round_trip, 2 * self.round_trip);
         let mut twins = self.twins.lock().expect("no panic under this lock");
-        twins.entry(addr).or_insert_with(|| Channel::new(self.net.clone(), addr, options())).clone()
+        twins
+            .entry(addr)
+            .or_insert_with(|| Channel::new(self.net.clone(), addr, options()))
+            .clone()
     }
 }
 
@@ -126,11 +152,21 @@ impl<E: Env> Peers<E> {
     fn peer(&self, node: &PeerUrls, heartbeat: bool) -> Peer<E> {
         // The planted bug has a connection of its own, or the heartbeats on it would find out its death.
         let endless = E::bug(Bug::RpcWithoutDeadline) && !heartbeat;
-        let addr = node.addr().expect("a member's address is checked before it is one");
-        let (patience, pipeline) = if endless { (FOR_EVER, 1) } else { (self.patience, PIPELINE) };
+        let addr = node
+            .addr()
+            .expect("a member's address is checked before it is one");
+        let (patience, pipeline) = if endless {
+            (FOR_EVER, 1)
+        } else {
+            (self.patience, PIPELINE)
+        };
         let client = RaftClient::new(of_group(self.wires.to(addr, endless), self.group));
-        let again = Again { addr, client: RaftClient::new(of_group(self.wires.twin(addr), self.group)) };
-        let heartbeats = heartbeat.then(|| Heartbeats::new(self.wires.beats(addr), self.group, patience));
+        let again = Again {
+            addr,
+            client: RaftClient::new(of_group(self.wires.twin(addr), self.group)),
+        };
+        let heartbeats =
+            heartbeat.then(|| Heartbeats::new(self.wires.beats(addr), self.group, patience));
         Peer(Box::new(Way {
             client,
             again,
@@ -182,16 +218,27 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         rpc: AppendEntriesRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types<E>>, RPCError<Types<E>>> {
-        self.0.again.append(|| self.0.told.append::<E>(&rpc), option.soft_ttl());
+        self.0
+            .again
+            .append(|| self.0.told.append::<E>(&rpc), option.soft_ttl());
         let append = self.0.told.append::<E>(&rpc);
         let reply = match &mut self.0.heartbeats {
             Some(heartbeats) => heartbeats.send(append, option.soft_ttl()).await,
-            None => self.0.client.append_once(request(append, option.soft_ttl())).await.map(tonic::Response::into_inner),
+            None => self
+                .0
+                .client
+                .append_once(request(append, option.soft_ttl()))
+                .await
+                .map(tonic::Response::into_inner),
         };
-        let result = reply.and_then(|reply| append_reply_from::<E>(&reply)).map_err(failed::<E>)?;
+        let result = reply
+            .and_then(|reply| append_reply_from::<E>(&reply))
+            .map_err(failed::<E>)?;
         Ok(match result {
             // The response to an earlier heartbeat may name an earlier entry.
-            Ok(matched) if self.0.heartbeats.is_some() || matched == last_of::<E>(&rpc) => AppendEntriesResponse::Success,
+            Ok(matched) if self.0.heartbeats.is_some() || matched == last_of::<E>(&rpc) => {
+                AppendEntriesResponse::Success
+            }
             Ok(matched) => AppendEntriesResponse::PartialSuccess(matched),
             Err(StreamAppendError::Conflict(_)) => AppendEntriesResponse::Conflict,
             Err(StreamAppendError::HigherVote(vote)) => AppendEntriesResponse::HigherVote(vote),
@@ -202,7 +249,13 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>>, RPCError<Types<E>>>>
+    ) -> BoxFuture<
+        's,
+        Result<
+            BoxStream<'s, Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>>,
+            RPCError<Types<E>>,
+        >,
+    >
     where
         S: Stream<Item = AppendEntriesRequest<Types<E>>> + OptionalSend + Unpin + 'static,
     {
@@ -225,21 +278,43 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             timer: None,
             over: false,
         };
-        let output = stream::unfold(Box::new(pipeline), |mut pipeline| async move { pipeline.next().await.map(|item| (item, pipeline)) });
+        let output = stream::unfold(Box::new(pipeline), |mut pipeline| async move {
+            pipeline.next().await.map(|item| (item, pipeline))
+        });
         Box::pin(async move { Ok(Box::pin(output) as BoxStream<'s, _>) })
     }
 
-    async fn vote(&mut self, mut rpc: VoteRequest<Types<E>>, option: RPCOption) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
+    async fn vote(
+        &mut self,
+        mut rpc: VoteRequest<Types<E>>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
         lie::<E>(&mut rpc);
         let (again, limit) = (vote_request_to::<E>(&rpc), option.soft_ttl());
-        self.0.again.maybe(|mut client| async move { client.vote(request(again, limit)).await.map(drop) });
-        let reply = self.0.client.vote(request(vote_request_to::<E>(&rpc), option.hard_ttl())).await.map_err(failed::<E>)?;
+        self.0
+            .again
+            .maybe(|mut client| async move { client.vote(request(again, limit)).await.map(drop) });
+        let reply = self
+            .0
+            .client
+            .vote(request(vote_request_to::<E>(&rpc), option.hard_ttl()))
+            .await
+            .map_err(failed::<E>)?;
         vote_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
     }
 
-    async fn pre_vote(&mut self, mut rpc: VoteRequest<Types<E>>, option: RPCOption) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
+    async fn pre_vote(
+        &mut self,
+        mut rpc: VoteRequest<Types<E>>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
         lie::<E>(&mut rpc);
-        let reply = self.0.client.pre_vote(request(vote_request_to::<E>(&rpc), option.hard_ttl())).await.map_err(failed::<E>)?;
+        let reply = self
+            .0
+            .client
+            .pre_vote(request(vote_request_to::<E>(&rpc), option.hard_ttl()))
+            .await
+            .map_err(failed::<E>)?;
         vote_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
     }
 
@@ -251,20 +326,29 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         option: RPCOption,
     ) -> Result<SnapshotResponse<Types<E>>, StreamingError<Types<E>>> {
         if self.0.refused && E::bug(Bug::SnapshotNeverAgain) {
-            return Err(StreamingError::Network(NetworkError::from_string("it has refused one before")));
+            return Err(StreamingError::Network(NetworkError::from_string(
+                "it has refused one before",
+            )));
         }
         // Until it is answered.
         self.0.refused = true;
         // Time for the install, and for the transfer at a few megabytes a second.
-        let deadline = option.soft_ttl() + Duration::from_micros(snapshot.snapshot.len() as u64 / 4);
+        let deadline =
+            option.soft_ttl() + Duration::from_micros(snapshot.snapshot.len() as u64 / 4);
         let chunks = snapshot_chunks::<E>(&vote, &snapshot.meta, snapshot.snapshot);
         // Twice, and so late that the peer is ahead of it.
         let again = chunks.clone();
         self.0.again.maybe(|mut client| async move {
             E::sleep(deadline).await;
-            client.install_snapshot(request(stream::iter(again), deadline)).await.map(drop)
+            client
+                .install_snapshot(request(stream::iter(again), deadline))
+                .await
+                .map(drop)
         });
-        let sending = self.0.client.install_snapshot(request(stream::iter(chunks), deadline));
+        let sending = self
+            .0
+            .client
+            .install_snapshot(request(stream::iter(chunks), deadline));
         let (mut sending, mut cancel) = (pin!(sending), pin!(cancel));
         let reply = poll_fn(|cx| {
             if let Poll::Ready(closed) = cancel.as_mut().poll(cx) {
@@ -280,8 +364,14 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         .await?;
         self.0.refused = false;
         let vote = reply.get_ref().vote.as_ref();
-        let vote = vote.ok_or_else(|| StreamingError::Network(NetworkError::from_string("a snapshot's answer without a vote")))?;
-        Ok(SnapshotResponse { vote: vote_from::<E>(vote) })
+        let vote = vote.ok_or_else(|| {
+            StreamingError::Network(NetworkError::from_string(
+                "a snapshot's answer without a vote",
+            ))
+        })?;
+        Ok(SnapshotResponse {
+            vote: vote_from::<E>(vote),
+        })
     }
 
     async fn transfer_leader(
@@ -292,7 +382,12 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         if E::bug(Bug::OpenraftTransfer) {
             return Err(failed::<E>(Status::unimplemented("no member takes over")));
         }
-        let reply = self.0.client.transfer_leader(request(transfer_to::<E>(&req), option.soft_ttl())).await.map_err(failed::<E>)?;
+        let reply = self
+            .0
+            .client
+            .transfer_leader(request(transfer_to::<E>(&req), option.soft_ttl()))
+            .await
+            .map_err(failed::<E>)?;
         transfer_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
     }
 }
@@ -311,11 +406,23 @@ fn last_of<E: Env>(rpc: &AppendEntriesRequest<Types<E>>) -> Option<super::conver
     rpc.entries.last().map(|e| e.log_id).or(rpc.prev_log_id)
 }
 
-fn snapshot_chunks<E: Env>(vote: &Vote<E>, meta: &SnapshotMeta<E>, data: Bytes) -> Vec<pb::SnapshotChunk> {
+fn snapshot_chunks<E: Env>(
+    vote: &Vote<E>,
+    meta: &SnapshotMeta<E>,
+    data: Bytes,
+) -> Vec<pb::SnapshotChunk> {
     let length = data.len() as u64;
-    let head = pb::SnapshotChunk { vote: Some(vote_to::<E>(vote)), meta: Some(meta_to::<E>(meta)), data: Bytes::new(), length };
+    let head = pb::SnapshotChunk {
+        vote: Some(vote_to::<E>(vote)),
+        meta: Some(meta_to::<E>(meta)),
+        data: Bytes::new(),
+        length,
+    };
     let pieces = (0..data.len())
         .step_by(CHUNK)
-        .map(|from| pb::SnapshotChunk { data: data.slice(from..(from + CHUNK).min(data.len())), ..Default::default() });
+        .map(|from| pb::SnapshotChunk {
+            data: data.slice(from..(from + CHUNK).min(data.len())),
+            ..Default::default()
+        });
     std::iter::once(head).chain(pieces).collect()
 }

@@ -70,7 +70,9 @@ where
     S: Stream<Item = AppendEntriesRequest<Types<E>>> + Unpin,
 {
     /// The next answer; `None` once nothing more comes.
-    pub(super) async fn next(&mut self) -> Option<Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>> {
+    pub(super) async fn next(
+        &mut self,
+    ) -> Option<Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>> {
         if self.over {
             return None;
         }
@@ -84,7 +86,10 @@ where
         loop {
             match self.step().await {
                 Step::Request(Some(request)) if self.may_wait(&request) => {
-                    let until = self.held.take().map_or_else(|| E::now() + self.told_within, |(_, until)| until);
+                    let until = self
+                        .held
+                        .take()
+                        .map_or_else(|| E::now() + self.told_within, |(_, until)| until);
                     self.held = Some((request, until));
                 }
                 Step::Request(Some(request)) => {
@@ -122,7 +127,11 @@ where
                 Step::Reply(Ok(None)) => {
                     self.over = true;
                     let unanswered = !self.sent_at.is_empty();
-                    return unanswered.then(|| Err(failed::<E>(Status::unavailable("the stream ended without an answer"))));
+                    return unanswered.then(|| {
+                        Err(failed::<E>(Status::unavailable(
+                            "the stream ended without an answer",
+                        )))
+                    });
                 }
                 Step::Reply(Err(status)) => {
                     self.over = true;
@@ -130,7 +139,9 @@ where
                 }
                 Step::TooLong => {
                     self.over = true;
-                    return Some(Err(failed::<E>(Status::deadline_exceeded("an append was not answered in time"))));
+                    return Some(Err(failed::<E>(Status::deadline_exceeded(
+                        "an append was not answered in time",
+                    ))));
                 }
             }
         }
@@ -148,11 +159,21 @@ where
         }
     }
 
-    async fn send(&mut self, request: &AppendEntriesRequest<Types<E>>) -> Result<(), RPCError<Types<E>>> {
+    async fn send(
+        &mut self,
+        request: &AppendEntriesRequest<Types<E>>,
+    ) -> Result<(), RPCError<Types<E>>> {
         self.sent_at.push_back(E::now());
-        self.of_members = request.entries.iter().any(|entry| matches!(entry.payload, EntryPayload::Membership(_)));
-        let wire = self.wire.as_ref().expect("a pipeline that sends has its wire");
-        self.again.append(|| self.told.append::<E>(request), self.patience);
+        self.of_members = request
+            .entries
+            .iter()
+            .any(|entry| matches!(entry.payload, EntryPayload::Membership(_)));
+        let wire = self
+            .wire
+            .as_ref()
+            .expect("a pipeline that sends has its wire");
+        self.again
+            .append(|| self.told.append::<E>(request), self.patience);
         // The channel holds a whole pipeline, so this waits for nobody.
         let sent = wire.requests.send(self.told.append::<E>(request)).await;
         self.over = sent.is_err();
@@ -168,14 +189,21 @@ where
     /// Whatever comes first: an answer, another request while the pipeline has room, or that somebody has waited long enough.
     async fn step(&mut self) -> Step<E> {
         poll_fn(|cx| {
-            let wire = self.wire.as_mut().expect("a pipeline that steps has its wire");
+            let wire = self
+                .wire
+                .as_mut()
+                .expect("a pipeline that steps has its wire");
             if let Poll::Ready(reply) = wire.replies.poll_next_unpin(cx) {
                 return Poll::Ready(Step::Reply(reply.transpose()));
             }
             // openraft notes when it made a request, and takes the answer to an earlier one that ends at the same entry for a sign of life
             // since then: with that, a leader that is none any more answers reads (docs/findings; mended in its 0.10.2). So it is told
             // the time of the oldest request that is not answered.
-            let unanswered = self.sent_at.front().copied().filter(|_| !E::bug(Bug::StaleContact));
+            let unanswered = self
+                .sent_at
+                .front()
+                .copied()
+                .filter(|_| !E::bug(Bug::StaleContact));
             if self.sent_at.len() < self.depth
                 && let Some(input) = &mut self.input
                 && let Poll::Ready(request) = as_of(unanswered, || input.poll_next_unpin(cx))
@@ -184,8 +212,16 @@ where
             }
             let too_long = self.sent_at.front().map(|sent| *sent + self.patience);
             let held = self.held.as_ref().map(|(_, until)| *until);
-            let Some(first) = too_long.into_iter().chain(held).min() else { return Poll::Pending };
-            self.reached(first, cx).map(|()| if held == Some(first) { Step::Held } else { Step::TooLong })
+            let Some(first) = too_long.into_iter().chain(held).min() else {
+                return Poll::Pending;
+            };
+            self.reached(first, cx).map(|()| {
+                if held == Some(first) {
+                    Step::Held
+                } else {
+                    Step::TooLong
+                }
+            })
         })
         .await
     }

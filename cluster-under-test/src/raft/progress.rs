@@ -18,7 +18,11 @@ pub(super) struct Progressing {
 impl Default for Progressing {
     fn default() -> Self {
         let (progress, progressed) = OrderedWatch::channel(());
-        Progressing { progress, progressed, awaited: Arc::default() }
+        Progressing {
+            progress,
+            progressed,
+            awaited: Arc::default(),
+        }
     }
 }
 
@@ -30,12 +34,18 @@ impl Progressing {
 
     /// For somebody who waits.
     pub(super) fn awaited(&self) -> Progress {
-        Progress { progressed: self.progressed.clone(), _awaited: Some(self.awaited.clone()) }
+        Progress {
+            progressed: self.progressed.clone(),
+            _awaited: Some(self.awaited.clone()),
+        }
     }
 
     /// For somebody who may be told a little later.
     pub(super) fn at_leisure(&self) -> Progress {
-        Progress { progressed: self.progressed.clone(), _awaited: None }
+        Progress {
+            progressed: self.progressed.clone(),
+            _awaited: None,
+        }
     }
 
     pub(super) fn is_awaited(&self) -> bool {

@@ -19,7 +19,10 @@ struct Change {
 
 impl Change {
     fn bytes(&self) -> usize {
-        let values = [Some(&self.version), self.before.as_ref()].into_iter().flatten().filter_map(|v| v.value.as_ref());
+        let values = [Some(&self.version), self.before.as_ref()]
+            .into_iter()
+            .flatten()
+            .filter_map(|v| v.value.as_ref());
         self.key.len() + values.map(Bytes::len).sum::<usize>()
     }
 }
@@ -36,7 +39,11 @@ pub(crate) struct Recent {
 impl Recent {
     /// Nothing, of a store that is loaded.
     pub(crate) fn after(store: &Store) -> Self {
-        Recent { changes: VecDeque::new(), bytes: 0, from: store.revision() + 1 }
+        Recent {
+            changes: VecDeque::new(),
+            bytes: 0,
+            from: store.revision() + 1,
+        }
     }
 
     /// Whether nothing was taken in since the store was loaded.
@@ -46,14 +53,28 @@ impl Recent {
 
     /// Takes in what `revision` changed.
     pub(crate) fn take_in(&mut self, store: &Store, revision: i64) {
-        for KeyChange { key, version, before } in store.changes(revision) {
-            let change = Change { key: key.clone(), version: version.clone(), before: before.cloned() };
+        for KeyChange {
+            key,
+            version,
+            before,
+        } in store.changes(revision)
+        {
+            let change = Change {
+                key: key.clone(),
+                version: version.clone(),
+                before: before.cloned(),
+            };
             self.bytes += change.bytes();
             self.changes.push_back(Box::new(change));
         }
         while self.changes.len() > CHANGES_MAX || self.bytes > BYTES_MAX {
-            let Some(oldest) = self.changes.front().map(|c| c.version.mod_revision) else { return };
-            while let Some(change) = self.changes.pop_front_if(|c| c.version.mod_revision == oldest) {
+            let Some(oldest) = self.changes.front().map(|c| c.version.mod_revision) else {
+                return;
+            };
+            while let Some(change) = self
+                .changes
+                .pop_front_if(|c| c.version.mod_revision == oldest)
+            {
                 self.bytes -= change.bytes();
             }
             self.from = oldest + 1;
@@ -70,11 +91,23 @@ impl Recent {
         mut visit: impl FnMut(KeyChange<'_>) -> ControlFlow<()>,
     ) -> Result<(), i64> {
         if from >= self.from {
-            let first = self.changes.partition_point(|c| c.version.mod_revision < from);
-            let changes = self.changes.range(first..).map(Box::as_ref).map(|Change { key, version, before }| {
-                let before = before.as_ref().filter(|_| version.mod_revision > floor);
-                KeyChange { key, version, before }
-            });
+            let first = self
+                .changes
+                .partition_point(|c| c.version.mod_revision < from);
+            let changes = self.changes.range(first..).map(Box::as_ref).map(
+                |Change {
+                     key,
+                     version,
+                     before,
+                 }| {
+                    let before = before.as_ref().filter(|_| version.mod_revision > floor);
+                    KeyChange {
+                        key,
+                        version,
+                        before,
+                    }
+                },
+            );
             let _ = changes.into_iter().try_for_each(&mut visit);
             return Ok(());
         }
@@ -104,14 +137,30 @@ mod tests {
         let mut recent = Recent::after(&store);
         let applied = |store: &mut Store, request| apply::<TokioEnv>(store, &request, 1).revision;
         for value in ["1", "2", "3"] {
-            let revision = applied(&mut store, Request::Put(PutRequest { key: "a".into(), value: value.into(), ..Default::default() }));
+            let revision = applied(
+                &mut store,
+                Request::Put(PutRequest {
+                    key: "a".into(),
+                    value: value.into(),
+                    ..Default::default()
+                }),
+            );
             recent.take_in(&store, revision);
         }
-        applied(&mut store, Request::Compact(CompactionRequest { revision: 3, physical: false }));
+        applied(
+            &mut store,
+            Request::Compact(CompactionRequest {
+                revision: 3,
+                physical: false,
+            }),
+        );
         let told = |recent: &Recent| {
             let mut told = Vec::new();
             let seen = recent.visit(&store, 3, store.compacted(), |change| {
-                told.push((change.version.mod_revision, change.before.map(|before| before.mod_revision)));
+                told.push((
+                    change.version.mod_revision,
+                    change.before.map(|before| before.mod_revision),
+                ));
                 ControlFlow::Continue(())
             });
             seen.map(|()| told)

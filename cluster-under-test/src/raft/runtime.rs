@@ -140,11 +140,17 @@ impl<E: Env> AsyncRuntime for RaftRuntime<E> {
         E::sleep_until(deadline.0)
     }
 
-    fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Timeout<E, F> {
+    fn timeout<R, F: Future<Output = R> + OptionalSend>(
+        duration: Duration,
+        future: F,
+    ) -> Timeout<E, F> {
         timeout::<E, F>(duration, future)
     }
 
-    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: RaftInstant<E>, future: F) -> Timeout<E, F> {
+    fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
+        deadline: RaftInstant<E>,
+        future: F,
+    ) -> Timeout<E, F> {
         timeout_at::<E, F>(deadline.0, future)
     }
 
@@ -164,7 +170,9 @@ impl<E: Env> AsyncRuntime for RaftRuntime<E> {
     where
         F: Future<Output = T>,
     {
-        unreachable!("a node runs inside its environment's executor; nothing blocks on a future there")
+        unreachable!(
+            "a node runs inside its environment's executor; nothing blocks on a future there"
+        )
     }
 
     async fn spawn_blocking<F, T>(work: F) -> Result<T, io::Error>

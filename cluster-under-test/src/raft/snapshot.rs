@@ -71,10 +71,17 @@ impl<E: Env> CurrentSnapshot<E> {
 
 /// Reads a snapshot's file. Whether it is as it was written, its checksum says. A long one is memory that the system can take back, if
 /// the machine has that.
-pub(super) async fn read_whole<E: Env>(disk: &E::Disk, path: &str) -> io::Result<(Bytes, Option<Mapped>)> {
+pub(super) async fn read_whole<E: Env>(
+    disk: &E::Disk,
+    path: &str,
+) -> io::Result<(Bytes, Option<Mapped>)> {
     let file = disk.open(path, OpenMode::Existing).await?;
     let length = file.len().await? as usize;
-    let mapped = if length > KEPT_MAX { file.map().await? } else { None };
+    let mapped = if length > KEPT_MAX {
+        file.map().await?
+    } else {
+        None
+    };
     let bytes = match &mapped {
         Some(mapped) => mapped.bytes.clone(),
         None => Bytes::from(file.read_at(0, length).await?),
@@ -85,7 +92,9 @@ pub(super) async fn read_whole<E: Env>(disk: &E::Disk, path: &str) -> io::Result
 
 /// A file that is not as it was written.
 pub(super) fn spoilt(path: &str, why: &io::Error) -> io::Error {
-    bad_data(format!("{path}: {why}; restore the file, or replace the node"))
+    bad_data(format!(
+        "{path}: {why}; restore the file, or replace the node"
+    ))
 }
 
 /// What is on the disk, or came from a peer, cannot be.
@@ -112,7 +121,9 @@ fn body(sealed: &Bytes) -> io::Result<Bytes> {
     };
     let body = sealed.slice(HEAD..);
     let length = u64::from_le_bytes(length.try_into().map_err(bad_data)?);
-    if length != body.len() as u64 || crc32c::crc32c(&body) != u32::from_le_bytes(sum.try_into().map_err(bad_data)?) {
+    if length != body.len() as u64
+        || crc32c::crc32c(&body) != u32::from_le_bytes(sum.try_into().map_err(bad_data)?)
+    {
         return Err(bad_data("a snapshot whose checksum does not fit"));
     }
     Ok(body)
@@ -121,7 +132,10 @@ fn body(sealed: &Bytes) -> io::Result<Bytes> {
 fn unseal(sealed: &Bytes) -> io::Result<internal::Snapshot> {
     let snapshot = internal::Snapshot::decode(body(sealed)?).map_err(bad_data)?;
     if snapshot.format > 3 {
-        return Err(bad_data(format!("a snapshot of format {}, newer than this program: use a newer one", snapshot.format)));
+        return Err(bad_data(format!(
+            "a snapshot of format {}, newer than this program: use a newer one",
+            snapshot.format
+        )));
     }
     Ok(snapshot)
 }
@@ -129,13 +143,19 @@ fn unseal(sealed: &Bytes) -> io::Result<internal::Snapshot> {
 /// The place in the log, and the store, of a sealed snapshot.
 pub(super) fn opened<E: Env>(sealed: &Bytes) -> io::Result<(SnapshotMeta<E>, Store)> {
     let mut snapshot = unseal(sealed)?;
-    let meta = snapshot.meta.take().ok_or_else(|| bad_data("a snapshot without its place in the log"))?;
+    let meta = snapshot
+        .meta
+        .take()
+        .ok_or_else(|| bad_data("a snapshot without its place in the log"))?;
     let meta = meta_from::<E>(&meta).map_err(|status| bad_data(status.message()))?;
     Ok((meta, Store::from_snapshot(snapshot)))
 }
 
 /// Names sort by their place in the log.
 pub(super) fn file_name<E: Env>(meta: &SnapshotMeta<E>) -> String {
-    let (term, index) = meta.last_log_id.as_ref().map_or((0, 0), |id| (id.leader_id.term, id.index));
+    let (term, index) = meta
+        .last_log_id
+        .as_ref()
+        .map_or((0, 0), |id| (id.leader_id.term, id.index));
     format!("{index:016x}-{term:016x}.snap")
 }

@@ -8,7 +8,10 @@ use squall_env::Env;
 /// Who is a member, from this log index on.
 pub(super) fn tell_members<E: Env>(observer: &dyn Observer, stored: &StoredMembershipOf<Types<E>>) {
     let Some(id) = stored.log_id() else { return };
-    let (voters, learners): (Vec<u64>, Vec<u64>) = (stored.membership().voter_ids().collect(), stored.membership().learner_ids().collect());
+    let (voters, learners): (Vec<u64>, Vec<u64>) = (
+        stored.membership().voter_ids().collect(),
+        stored.membership().learner_ids().collect(),
+    );
     observer.members(id.index, &voters, &learners);
 }
 

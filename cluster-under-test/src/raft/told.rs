@@ -16,8 +16,14 @@ pub(crate) struct Told(Arc<AtomicU64>);
 
 impl Told {
     /// An append as it is sent.
-    pub(super) fn append<E: Env>(&self, request: &AppendEntriesRequest<Types<E>>) -> pb::AppendRequest {
-        self.0.fetch_max(request.leader_commit.as_ref().map_or(0, |id| id.index), Ordering::SeqCst);
+    pub(super) fn append<E: Env>(
+        &self,
+        request: &AppendEntriesRequest<Types<E>>,
+    ) -> pb::AppendRequest {
+        self.0.fetch_max(
+            request.leader_commit.as_ref().map_or(0, |id| id.index),
+            Ordering::SeqCst,
+        );
         append_to::<E>(request)
     }
 

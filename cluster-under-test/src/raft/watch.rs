@@ -54,7 +54,9 @@ impl<T> Shared<T> {
     }
 
     fn value(&self) -> RwLockReadGuard<'_, T> {
-        self.value.read().expect("a writer of the watched value does not panic")
+        self.value
+            .read()
+            .expect("a writer of the watched value does not panic")
     }
 
     fn wake_all(&self, mut turn: MutexGuard<'_, Turn>) {
@@ -67,7 +69,11 @@ impl<T> Shared<T> {
             drop(turn);
             return waker.into_iter().for_each(Waker::wake);
         }
-        let wakers: Woken = turn.wakers.iter_mut().filter_map(|(_, waker)| waker.take()).collect();
+        let wakers: Woken = turn
+            .wakers
+            .iter_mut()
+            .filter_map(|(_, waker)| waker.take())
+            .collect();
         drop(turn);
         wakers.into_iter().for_each(Waker::wake);
     }
@@ -125,7 +131,8 @@ pub struct OrderedReceiver<T> {
 impl<T> OrderedReceiver<T> {
     /// Whether nothing has happened since this task asked last. Mostly so: a task waits for several things.
     fn still_waits(&self, cx: &Context<'_>) -> bool {
-        self.waits_since == Some(self.shared.wakings.load(Ordering::Acquire)) && self.waker.will_wake(cx.waker())
+        self.waits_since == Some(self.shared.wakings.load(Ordering::Acquire))
+            && self.waker.will_wake(cx.waker())
     }
 
     fn poll_locked(&mut self, cx: &Context<'_>) -> Poll<Result<(), watch::RecvError>> {
@@ -167,8 +174,18 @@ impl watch::Watch for OrderedWatch {
     type Ref<'a, T: OptionalSend + 'a> = RwLockReadGuard<'a, T>;
 
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (OrderedSender<T>, OrderedReceiver<T>) {
-        let turn = Turn { version: 0, subscriptions: 0, receivers: 0, senders: 1, wakers: Vec::new() };
-        let shared = Arc::new(Shared { value: RwLock::new(init), turn: Mutex::new(turn), wakings: AtomicU64::new(0) });
+        let turn = Turn {
+            version: 0,
+            subscriptions: 0,
+            receivers: 0,
+            senders: 1,
+            wakers: Vec::new(),
+        };
+        let shared = Arc::new(Shared {
+            value: RwLock::new(init),
+            turn: Mutex::new(turn),
+            wakings: AtomicU64::new(0),
+        });
         let receiver = shared.subscribe(Some(0));
         (OrderedSender(shared), receiver)
     }
@@ -206,7 +223,13 @@ impl<T: OptionalSend + OptionalSync> watch::WatchSender<OrderedWatch, T> for Ord
 
 impl<T: OptionalSend + OptionalSync> watch::WatchReceiver<OrderedWatch, T> for OrderedReceiver<T> {
     fn changed(&mut self) -> impl Future<Output = Result<(), watch::RecvError>> + Send {
-        poll_fn(|cx| if self.still_waits(cx) { Poll::Pending } else { self.poll_locked(cx) })
+        poll_fn(|cx| {
+            if self.still_waits(cx) {
+                Poll::Pending
+            } else {
+                self.poll_locked(cx)
+            }
+        })
     }
 
     fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {

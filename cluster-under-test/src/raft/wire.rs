@@ -27,7 +27,10 @@ pub(super) struct Again<E: Env> {
 
 impl<E: Env> Clone for Again<E> {
     fn clone(&self) -> Self {
-        Again { addr: self.addr, client: self.client.clone() }
+        Again {
+            addr: self.addr,
+            client: self.client.clone(),
+        }
     }
 }
 
@@ -65,9 +68,15 @@ pub(super) async fn open_wire<E: Env>(
     limit: Duration,
 ) -> Result<Wire, RPCError<Types<E>>> {
     let (requests, mut outgoing) = mpsc::channel(PIPELINE + 1);
-    requests.try_send(first).map_err(|_| failed::<E>(Status::internal("an empty channel is full")))?;
+    requests
+        .try_send(first)
+        .map_err(|_| failed::<E>(Status::internal("an empty channel is full")))?;
     let outgoing = stream::poll_fn(move |cx| outgoing.poll_recv(cx));
-    let replies = client.append(request(outgoing, limit)).await.map_err(failed::<E>)?.into_inner();
+    let replies = client
+        .append(request(outgoing, limit))
+        .await
+        .map_err(failed::<E>)?
+        .into_inner();
     Ok(Wire { requests, replies })
 }
 
@@ -76,7 +85,9 @@ pub(super) fn failed<E: Env>(status: Status) -> RPCError<Types<E>> {
     let text = format!("{:?}: {}", status.code(), status.message());
     match status.code() {
         // Nothing to talk to, or its disk is full: openraft backs off. Else it sends all that the peer lacks again at once.
-        Code::Unavailable | Code::ResourceExhausted => RPCError::Unreachable(Unreachable::from_string(text)),
+        Code::Unavailable | Code::ResourceExhausted => {
+            RPCError::Unreachable(Unreachable::from_string(text))
+        }
         _ => RPCError::Network(NetworkError::from_string(text)),
     }
 }
@@ -85,7 +96,10 @@ pub(super) fn failed<E: Env>(status: Status) -> RPCError<Types<E>> {
 pub(super) fn decoded<E: Env>(
     requests: tonic::Streaming<pb::AppendRequest>,
 ) -> impl Stream<Item = AppendEntriesRequest<Types<E>>> + Send + 'static {
-    requests.map(|r| r.and_then(append_from::<E>)).take_while(|r| std::future::ready(r.is_ok())).filter_map(|r| std::future::ready(r.ok()))
+    requests
+        .map(|r| r.and_then(append_from::<E>))
+        .take_while(|r| std::future::ready(r.is_ok()))
+        .filter_map(|r| std::future::ready(r.ok()))
 }
 
 #[cfg(test)]
@@ -95,7 +109,13 @@ mod tests {
 
     #[test]
     fn a_peer_whose_disk_is_full_is_given_a_pause() {
-        assert!(matches!(failed::<TokioEnv>(Status::resource_exhausted("")), RPCError::Unreachable(_)));
-        assert!(matches!(failed::<TokioEnv>(Status::deadline_exceeded("")), RPCError::Network(_)));
+        assert!(matches!(
+            failed::<TokioEnv>(Status::resource_exhausted("")),
+            RPCError::Unreachable(_)
+        ));
+        assert!(matches!(
+            failed::<TokioEnv>(Status::deadline_exceeded("")),
+            RPCError::Network(_)
+        ));
     }
 }

@@ -4,7 +4,8 @@ use super::{Shards, replica::Replica};
 use crate::{
     pb::{
         admin::{
-            DescribeRaftRequest, DescribeRaftResponse, MoveShardRequest, MoveShardResponse, ShardsRequest, ShardsResponse, admin_server,
+            DescribeRaftRequest, DescribeRaftResponse, MoveShardRequest, MoveShardResponse,
+            ShardsRequest, ShardsResponse, admin_server,
             describe_raft_response::{Entry, State},
         },
         internal::{self, command::Request as Command},
@@ -47,33 +48,64 @@ fn kind(command: &internal::Command) -> &'static str {
 
 #[tonic::async_trait]
 impl<E: Env> admin_server::Admin for AdminService<E> {
-    async fn move_shard(&self, request: Request<MoveShardRequest>) -> Result<Response<MoveShardResponse>, Status> {
+    async fn move_shard(
+        &self,
+        request: Request<MoveShardRequest>,
+    ) -> Result<Response<MoveShardResponse>, Status> {
         let MoveShardRequest { slot, group } = request.into_inner();
-        Ok(Response::new(MoveShardResponse { epoch: self.shards.begin_move(slot, group).await? }))
+        Ok(Response::new(MoveShardResponse {
+            epoch: self.shards.begin_move(slot, group).await?,
+        }))
     }
 
     async fn shards(&self, _: Request<ShardsRequest>) -> Result<Response<ShardsResponse>, Status> {
-        Ok(Response::new(ShardsResponse { shards: self.shards.all().await? }))
+        Ok(Response::new(ShardsResponse {
+            shards: self.shards.all().await?,
+        }))
     }
 
-    async fn describe_raft(&self, request: Request<DescribeRaftRequest>) -> Result<Response<DescribeRaftResponse>, Status> {
+    async fn describe_raft(
+        &self,
+        request: Request<DescribeRaftRequest>,
+    ) -> Result<Response<DescribeRaftResponse>, Status> {
         let DescribeRaftRequest { group, first, last } = request.into_inner();
-        let Some((replica, log)) = usize::try_from(group).ok().and_then(|group| self.groups.get(group)) else {
+        let Some((replica, log)) = usize::try_from(group)
+            .ok()
+            .and_then(|group| self.groups.get(group))
+        else {
             let last = self.groups.len() - 1;
-            let there = if last == 0 { "group 0".to_string() } else { format!("groups 0 to {last}") };
-            return Err(Status::not_found(format!("there is no Raft group {group}: this member has {there}")));
+            let there = if last == 0 {
+                "group 0".to_string()
+            } else {
+                format!("groups 0 to {last}")
+            };
+            return Err(Status::not_found(format!(
+                "there is no Raft group {group}: this member has {there}"
+            )));
         };
-        let entries = if last < first || last == 0 { vec![] } else { log.some(first..=last, ENTRIES_MAX) };
+        let entries = if last < first || last == 0 {
+            vec![]
+        } else {
+            log.some(first..=last, ENTRIES_MAX)
+        };
         let entries = entries.iter().map(|entry| {
             let (kind, bytes) = match &entry.payload {
                 EntryPayload::Blank => ("blank", 0),
                 EntryPayload::Membership(_) => ("membership", 0),
                 EntryPayload::Normal(command) => {
                     let decoded = internal::Command::decode(command.0.clone());
-                    (decoded.as_ref().map_or("unknown", kind), command.0.len() as u64)
+                    (
+                        decoded.as_ref().map_or("unknown", kind),
+                        command.0.len() as u64,
+                    )
                 }
             };
-            Entry { index: entry.log_id.index, term: entry.log_id.leader_id.term, kind: kind.to_string(), bytes }
+            Entry {
+                index: entry.log_id.index,
+                term: entry.log_id.leader_id.term,
+                kind: kind.to_string(),
+                bytes,
+            }
         });
         let entries = entries.collect();
         let last_log = log.last();

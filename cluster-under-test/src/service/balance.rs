@@ -29,9 +29,15 @@ fn next(groups: &[Led], voters: &[u64]) -> Option<(usize, u64)> {
         *loads.get_mut(leader)? += slots;
     }
     let least = voters.iter().copied().min_by_key(|voter| loads[voter])?;
-    let most = voters.iter().copied().rev().max_by_key(|voter| loads[voter])?;
+    let most = voters
+        .iter()
+        .copied()
+        .rev()
+        .max_by_key(|voter| loads[voter])?;
     // Only what makes the greater load smaller: so this comes to an end.
-    let gains = |(leader, slots): &Led| *leader == most && *slots > 0 && loads[&least] + slots < loads[&most];
+    let gains = |(leader, slots): &Led| {
+        *leader == most && *slots > 0 && loads[&least] + slots < loads[&most]
+    };
     groups.iter().position(gains).map(|group| (group, least))
 }
 
@@ -46,14 +52,26 @@ impl<E: Env> Shards<E> {
                 self.level(&members).await;
             }
             let now = self.led();
-            calm = if now.is_some() && now == seen { calm + 1 } else { 0 };
+            calm = if now.is_some() && now == seen {
+                calm + 1
+            } else {
+                0
+            };
             seen = now;
             if calm < CALM {
                 continue;
             }
-            let Some((group, to)) = seen.as_ref().and_then(|(groups, voters)| next(groups, voters)) else { continue };
+            let Some((group, to)) = seen
+                .as_ref()
+                .and_then(|(groups, voters)| next(groups, voters))
+            else {
+                continue;
+            };
             let replica = &self.groups()[group];
-            if replica.leads().is_some() && Members::alone(replica.clone()).in_sync(to) && replica.has_space(to).await {
+            if replica.leads().is_some()
+                && Members::alone(replica.clone()).in_sync(to)
+                && replica.has_space(to).await
+            {
                 // Refused or lost, it comes again.
                 let _ = move_leader(replica, to, handover).await;
                 calm = 0;
@@ -70,9 +88,17 @@ impl<E: Env> Shards<E> {
         // The group of the leases and the members has about as much to do as any other.
         slots[0] = usize::from(SLOTS) / self.with_keys().len();
         for slot in (0..SLOTS).map(crate::slot::Slot) {
-            slots[applying.store.owner(slot).map_or_else(|| self.first_owner(slot), |(group, _)| group) as usize] += 1;
+            slots[applying
+                .store
+                .owner(slot)
+                .map_or_else(|| self.first_owner(slot), |(group, _)| group)
+                as usize] += 1;
         }
-        let led = self.groups().iter().zip(slots).map(|(replica, slots)| Some((replica.leader()?, slots)));
+        let led = self
+            .groups()
+            .iter()
+            .zip(slots)
+            .map(|(replica, slots)| Some((replica.leader()?, slots)));
         let is_settled = membership.get_joint_config().len() == 1;
         Some((led.collect::<Option<_>>().filter(|_| is_settled)?, voters))
     }
@@ -81,13 +107,25 @@ impl<E: Env> Shards<E> {
     async fn level(&self, members: &Members<E>) {
         let changed_at = {
             let applying = self.first().machine.applying();
-            let changed_at = applying.membership.log_id().as_ref().map_or(0, |id| id.index);
+            let changed_at = applying
+                .membership
+                .log_id()
+                .as_ref()
+                .map_or(0, |id| id.index);
             (changed_at > applying.store.leveled()).then_some(changed_at)
         };
         if let Some(changed_at) = changed_at.filter(|_| members.do_follow()) {
             let last = self.groups().len() as u64 - 1;
-            let step = SlotStep { step: Step::Level.into(), to: last, members: changed_at, ..Default::default() };
-            let command = Command { request: Some(command::Request::SlotStep(step)), ..Default::default() };
+            let step = SlotStep {
+                step: Step::Level.into(),
+                to: last,
+                members: changed_at,
+                ..Default::default()
+            };
+            let command = Command {
+                request: Some(command::Request::SlotStep(step)),
+                ..Default::default()
+            };
             // Refused or lost, it comes again.
             let _ = self.first().replicate(command).await;
         }
@@ -111,15 +149,33 @@ mod tests {
 
     #[test]
     fn each_member_leads_as_much_as_any_other_after_few_steps() {
-        let groups = |leaders: &[u64]| leaders.iter().map(|leader| (*leader, 21)).collect::<Vec<Led>>();
-        assert_eq!(settle(groups(&[1, 1, 1, 1]), &[1, 2, 3]), (vec![2, 3, 1, 1], 2));
+        let groups = |leaders: &[u64]| {
+            leaders
+                .iter()
+                .map(|leader| (*leader, 21))
+                .collect::<Vec<Led>>()
+        };
+        assert_eq!(
+            settle(groups(&[1, 1, 1, 1]), &[1, 2, 3]),
+            (vec![2, 3, 1, 1], 2)
+        );
         // Nobody gains, so nobody hands over.
         assert_eq!(settle(groups(&[1, 2, 3, 3]), &[1, 2, 3]).1, 0);
         // A member came.
-        assert_eq!(settle(groups(&[1, 2, 3, 3]), &[1, 2, 3, 4]), (vec![1, 2, 4, 3], 1));
+        assert_eq!(
+            settle(groups(&[1, 2, 3, 3]), &[1, 2, 3, 4]),
+            (vec![1, 2, 4, 3], 1)
+        );
         // One group has nearly everything: its leader leads nothing else.
         let (leaders, _) = settle(vec![(1, 21), (1, 60), (1, 2), (1, 2)], &[1, 2, 3]);
-        assert_eq!(leaders.iter().filter(|leader| **leader == leaders[1]).count(), 1, "{leaders:?}");
+        assert_eq!(
+            leaders
+                .iter()
+                .filter(|leader| **leader == leaders[1])
+                .count(),
+            1,
+            "{leaders:?}"
+        );
         // A leader that is on its way out votes no more: whoever follows it is elected.
         assert_eq!(next(&groups(&[9, 1, 1, 1]), &[1, 2, 3]), None);
     }

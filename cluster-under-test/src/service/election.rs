@@ -10,8 +10,8 @@ use crate::{
     pb::{
         KeyValue,
         v3electionpb::{
-            CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest, ProclaimResponse, ResignRequest,
-            ResignResponse, election_server,
+            CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse,
+            ProclaimRequest, ProclaimResponse, ResignRequest, ResignResponse, election_server,
         },
     },
     raft::Progress,
@@ -30,27 +30,58 @@ pub(crate) struct ElectionService<E: Env> {
 
 fn place(leader: Option<LeaderKey>) -> Result<Place, Status> {
     let leader = leader.ok_or_else(|| Status::unknown(r#""leader" field must be provided"#))?;
-    Ok(Place { key: leader.key, revision: leader.rev, lease: leader.lease, header: None, held: None })
+    Ok(Place {
+        key: leader.key,
+        revision: leader.rev,
+        lease: leader.lease,
+        header: None,
+        held: None,
+    })
 }
 
 #[tonic::async_trait]
 impl<E: Env> election_server::Election for ElectionService<E> {
-    async fn campaign(&self, request: Request<CampaignRequest>) -> Result<Response<CampaignResponse>, Status> {
+    async fn campaign(
+        &self,
+        request: Request<CampaignRequest>,
+    ) -> Result<Response<CampaignResponse>, Status> {
         let CampaignRequest { name, lease, value } = request.into_inner();
-        let Place { key, revision, lease, header, .. } = self.lines.queue(name.clone(), lease, Some(value)).await?;
-        Ok(Response::new(CampaignResponse { header, leader: Some(LeaderKey { name, key, rev: revision, lease }) }))
+        let Place {
+            key,
+            revision,
+            lease,
+            header,
+            ..
+        } = self.lines.queue(name.clone(), lease, Some(value)).await?;
+        Ok(Response::new(CampaignResponse {
+            header,
+            leader: Some(LeaderKey {
+                name,
+                key,
+                rev: revision,
+                lease,
+            }),
+        }))
     }
 
-    async fn proclaim(&self, request: Request<ProclaimRequest>) -> Result<Response<ProclaimResponse>, Status> {
+    async fn proclaim(
+        &self,
+        request: Request<ProclaimRequest>,
+    ) -> Result<Response<ProclaimResponse>, Status> {
         let ProclaimRequest { leader, value } = request.into_inner();
         match self.lines.proclaim(&place(leader)?, value).await? {
             // Of the revision that it made.
-            Some(header) => Ok(Response::new(ProclaimResponse { header: Some(header) })),
+            Some(header) => Ok(Response::new(ProclaimResponse {
+                header: Some(header),
+            })),
             None => Err(Status::unknown("election: not leader")),
         }
     }
 
-    async fn leader(&self, request: Request<LeaderRequest>) -> Result<Response<LeaderResponse>, Status> {
+    async fn leader(
+        &self,
+        request: Request<LeaderRequest>,
+    ) -> Result<Response<LeaderResponse>, Status> {
         let prefix = prefix(&request.into_inner().name);
         let (slot, end) = (self.lines.slot(&prefix)?, prefix_end(&prefix));
         let (prefix, end) = (&prefix, &end);
@@ -59,16 +90,23 @@ impl<E: Env> election_server::Election for ElectionService<E> {
             let applying = route.replica.machine.applying();
             route.check(&applying.store)?;
             let revision = applying.store.revision();
-            let (key, version) = head(&applying.store, prefix, end, revision).ok_or_else(|| Status::unknown("election: no leader"))?;
+            let (key, version) = head(&applying.store, prefix, end, revision)
+                .ok_or_else(|| Status::unknown("election: no leader"))?;
             let header = route.replica.header(revision, applying.term());
-            Ok(LeaderResponse { header, kv: Some(version.to_kv(key, false)) })
+            Ok(LeaderResponse {
+                header,
+                kv: Some(version.to_kv(key, false)),
+            })
         };
         self.lines.lessor.shards.routed(slot, ask).await
     }
 
     type ObserveStream = Pin<Box<dyn Stream<Item = Result<LeaderResponse, Status>> + Send>>;
 
-    async fn observe(&self, request: Request<LeaderRequest>) -> Result<Response<Self::ObserveStream>, Status> {
+    async fn observe(
+        &self,
+        request: Request<LeaderRequest>,
+    ) -> Result<Response<Self::ObserveStream>, Status> {
         let prefix = prefix(&request.into_inner().name);
         let (shards, slot) = (self.lines.lessor.shards.clone(), self.lines.slot(&prefix)?);
         let route = shards.route(slot);
@@ -77,12 +115,27 @@ impl<E: Env> election_server::Election for ElectionService<E> {
             route.replica.read_barrier().await?;
         }
         let (end, proclaimed) = (prefix_end(&prefix), VecDeque::new());
-        let observer = Observing::<E> { shards, slot, route, end, prefix, progress, seen: None, leader: None, proclaimed };
-        let answers = stream::unfold(observer, |mut observer| async move { Some((observer.next().await, observer)) });
+        let observer = Observing::<E> {
+            shards,
+            slot,
+            route,
+            end,
+            prefix,
+            progress,
+            seen: None,
+            leader: None,
+            proclaimed,
+        };
+        let answers = stream::unfold(observer, |mut observer| async move {
+            Some((observer.next().await, observer))
+        });
         Ok(Response::new(Box::pin(answers)))
     }
 
-    async fn resign(&self, request: Request<ResignRequest>) -> Result<Response<ResignResponse>, Status> {
+    async fn resign(
+        &self,
+        request: Request<ResignRequest>,
+    ) -> Result<Response<ResignResponse>, Status> {
         // Of a place that is somebody else's by now, it is done already.
         let place = place(request.into_inner().leader)?;
         if E::bug(Bug::ResignAnsweredEarly) {
@@ -121,7 +174,10 @@ impl<E: Env> Observing<E> {
     async fn next(&mut self) -> Result<LeaderResponse, Status> {
         loop {
             if let Some(kv) = self.proclaimed.pop_front() {
-                return Ok(LeaderResponse { header: self.route.replica.header_now(), kv: Some(kv) });
+                return Ok(LeaderResponse {
+                    header: self.route.replica.header_now(),
+                    kv: Some(kv),
+                });
             }
             self.follow().await;
             if E::bug(Bug::ObservePolls) && self.seen.take().is_some() {
@@ -133,15 +189,27 @@ impl<E: Env> Observing<E> {
                 self.look();
             }
             if self.proclaimed.is_empty() {
-                self.progress.changed().await.map_err(|_| Status::unavailable("etcdserver: server stopped"))?;
+                self.progress
+                    .changed()
+                    .await
+                    .map_err(|_| Status::unavailable("etcdserver: server stopped"))?;
             }
         }
     }
 
     /// Goes where the line has gone. It comes with its past.
     async fn follow(&mut self) {
-        while self.route.check(&self.route.replica.machine.applying().store).is_err() {
-            if self.shards.moved_on(self.slot, self.route.mark).await.is_err() {
+        while self
+            .route
+            .check(&self.route.replica.machine.applying().store)
+            .is_err()
+        {
+            if self
+                .shards
+                .moved_on(self.slot, self.route.mark)
+                .await
+                .is_err()
+            {
                 E::sleep(POLLED_EVERY).await;
             }
             self.route = self.shards.route(self.slot);
@@ -151,12 +219,21 @@ impl<E: Env> Observing<E> {
 
     /// Takes in what changed since it last looked. Where that is compacted away, begins again with now.
     fn look(&mut self) {
-        let Observing { prefix, end, seen, leader, proclaimed, .. } = self;
+        let Observing {
+            prefix,
+            end,
+            seen,
+            leader,
+            proclaimed,
+            ..
+        } = self;
         let applying = self.route.replica.machine.applying();
         let store = &applying.store;
         let now = store.revision();
         let floor = store.floor_at(prefix);
-        let at_head = |at: i64| head(store, prefix, end, at.max(floor)).map(|(key, version)| version.to_kv(key, false));
+        let at_head = |at: i64| {
+            head(store, prefix, end, at.max(floor)).map(|(key, version)| version.to_kv(key, false))
+        };
         let mut news: Vec<KeyValue> = Vec::new();
         let followed = seen.is_some_and(|seen| {
             let visited = applying.recent.visit(store, seen + 1, floor, |change| {

@@ -46,15 +46,26 @@ impl About {
     /// # Errors
     /// Where it names one that is no number, or where nothing has an epoch.
     pub(crate) fn of<T>(request: &Request<T>, slot: Option<Slot>) -> Result<About, Status> {
-        let Some(value) = request.metadata().as_ref().get(&NAME) else { return Ok(slot.into()) };
+        let Some(value) = request.metadata().as_ref().get(&NAME) else {
+            return Ok(slot.into());
+        };
         if slot.is_none() {
             return Err(Status::invalid_argument(format!(
                 "squall: this request is about no shard that could move: leave {HEADER} out of the metadata"
             )));
         }
         let known = value.to_str().ok().and_then(|value| value.parse().ok());
-        let wrong = || Status::invalid_argument(format!("squall: {HEADER} is a number, from the metadata of an earlier answer"));
-        known.map(|known| About { slot, known: Some(known) }).ok_or_else(wrong)
+        let wrong = || {
+            Status::invalid_argument(format!(
+                "squall: {HEADER} is a number, from the metadata of an earlier answer"
+            ))
+        };
+        known
+            .map(|known| About {
+                slot,
+                known: Some(known),
+            })
+            .ok_or_else(wrong)
     }
 
     /// Whether the client goes by a later epoch than this.
@@ -91,15 +102,40 @@ mod tests {
     fn who_goes_by_another_epoch_is_told_the_present_one() {
         let about = |epoch: &'static str, slot: Option<Slot>| {
             let mut request = Request::new(());
-            request.metadata_mut().insert(HEADER, MetadataValue::from_static(epoch));
+            request
+                .metadata_mut()
+                .insert(HEADER, MetadataValue::from_static(epoch));
             About::of(&request, slot)
         };
-        let told =
-            |known: &'static str, now: u64| about(known, Some(Slot(1))).unwrap().check(now).map_err(|status| epoch_of(status.metadata()));
-        assert_eq!([told("3", 3), told("2", 3), told("4", 3)], [Ok(()), Err(Some(3)), Err(Some(3))]);
-        assert_eq!(About::of(&Request::new(()), Some(Slot(1))).unwrap().check(9).map_err(|_| ()), Ok(()), "who says none does not care");
-        for (epoch, slot) in [("x", Some(Slot(1))), ("", Some(Slot(1))), ("-1", Some(Slot(1))), ("1", None)] {
-            assert_eq!(about(epoch, slot).map(drop).unwrap_err().code(), Code::InvalidArgument, "{epoch:?}");
+        let told = |known: &'static str, now: u64| {
+            about(known, Some(Slot(1)))
+                .unwrap()
+                .check(now)
+                .map_err(|status| epoch_of(status.metadata()))
+        };
+        assert_eq!(
+            [told("3", 3), told("2", 3), told("4", 3)],
+            [Ok(()), Err(Some(3)), Err(Some(3))]
+        );
+        assert_eq!(
+            About::of(&Request::new(()), Some(Slot(1)))
+                .unwrap()
+                .check(9)
+                .map_err(|_| ()),
+            Ok(()),
+            "who says none does not care"
+        );
+        for (epoch, slot) in [
+            ("x", Some(Slot(1))),
+            ("", Some(Slot(1))),
+            ("-1", Some(Slot(1))),
+            ("1", None),
+        ] {
+            assert_eq!(
+                about(epoch, slot).map(drop).unwrap_err().code(),
+                Code::InvalidArgument,
+                "{epoch:?}"
+            );
         }
         assert_eq!(epoch_of(given((), Some(7)).metadata()), Some(7));
         assert_eq!(epoch_of(given((), None).metadata()), None);

@@ -20,10 +20,17 @@ type Known = BTreeMap<u64, (String, bool)>;
 fn known<E: Env>(replica: &Replica<E>) -> Option<Known> {
     let applying = replica.machine.applying();
     let membership = applying.membership.membership();
-    let is_wanted = |store: &Store, id: &u64| store.members().get(id).is_some_and(|info| info.vote_wanted);
-    let votes = |id: &u64| membership.voter_ids().any(|voter| voter == *id) || is_wanted(&applying.store, id);
-    (membership.get_joint_config().len() == 1)
-        .then(|| membership.nodes().map(|(id, node)| (*id, (node.urls().to_string(), votes(id)))).collect_tree())
+    let is_wanted =
+        |store: &Store, id: &u64| store.members().get(id).is_some_and(|info| info.vote_wanted);
+    let votes = |id: &u64| {
+        membership.voter_ids().any(|voter| voter == *id) || is_wanted(&applying.store, id)
+    };
+    (membership.get_joint_config().len() == 1).then(|| {
+        membership
+            .nodes()
+            .map(|(id, node)| (*id, (node.urls().to_string(), votes(id))))
+            .collect_tree()
+    })
 }
 
 /// The next change that brings one closer to the other.
@@ -31,16 +38,29 @@ fn difference(mine: &Known, wanted: &Known) -> Option<Change> {
     let urls = |addr: &str| addr.split(',').map(str::to_string).collect();
     let missing = wanted.iter().find(|(id, _)| !mine.contains_key(id));
     if let Some((id, (addr, votes))) = missing {
-        return Some(Change::Add(Add { id: *id, peer_urls: urls(addr), learner: !votes }));
+        return Some(Change::Add(Add {
+            id: *id,
+            peer_urls: urls(addr),
+            learner: !votes,
+        }));
     }
-    let changed = wanted.iter().find_map(|(id, wanted)| mine.get(id).filter(|mine| *mine != wanted).map(|mine| (*id, mine, wanted)));
+    let changed = wanted.iter().find_map(|(id, wanted)| {
+        mine.get(id)
+            .filter(|mine| *mine != wanted)
+            .map(|mine| (*id, mine, wanted))
+    });
     if let Some((id, mine, wanted)) = changed {
         return Some(match mine.0 == wanted.0 {
-            false => Change::Update(Update { id, peer_urls: urls(&wanted.0) }),
+            false => Change::Update(Update {
+                id,
+                peer_urls: urls(&wanted.0),
+            }),
             true => Change::Promote(id),
         });
     }
-    mine.keys().find(|id| !wanted.contains_key(id)).map(|id| Change::Remove(*id))
+    mine.keys()
+        .find(|id| !wanted.contains_key(id))
+        .map(|id| Change::Remove(*id))
 }
 
 impl<E: Env> Members<E> {
@@ -50,7 +70,9 @@ impl<E: Env> Members<E> {
 
     /// Whether every group has the members of the first one, as far as this node knows.
     pub(super) fn do_follow(&self) -> bool {
-        self.followers.iter().all(|replica| known(replica).is_some_and(|members| known(&self.replica) == Some(members)))
+        self.followers.iter().all(|replica| {
+            known(replica).is_some_and(|members| known(&self.replica) == Some(members))
+        })
     }
 
     /// Waits until they do.
@@ -60,7 +82,9 @@ impl<E: Env> Members<E> {
                 E::sleep(CHECKED_EVERY / 10).await;
             }
         };
-        timeout_at::<E, _>(deadline, settled).await.map_err(|_| timed_out())
+        timeout_at::<E, _>(deadline, settled)
+            .await
+            .map_err(|_| timed_out())
     }
 
     /// While Raft runs: where this node leads its group, makes the group's members those of the first one, one change after the other.
@@ -68,7 +92,10 @@ impl<E: Env> Members<E> {
         while self.replica.runs() {
             E::sleep(CHECKED_EVERY).await;
             // What this node knows of the first group may be old, and is asked only where it matters.
-            if self.replica.leads().is_none() || self.difference(&first).is_none() || first.read_barrier().await.is_err() {
+            if self.replica.leads().is_none()
+                || self.difference(&first).is_none()
+                || first.read_barrier().await.is_err()
+            {
                 continue;
             }
             if let Some(change) = self.difference(&first) {
@@ -85,16 +112,23 @@ mod tests {
 
     #[test]
     fn one_change_after_the_other_makes_them_the_same() {
-        let members =
-            |all: &[(u64, &str, bool)]| -> Known { all.iter().map(|(id, addr, votes)| (*id, (addr.to_string(), *votes))).collect() };
+        let members = |all: &[(u64, &str, bool)]| -> Known {
+            all.iter()
+                .map(|(id, addr, votes)| (*id, (addr.to_string(), *votes)))
+                .collect()
+        };
         let wanted = members(&[(1, "a", true), (2, "b,c", true), (4, "d", false)]);
         let mut mine = members(&[(1, "a", true), (2, "b", false), (3, "x", true)]);
         let mut changes = 0;
         while let Some(change) = difference(&mine, &wanted) {
             changes += 1;
             match change {
-                Change::Add(add) => _ = mine.insert(add.id, (add.peer_urls.join(","), !add.learner)),
-                Change::Update(update) => mine.get_mut(&update.id).unwrap().0 = update.peer_urls.join(","),
+                Change::Add(add) => {
+                    _ = mine.insert(add.id, (add.peer_urls.join(","), !add.learner))
+                }
+                Change::Update(update) => {
+                    mine.get_mut(&update.id).unwrap().0 = update.peer_urls.join(",")
+                }
                 Change::Promote(id) => mine.get_mut(&id).unwrap().1 = true,
                 Change::Remove(id) => _ = mine.remove(&id),
             }

@@ -16,22 +16,41 @@ impl<E: Env> Replica<E> {
 
     /// Returns whether this node is a leader that no quorum has acknowledged yet.
     pub(crate) fn is_new_leader(&self) -> bool {
-        self.leads().is_some() && self.raft.metrics().borrow_watched().last_quorum_acked.is_none()
+        self.leads().is_some()
+            && self
+                .raft
+                .metrics()
+                .borrow_watched()
+                .last_quorum_acked
+                .is_none()
     }
 
     /// Returns the members that have acknowledged an entry, or `None` if this node is not the leader.
     pub(crate) fn replicated(&self) -> Option<Vec<u64>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let progress = metrics.replication.as_ref().filter(|_| metrics.state == ServerState::Leader)?;
-        Some(progress.iter().filter(|(_, matched)| matched.is_some()).map(|(id, _)| *id).collect())
+        let progress = metrics
+            .replication
+            .as_ref()
+            .filter(|_| metrics.state == ServerState::Leader)?;
+        Some(
+            progress
+                .iter()
+                .filter(|(_, matched)| matched.is_some())
+                .map(|(id, _)| *id)
+                .collect(),
+        )
     }
 
     /// Returns whether every other member has acknowledged a request sent within this time. False if there are no other members.
     pub(crate) fn is_heard_by_all(&self, within: Duration) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let answered = metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != self.id);
+        let answered = metrics
+            .heartbeat
+            .iter()
+            .flatten()
+            .filter(|(id, _)| **id != self.id);
         let (mut others, mut heard) = (0, 0);
         for (_, sent) in answered {
             others += 1;
@@ -42,12 +61,24 @@ impl<E: Env> Replica<E> {
 
     /// As the leader: returns whether a quorum has acknowledged a request that was sent within this time.
     pub(crate) fn has_quorum_contact(&self, within: Duration) -> bool {
-        self.raft.metrics().borrow_watched().last_quorum_acked.is_some_and(|at| at.elapsed() < within)
+        self.raft
+            .metrics()
+            .borrow_watched()
+            .last_quorum_acked
+            .is_some_and(|at| at.elapsed() < within)
     }
 
     /// Returns false until this node has founded a cluster or been contacted by a leader.
     pub(crate) fn has_joined(&self) -> bool {
-        self.leader().is_some() || self.raft.server_metrics().borrow_watched().membership_config.nodes().next().is_some()
+        self.leader().is_some()
+            || self
+                .raft
+                .server_metrics()
+                .borrow_watched()
+                .membership_config
+                .nodes()
+                .next()
+                .is_some()
     }
 
     /// Whether Raft has not ended.
@@ -67,8 +98,18 @@ impl<E: Env> Replica<E> {
         let metrics = metrics.borrow_watched();
         let mut voters = metrics.membership_config.voter_ids();
         let is_alone = voters.next() == Some(self.id) && voters.next().is_none();
-        let is_heard = || metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < 2 * self.leaderless);
+        let is_heard = || {
+            metrics
+                .last_quorum_acked
+                .is_some_and(|at| at.elapsed() < 2 * self.leaderless)
+        };
         let hears = || self.heard.within::<E>(2 * self.leaderless);
-        metrics.current_leader.filter(|id| if *id == self.id { is_alone || is_heard() } else { hears() })
+        metrics.current_leader.filter(|id| {
+            if *id == self.id {
+                is_alone || is_heard()
+            } else {
+                hears()
+            }
+        })
     }
 }

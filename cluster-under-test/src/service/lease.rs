@@ -28,8 +28,9 @@ use crate::{
     mvcc::AppliedResponse,
     pb::{
         etcdserverpb::{
-            LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseLeasesRequest, LeaseLeasesResponse,
-            LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, lease_server,
+            LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+            LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse,
+            LeaseStatus, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, lease_server,
         },
         internal::{self, SessionMark, command},
         peer::{LeaseLeftReply, LeaseLeftRequest, LeaseRenewRequest},
@@ -83,7 +84,13 @@ pub(crate) struct Lessor<E: Env> {
 impl<E: Env> Clone for Lessor<E> {
     fn clone(&self) -> Self {
         let Lessor { ttl_min, check, .. } = *self;
-        Lessor { replica: self.replica.clone(), shards: self.shards.clone(), ttl_min, check, reign: self.reign.clone() }
+        Lessor {
+            replica: self.replica.clone(),
+            shards: self.shards.clone(),
+            ttl_min,
+            check,
+            reign: self.reign.clone(),
+        }
     }
 }
 
@@ -103,7 +110,13 @@ fn now<E: Env>() -> LocalInstant {
 impl<E: Env> Lessor<E> {
     pub(crate) fn new(shards: Shards<E>, election_timeout: Duration, check: Duration) -> Self {
         let ttl_min = (election_timeout * 3 / 2).as_secs_f64().ceil() as i64;
-        Lessor { replica: shards.first().clone(), shards, ttl_min: ttl_min.max(1), check, reign: Arc::default() }
+        Lessor {
+            replica: shards.first().clone(),
+            shards,
+            ttl_min: ttl_min.max(1),
+            check,
+            reign: Arc::default(),
+        }
     }
 
     fn reign(&self) -> MutexGuard<'_, Reign> {
@@ -123,7 +136,10 @@ impl<E: Env> Lessor<E> {
             reign.term = term;
         }
         if reign.term != term {
-            *reign = Reign { term, ..Reign::default() };
+            *reign = Reign {
+                term,
+                ..Reign::default()
+            };
         }
         if E::bug(Bug::LeaseNeverExpires) {
             reign.ends.clear();
@@ -134,10 +150,14 @@ impl<E: Env> Lessor<E> {
             return Ok(());
         }
         reign.seen = seen;
-        let is_there = |&(id, grant): &Grant| leases.get(&id).is_some_and(|lease| lease.grant == grant);
+        let is_there =
+            |&(id, grant): &Grant| leases.get(&id).is_some_and(|lease| lease.grant == grant);
         reign.ends.retain(|grant, _| is_there(grant));
         for (id, lease) in leases {
-            reign.ends.entry((*id, lease.grant)).or_insert_with(|| now + life(lease.ttl));
+            reign
+                .ends
+                .entry((*id, lease.grant))
+                .or_insert_with(|| now + life(lease.ttl));
         }
         Ok(())
     }
@@ -151,14 +171,19 @@ impl<E: Env> Lessor<E> {
                 return;
             }
             E::sleep(self.check).await;
-            let Some(term) = self.replica.leads() else { continue };
+            let Some(term) = self.replica.leads() else {
+                continue;
+            };
             let over: Vec<Grant> = {
                 let mut reign = self.reign();
                 if self.catch_up(&mut reign, term).is_err() {
                     continue;
                 }
                 let now = now::<E>();
-                let over = reign.ends.iter().filter(|(grant, end)| **end <= now && !reign.ending.contains(*grant));
+                let over = reign
+                    .ends
+                    .iter()
+                    .filter(|(grant, end)| **end <= now && !reign.ending.contains(*grant));
                 let over: Vec<Grant> = over.map(|(grant, _)| *grant).collect();
                 reign.ending.extend(&over);
                 over
@@ -173,7 +198,9 @@ impl<E: Env> Lessor<E> {
             let still = self.shards.ending();
             for (id, grant, groups) in still.iter().filter(|still| left.contains(*still)).cloned() {
                 let shards = self.shards.clone();
-                drop(E::spawn(async move { drop(shards.end(id, grant, groups).await) }));
+                drop(E::spawn(async move {
+                    drop(shards.end(id, grant, groups).await)
+                }));
             }
             left = still;
         }
@@ -183,11 +210,18 @@ impl<E: Env> Lessor<E> {
     /// was proposed may still take effect. In a later term it cannot.
     async fn end(self, (id, grant): Grant, term: u64) {
         let over = internal::LeaseExpiry { id, grant, term };
-        let command = internal::Command { request: Some(command::Request::LeaseExpiry(over)), ..Default::default() };
+        let command = internal::Command {
+            request: Some(command::Request::LeaseExpiry(over)),
+            ..Default::default()
+        };
         // A failure would end the proposal; this seam only takes time.
         let _ = E::failpoint(Failpoint::BeforeLeaseEnd).await;
         // Refused because another node leads: it was not written, or not in this term.
-        let _ = self.replica.raft.client_write(Command(command.encode_to_vec().into())).await;
+        let _ = self
+            .replica
+            .raft
+            .client_write(Command(command.encode_to_vec().into()))
+            .await;
         // What fails of it comes again.
         let _ = self.shards.end_keys_of(id).await;
         let mut reign = self.reign();
@@ -198,10 +232,19 @@ impl<E: Env> Lessor<E> {
 
     /// A planted bug: whoever passes on a keep-alive says what time it is, and all leases go by that.
     pub(crate) fn is_told_the_time(&self, metadata: &MetadataMap) {
-        let told = metadata.get(TIME).and_then(|time| time.to_str().ok()?.parse::<i64>().ok());
+        let told = metadata
+            .get(TIME)
+            .and_then(|time| time.to_str().ok()?.parse::<i64>().ok());
         let ahead = told.map_or(0, |time| time - E::wall_now().0);
-        let (now, theirs) = (now::<E>(), now::<E>() + Duration::from_nanos(ahead.max(0).unsigned_abs()));
-        self.reign().ends.values_mut().filter(|end| **end <= theirs).for_each(|end| *end = now.min(*end));
+        let (now, theirs) = (
+            now::<E>(),
+            now::<E>() + Duration::from_nanos(ahead.max(0).unsigned_abs()),
+        );
+        self.reign()
+            .ends
+            .values_mut()
+            .filter(|end| **end <= theirs)
+            .for_each(|end| *end = now.min(*end));
     }
 
     /// As the leader, confirmed by a quorum: the term in which it leads.
@@ -217,17 +260,38 @@ impl<E: Env> Lessor<E> {
         loop {
             let asked = now::<E>();
             let term = self.term_here().await?;
-            if !self.replica.machine.applying().store.leases().contains_key(&id) && E::bug(Bug::LeaseRevives) {
+            if !self
+                .replica
+                .machine
+                .applying()
+                .store
+                .leases()
+                .contains_key(&id)
+                && E::bug(Bug::LeaseRevives)
+            {
                 return self.grant_again(id).await;
             }
             {
                 let mut reign = self.reign();
                 self.catch_up(&mut reign, term).map_err(Refused::Status)?;
-                let found = self.replica.machine.applying().store.leases().get(&id).map(|lease| (lease.ttl, lease.grant));
-                let Some((ttl, grant)) = found else { return Ok(0) };
+                let found = self
+                    .replica
+                    .machine
+                    .applying()
+                    .store
+                    .leases()
+                    .get(&id)
+                    .map(|lease| (lease.ttl, lease.grant));
+                let Some((ttl, grant)) = found else {
+                    return Ok(0);
+                };
                 if !reign.ending.contains(&(id, grant)) {
                     let end = asked + life(ttl);
-                    reign.ends.entry((id, grant)).and_modify(|known| *known = end.max(*known)).or_insert(end);
+                    reign
+                        .ends
+                        .entry((id, grant))
+                        .and_modify(|known| *known = end.max(*known))
+                        .or_insert(end);
                     return Ok(ttl);
                 }
             }
@@ -238,7 +302,10 @@ impl<E: Env> Lessor<E> {
 
     /// A planted bug: whoever renews a lease that is gone gets it back.
     async fn grant_again(&self, id: i64) -> Result<i64, Refused> {
-        Ok(self.grant(None, id, self.ttl_min).await.map_or(0, |granted| granted.ttl))
+        Ok(self
+            .grant(None, id, self.ttl_min)
+            .await
+            .map_or(0, |granted| granted.ttl))
     }
 
     /// As the leader: how long a lease has left.
@@ -247,10 +314,23 @@ impl<E: Env> Lessor<E> {
         let mut reign = self.reign();
         self.catch_up(&mut reign, term).map_err(Refused::Status)?;
         let applying = self.replica.machine.applying();
-        let Some(lease) = applying.store.leases().get(&id) else { return Ok(LeaseLeftReply::default()) };
-        let left = reign.ends.get(&(id, lease.grant)).map_or(Duration::ZERO, |end| end.since(now::<E>()) * 10 / 11);
-        let left = if E::bug(Bug::LeftIsGranted) { Duration::from_secs(lease.ttl.unsigned_abs()) } else { left };
-        Ok(LeaseLeftReply { found: true, left: left.as_secs() as i64, granted: lease.ttl })
+        let Some(lease) = applying.store.leases().get(&id) else {
+            return Ok(LeaseLeftReply::default());
+        };
+        let left = reign
+            .ends
+            .get(&(id, lease.grant))
+            .map_or(Duration::ZERO, |end| end.since(now::<E>()) * 10 / 11);
+        let left = if E::bug(Bug::LeftIsGranted) {
+            Duration::from_secs(lease.ttl.unsigned_abs())
+        } else {
+            left
+        };
+        Ok(LeaseLeftReply {
+            found: true,
+            left: left.as_secs() as i64,
+            granted: lease.ttl,
+        })
     }
 
     /// Every lease: where this node leads in order of their ends, as etcd's leader has them; else nobody here knows these.
@@ -259,12 +339,23 @@ impl<E: Env> Lessor<E> {
             let mut reign = self.reign();
             if self.catch_up(&mut reign, term).is_ok() {
                 // Those that were found at the same moment were granted one after the other.
-                let mut ends: Vec<(LocalInstant, u64, i64)> = reign.ends.iter().map(|((id, grant), end)| (*end, *grant, *id)).collect();
+                let mut ends: Vec<(LocalInstant, u64, i64)> = reign
+                    .ends
+                    .iter()
+                    .map(|((id, grant), end)| (*end, *grant, *id))
+                    .collect();
                 ends.tiny_sort();
                 return ends.into_iter().map(|(_, _, id)| id).collect();
             }
         }
-        self.replica.machine.applying().store.leases().keys().copied().collect()
+        self.replica
+            .machine
+            .applying()
+            .store
+            .leases()
+            .keys()
+            .copied()
+            .collect()
     }
 
     /// Renews a lease, wherever the leader is.
@@ -274,9 +365,18 @@ impl<E: Env> Lessor<E> {
             if E::bug(Bug::OneClockRulesAllLocks) {
                 ask.metadata_mut().insert(TIME, E::wall_now().0.into());
             }
-            Ok(self.replica.peer(leader).lease_renew(ask).await?.into_inner().ttl)
+            Ok(self
+                .replica
+                .peer(leader)
+                .lease_renew(ask)
+                .await?
+                .into_inner()
+                .ttl)
         };
-        let ttl = self.replica.at_leader(|| self.renew_here(id), there).await?;
+        let ttl = self
+            .replica
+            .at_leader(|| self.renew_here(id), there)
+            .await?;
         if ttl == 0 {
             self.shards.is_gone(id).await?;
         }
@@ -285,18 +385,41 @@ impl<E: Env> Lessor<E> {
 
     async fn left(&self, id: i64) -> Result<LeaseLeftReply, Status> {
         let there = |leader, left| async move {
-            Ok(self.replica.peer(leader).lease_left(member::request(LeaseLeftRequest { id }, left)).await?.into_inner())
+            Ok(self
+                .replica
+                .peer(leader)
+                .lease_left(member::request(LeaseLeftRequest { id }, left))
+                .await?
+                .into_inner())
         };
         self.replica.at_leader(|| self.left_here(id), there).await
     }
 
     /// Grants a lease: of this id, or of one that is drawn. Asked again in a session, the first one is told.
-    pub(crate) async fn grant(&self, session: Option<SessionMark>, id: i64, ttl: i64) -> Result<LeaseGrantResponse, Status> {
+    pub(crate) async fn grant(
+        &self,
+        session: Option<SessionMark>,
+        id: i64,
+        ttl: i64,
+    ) -> Result<LeaseGrantResponse, Status> {
         // Whoever gives no id gets one; a clash is refused as if it had been given.
-        let id = if id == 0 { (E::rng().next_u64() >> 1).max(1) as i64 } else { id };
-        let grant = LeaseGrantRequest { id, ttl: ttl.max(self.ttl_min) };
-        match self.replica.propose_in(session, command::Request::LeaseGrant(grant)).await? {
-            (AppliedResponse::LeaseGrant(granted), header) => Ok(LeaseGrantResponse { header, ..granted }),
+        let id = if id == 0 {
+            (E::rng().next_u64() >> 1).max(1) as i64
+        } else {
+            id
+        };
+        let grant = LeaseGrantRequest {
+            id,
+            ttl: ttl.max(self.ttl_min),
+        };
+        match self
+            .replica
+            .propose_in(session, command::Request::LeaseGrant(grant))
+            .await?
+        {
+            (AppliedResponse::LeaseGrant(granted), header) => {
+                Ok(LeaseGrantResponse { header, ..granted })
+            }
             (other, _) => unexpected(other),
         }
     }
@@ -311,16 +434,27 @@ type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 #[tonic::async_trait]
 impl<E: Env> lease_server::Lease for LeaseService<E> {
-    async fn lease_grant(&self, request: Request<LeaseGrantRequest>) -> Result<Response<LeaseGrantResponse>, Status> {
+    async fn lease_grant(
+        &self,
+        request: Request<LeaseGrantRequest>,
+    ) -> Result<Response<LeaseGrantResponse>, Status> {
         let session = session::mark(request.metadata())?;
         let LeaseGrantRequest { ttl, id } = request.into_inner();
         Ok(Response::new(self.lessor.grant(session, id, ttl).await?))
     }
 
-    async fn lease_revoke(&self, request: Request<LeaseRevokeRequest>) -> Result<Response<LeaseRevokeResponse>, Status> {
+    async fn lease_revoke(
+        &self,
+        request: Request<LeaseRevokeRequest>,
+    ) -> Result<Response<LeaseRevokeResponse>, Status> {
         let session = session::mark(request.metadata())?;
         let revoke = request.into_inner();
-        let header = match self.lessor.replica.propose_in(session, command::Request::LeaseRevoke(revoke)).await {
+        let header = match self
+            .lessor
+            .replica
+            .propose_in(session, command::Request::LeaseRevoke(revoke))
+            .await
+        {
             Ok((AppliedResponse::LeaseRevoke(_), header)) => header,
             Ok((other, _)) => return unexpected(other),
             Err(refused) => {
@@ -331,7 +465,11 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
             }
         };
         // Its keys are gone when it is answered. It is over in any case: that nobody leads elsewhere must not look as if nothing was done.
-        self.lessor.shards.end_keys_of(revoke.id).await.map_err(|_| timed_out())?;
+        self.lessor
+            .shards
+            .end_keys_of(revoke.id)
+            .await
+            .map_err(|_| timed_out())?;
         Ok(Response::new(LeaseRevokeResponse { header }))
     }
 
@@ -348,7 +486,11 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
             async move {
                 let id = asked?.id;
                 let ttl = lessor.renew(id).await?;
-                Ok(LeaseKeepAliveResponse { header: lessor.replica.header_now(), id, ttl })
+                Ok(LeaseKeepAliveResponse {
+                    header: lessor.replica.header_now(),
+                    id,
+                    ttl,
+                })
             }
         });
         Ok(Response::new(match requires_leader {
@@ -357,12 +499,25 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         }))
     }
 
-    async fn lease_time_to_live(&self, request: Request<LeaseTimeToLiveRequest>) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
+    async fn lease_time_to_live(
+        &self,
+        request: Request<LeaseTimeToLiveRequest>,
+    ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
         let LeaseTimeToLiveRequest { id, keys } = request.into_inner();
         let known = self.lessor.left(id).await?;
         self.lessor.replica.read_barrier().await?;
         let header = self.lessor.replica.header_now();
-        let grant = || self.lessor.replica.machine.applying().store.leases().get(&id).filter(|_| known.found).map(|lease| lease.grant);
+        let grant = || {
+            self.lessor
+                .replica
+                .machine
+                .applying()
+                .store
+                .leases()
+                .get(&id)
+                .filter(|_| known.found)
+                .map(|lease| lease.grant)
+        };
         let (mut is_there, mut found) = (grant().is_some(), vec![]);
         if let Some(known) = grant().filter(|_| keys) {
             found = self.lessor.shards.keys_of(id, known).await?;
@@ -374,16 +529,36 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         }
         if !is_there {
             self.lessor.shards.is_gone(id).await?;
-            return Ok(Response::new(LeaseTimeToLiveResponse { header, id, ttl: -1, granted_ttl: 0, keys: vec![] }));
+            return Ok(Response::new(LeaseTimeToLiveResponse {
+                header,
+                id,
+                ttl: -1,
+                granted_ttl: 0,
+                keys: vec![],
+            }));
         }
         let keys = found;
-        Ok(Response::new(LeaseTimeToLiveResponse { header, id, ttl: known.left, granted_ttl: known.granted, keys }))
+        Ok(Response::new(LeaseTimeToLiveResponse {
+            header,
+            id,
+            ttl: known.left,
+            granted_ttl: known.granted,
+            keys,
+        }))
     }
 
-    async fn lease_leases(&self, _: Request<LeaseLeasesRequest>) -> Result<Response<LeaseLeasesResponse>, Status> {
+    async fn lease_leases(
+        &self,
+        _: Request<LeaseLeasesRequest>,
+    ) -> Result<Response<LeaseLeasesResponse>, Status> {
         self.lessor.replica.read_barrier().await?;
         let header = self.lessor.replica.header_now();
-        let leases = self.lessor.listed().into_iter().map(|id| LeaseStatus { id }).collect();
+        let leases = self
+            .lessor
+            .listed()
+            .into_iter()
+            .map(|id| LeaseStatus { id })
+            .collect();
         Ok(Response::new(LeaseLeasesResponse { header, leases }))
     }
 }

@@ -27,18 +27,39 @@ impl<E: Env> lock_server::Lock for LockService<E> {
         let LockRequest { mut name, lease } = request.into_inner();
         if E::bug(Bug::LockPerMember) {
             // A line of this member's own.
-            name = [&name[..], format!("/{}", self.lines.lessor.replica.id).as_bytes()].concat().into();
+            name = [
+                &name[..],
+                format!("/{}", self.lines.lessor.replica.id).as_bytes(),
+            ]
+            .concat()
+            .into();
         }
         let place = self.lines.queue(name, lease, None).await?;
-        Ok(Response::new(LockResponse { header: place.held, key: place.key }))
+        Ok(Response::new(LockResponse {
+            header: place.held,
+            key: place.key,
+        }))
     }
 
-    async fn unlock(&self, request: Request<UnlockRequest>) -> Result<Response<UnlockResponse>, Status> {
-        let delete = DeleteRangeRequest { key: request.into_inner().key, ..Default::default() };
+    async fn unlock(
+        &self,
+        request: Request<UnlockRequest>,
+    ) -> Result<Response<UnlockResponse>, Status> {
+        let delete = DeleteRangeRequest {
+            key: request.into_inner().key,
+            ..Default::default()
+        };
         let shards = &self.lines.lessor.shards;
         let slot = shards.slot_of_range(&delete.key, &[])?;
-        match shards.propose(slot, None, command::Request::DeleteRange(delete)).await.map_err(refused)?.into_inner() {
-            (AppliedResponse::DeleteRange(_), header) => Ok(Response::new(UnlockResponse { header })),
+        match shards
+            .propose(slot, None, command::Request::DeleteRange(delete))
+            .await
+            .map_err(refused)?
+            .into_inner()
+        {
+            (AppliedResponse::DeleteRange(_), header) => {
+                Ok(Response::new(UnlockResponse { header }))
+            }
             (other, _) => unexpected(other),
         }
     }

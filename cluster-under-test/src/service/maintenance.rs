@@ -11,8 +11,9 @@ use crate::{
     backup::Backup,
     mvcc::RequestError,
     pb::etcdserverpb::{
-        AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse,
-        MoveLeaderRequest, MoveLeaderResponse, SnapshotRequest, SnapshotResponse, StatusRequest, StatusResponse,
+        AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse, HashKvRequest,
+        HashKvResponse, HashRequest, HashResponse, MoveLeaderRequest, MoveLeaderResponse,
+        SnapshotRequest, SnapshotResponse, StatusRequest, StatusResponse,
         alarm_request::AlarmAction, maintenance_server,
     },
 };
@@ -32,8 +33,7 @@ const API_VERSION: &str = "3.5.0";
 const PIECE: usize = 32 << 10;
 
 /// etcd's file has one history of all keys.
-const NO_SNAPSHOT_OF_SHARDS: &str =
-    "squall: there is no snapshot of data in shards: each has revisions of its own, which an etcd could not go on with";
+const NO_SNAPSHOT_OF_SHARDS: &str = "squall: there is no snapshot of data in shards: each has revisions of its own, which an etcd could not go on with";
 
 /// The Maintenance service of one node.
 pub(crate) struct MaintenanceService<E: Env> {
@@ -43,21 +43,40 @@ pub(crate) struct MaintenanceService<E: Env> {
 }
 
 /// Asks the leader, if this is it, to hand over to another voter, and waits until it did.
-pub(crate) async fn move_leader<E: Env>(replica: &Replica<E>, to: u64, patience: Duration) -> Result<(), Status> {
+pub(crate) async fn move_leader<E: Env>(
+    replica: &Replica<E>,
+    to: u64,
+    patience: Duration,
+) -> Result<(), Status> {
     if replica.leader() != Some(replica.id) {
         return Err(not_leader());
     }
     // By what is applied, and by what is in the log already: it counts from there on.
-    let applied = replica.machine.applying().membership.membership().voter_ids().any(|id| id == to);
-    let effective = replica.raft.metrics().borrow_watched().membership_config.voter_ids().any(|id| id == to);
+    let applied = replica
+        .machine
+        .applying()
+        .membership
+        .membership()
+        .voter_ids()
+        .any(|id| id == to);
+    let effective = replica
+        .raft
+        .metrics()
+        .borrow_watched()
+        .membership_config
+        .voter_ids()
+        .any(|id| id == to);
     let looks = !E::bug(Bug::FollowTheHint);
     if looks && (!applied || !effective) {
-        return Err(Status::failed_precondition("etcdserver: bad leader transferee"));
+        return Err(Status::failed_precondition(
+            "etcdserver: bad leader transferee",
+        ));
     }
     if to == replica.id {
         return Ok(());
     }
-    let late = |_| Status::unavailable("etcdserver: request timed out, leader transfer took too long");
+    let late =
+        |_| Status::unavailable("etcdserver: request timed out, leader transfer took too long");
     let deadline = E::now() + patience;
     // Whoever is not there cannot take over, and a leader that hands over serves nobody meanwhile.
     let members = Members::alone(replica.clone());
@@ -71,16 +90,28 @@ pub(crate) async fn move_leader<E: Env>(replica: &Replica<E>, to: u64, patience:
         return Err(not_leader());
     }
     let term = replica.leads();
-    replica.raft.trigger().transfer_leader(to).await.map_err(|e| Status::unavailable(format!("etcdserver: {e}")))?;
+    replica
+        .raft
+        .trigger()
+        .transfer_leader(to)
+        .await
+        .map_err(|e| Status::unavailable(format!("etcdserver: {e}")))?;
     if let Some(term) = term.filter(|_| looks) {
-        drop(E::spawn(step_down_if_stuck(replica.clone(), term, to, patience)));
+        drop(E::spawn(step_down_if_stuck(
+            replica.clone(),
+            term,
+            to,
+            patience,
+        )));
     }
     let handed_over = async {
         while replica.leader() != Some(to) {
             E::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout_at::<E, _>(deadline, handed_over).await.map_err(late)
+    timeout_at::<E, _>(deadline, handed_over)
+        .await
+        .map_err(late)
 }
 
 /// Whoever was asked to hand over serves nobody any more, and sends no heartbeats; openraft takes that back with the next term only. Where
@@ -93,7 +124,11 @@ async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, pat
         // Not for itself: openraft would take it for a leader whose election is under way, for ever. It follows nobody then, and stands
         // for election when its time is up.
         let vote = VoteOf::<Types<E>>::new(term + 1, to);
-        let request = VoteRequest { vote, last_log_id, leadership_transfer: true };
+        let request = VoteRequest {
+            vote,
+            last_log_id,
+            leadership_transfer: true,
+        };
         _ = replica.raft.vote(request).await;
     }
 }
@@ -102,34 +137,59 @@ async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, pat
 pub(crate) async fn compact_log<E: Env>(replica: &Replica<E>) -> Result<(), Status> {
     let applied = replica.machine.applying().last_applied;
     let failed = |e: &dyn std::fmt::Display| Status::unavailable(format!("etcdserver: {e}"));
-    replica.raft.trigger().snapshot().await.map_err(|e| failed(&e))?;
+    replica
+        .raft
+        .trigger()
+        .snapshot()
+        .await
+        .map_err(|e| failed(&e))?;
     let taken = async {
         while replica.raft.data_metrics().borrow_watched().snapshot < applied {
             E::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout::<E, _>(replica.patience, taken).await.map_err(|_| super::replica::timed_out())
+    timeout::<E, _>(replica.patience, taken)
+        .await
+        .map_err(|_| super::replica::timed_out())
 }
 
 #[tonic::async_trait]
 impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
-    async fn alarm(&self, request: Request<AlarmRequest>) -> Result<Response<AlarmResponse>, Status> {
+    async fn alarm(
+        &self,
+        request: Request<AlarmRequest>,
+    ) -> Result<Response<AlarmResponse>, Status> {
         match request.get_ref().action() {
             // None is ever raised, so there is none to disarm.
-            AlarmAction::Get | AlarmAction::Deactivate => {
-                Ok(Response::new(AlarmResponse { header: self.shards.first().header_now(), alarms: vec![] }))
-            }
-            AlarmAction::Activate => Err(Status::unimplemented("squall: this server raises no alarms, and lets none be raised")),
+            AlarmAction::Get | AlarmAction::Deactivate => Ok(Response::new(AlarmResponse {
+                header: self.shards.first().header_now(),
+                alarms: vec![],
+            })),
+            AlarmAction::Activate => Err(Status::unimplemented(
+                "squall: this server raises no alarms, and lets none be raised",
+            )),
         }
     }
 
-    async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
+    async fn status(
+        &self,
+        request: Request<StatusRequest>,
+    ) -> Result<Response<StatusResponse>, Status> {
         let replica = self.shards.named_or_first(&request)?;
         let (header, size, applied, is_learner) = {
             let applying = replica.machine.applying();
             let header = replica.header(applying.store.revision(), applying.term());
-            let is_learner = applying.membership.membership().learner_ids().any(|id| id == replica.id);
-            (header, Backup::length_about(&applying.store) as i64, applying.last_applied.as_ref().map_or(0, |id| id.index), is_learner)
+            let is_learner = applying
+                .membership
+                .membership()
+                .learner_ids()
+                .any(|id| id == replica.id);
+            (
+                header,
+                Backup::length_about(&applying.store) as i64,
+                applying.last_applied.as_ref().map_or(0, |id| id.index),
+                is_learner,
+            )
         };
         let leader = replica.served_leader().unwrap_or(0);
         let metrics = replica.raft.metrics();
@@ -142,13 +202,20 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
             raft_index: metrics.last_log_index.unwrap_or(0),
             raft_term: metrics.current_term,
             raft_applied_index: applied,
-            errors: if leader == 0 { vec!["etcdserver: no leader".to_string()] } else { vec![] },
+            errors: if leader == 0 {
+                vec!["etcdserver: no leader".to_string()]
+            } else {
+                vec![]
+            },
             db_size_in_use: size,
             is_learner,
         }))
     }
 
-    async fn defragment(&self, request: Request<DefragmentRequest>) -> Result<Response<DefragmentResponse>, Status> {
+    async fn defragment(
+        &self,
+        request: Request<DefragmentRequest>,
+    ) -> Result<Response<DefragmentResponse>, Status> {
         compact_log(self.shards.named_or_first(&request)?).await?;
         Ok(Response::new(DefragmentResponse { header: None }))
     }
@@ -157,34 +224,52 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
         let replica = self.shards.named(&request)?;
         let header = replica.header_now();
         let hash = replica.machine.applying().store.full_hash();
-        Ok(Response::new(HashResponse { header, hash: (hash ^ (hash >> 32)) as u32 }))
+        Ok(Response::new(HashResponse {
+            header,
+            hash: (hash ^ (hash >> 32)) as u32,
+        }))
     }
 
-    async fn hash_kv(&self, request: Request<HashKvRequest>) -> Result<Response<HashKvResponse>, Status> {
+    async fn hash_kv(
+        &self,
+        request: Request<HashKvRequest>,
+    ) -> Result<Response<HashKvResponse>, Status> {
         let replica = self.shards.named(&request)?;
         let applying = replica.machine.applying();
         let store = &applying.store;
         let revision = match request.into_inner().revision {
             asked if asked > store.revision() => return Err(RequestError::FutureRevision.into()),
             // etcd: not at the floor itself, unlike a read.
-            asked if asked > 0 && asked <= store.compacted() => return Err(RequestError::Compacted.into()),
+            asked if asked > 0 && asked <= store.compacted() => {
+                return Err(RequestError::Compacted.into());
+            }
             asked if asked > 0 => asked,
             _ => store.revision(),
         };
         let header = replica.header(store.revision(), applying.term());
-        Ok(Response::new(HashKvResponse { header, hash: store.hash_kv(revision), compact_revision: store.compacted() }))
+        Ok(Response::new(HashKvResponse {
+            header,
+            hash: store.hash_kv(revision),
+            compact_revision: store.compacted(),
+        }))
     }
 
     type SnapshotStream = Pin<Box<dyn Stream<Item = Result<SnapshotResponse, Status>> + Send>>;
 
-    async fn snapshot(&self, request: Request<SnapshotRequest>) -> Result<Response<Self::SnapshotStream>, Status> {
+    async fn snapshot(
+        &self,
+        request: Request<SnapshotRequest>,
+    ) -> Result<Response<Self::SnapshotStream>, Status> {
         if self.shards.only().is_none() {
             return Err(Status::unimplemented(NO_SNAPSHOT_OF_SHARDS));
         }
         let replica = self.shards.named(&request)?;
         let (header, backup) = {
             let applying = replica.machine.applying();
-            (replica.header(applying.store.revision(), applying.term()), Backup::of(&applying.store))
+            (
+                replica.header(applying.store.revision(), applying.term()),
+                Backup::of(&applying.store),
+            )
         };
         let mut pages = backup.into_file();
         let mut left = pages.length();
@@ -205,17 +290,28 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
                 left -= piece.len() as u64;
                 piece
             };
-            Some(Ok(SnapshotResponse { header, remaining_bytes: left, blob }))
+            Some(Ok(SnapshotResponse {
+                header,
+                remaining_bytes: left,
+                blob,
+            }))
         });
         Ok(Response::new(Box::pin(stream::iter(pieces))))
     }
 
-    async fn move_leader(&self, request: Request<MoveLeaderRequest>) -> Result<Response<MoveLeaderResponse>, Status> {
+    async fn move_leader(
+        &self,
+        request: Request<MoveLeaderRequest>,
+    ) -> Result<Response<MoveLeaderResponse>, Status> {
         let replica = self.shards.named_or_first(&request)?;
         let to = request.get_ref().target_id;
         move_leader(replica, to, self.handover).await?;
         // As etcd: where nothing had to be done, there is nothing in the answer.
-        let header = if to == replica.id { None } else { replica.header_now() };
+        let header = if to == replica.id {
+            None
+        } else {
+            replica.header_now()
+        };
         Ok(Response::new(MoveLeaderResponse { header }))
     }
 }

@@ -32,7 +32,9 @@ impl<E: Env> Shards<E> {
     pub(crate) async fn begin_move(&self, slot: u64, to: u64) -> Result<u64, Status> {
         let last = self.groups.len() as u64 - 1;
         if last == 0 {
-            return Err(Status::failed_precondition("squall: the data is in one Raft group: start the cluster with two shards or more"));
+            return Err(Status::failed_precondition(
+                "squall: the data is in one Raft group: start the cluster with two shards or more",
+            ));
         }
         if slot >= SLOTS.into() || !(1..=last).contains(&to) {
             return Err(Status::invalid_argument(format!(
@@ -41,10 +43,28 @@ impl<E: Env> Shards<E> {
             )));
         }
         let slot = Slot(slot as u16);
-        self.step(0, SlotStep { step: Step::Move.into(), slot: slot.0.into(), from: self.first_owner(slot), to, ..Default::default() })
-            .await?;
-        let moving = self.first().machine.applying().store.moves().find(|m| m.slot == slot).map(|m| m.epoch);
-        Ok(moving.or(self.route(Some(slot)).mark.map(|mark| mark.epoch)).unwrap_or(0))
+        self.step(
+            0,
+            SlotStep {
+                step: Step::Move.into(),
+                slot: slot.0.into(),
+                from: self.first_owner(slot),
+                to,
+                ..Default::default()
+            },
+        )
+        .await?;
+        let moving = self
+            .first()
+            .machine
+            .applying()
+            .store
+            .moves()
+            .find(|m| m.slot == slot)
+            .map(|m| m.epoch);
+        Ok(moving
+            .or(self.route(Some(slot)).mark.map(|mark| mark.epoch))
+            .unwrap_or(0))
     }
 
     /// One of the slots that have keys.
@@ -53,12 +73,17 @@ impl<E: Env> Shards<E> {
         for replica in self.groups.iter() {
             used.extend(replica.machine.applying().store.used_slots());
         }
-        used.iter().nth(usize::try_from(seed % (used.len() as u64).max(1)).unwrap_or(0)).copied()
+        used.iter()
+            .nth(usize::try_from(seed % (used.len() as u64).max(1)).unwrap_or(0))
+            .copied()
     }
 
     /// A group with data that has not this slot.
     pub(crate) fn another_group(&self, slot: Slot, seed: u64) -> u64 {
-        let (here, others) = (self.route(Some(slot)).replica.group, self.groups.len() as u64 - 2);
+        let (here, others) = (
+            self.route(Some(slot)).replica.group,
+            self.groups.len() as u64 - 2,
+        );
         // Another part of the seed than what picked the slot.
         let nth = 1 + (seed >> 32) % others.max(1);
         nth + u64::from(nth >= here)
@@ -71,12 +96,28 @@ impl<E: Env> Shards<E> {
         }
         self.first().read_barrier().await?;
         let applying = self.first().machine.applying();
-        let moves: BTreeMap<Slot, u64> = applying.store.moves().map(|m| (m.slot, m.to)).collect_tree();
+        let moves: BTreeMap<Slot, u64> = applying
+            .store
+            .moves()
+            .map(|m| (m.slot, m.to))
+            .collect_tree();
         let shard = |slot: Slot| {
-            let (group, epoch) = applying.store.owner(slot).unwrap_or((self.first_owner(slot), FIRST_EPOCH));
+            let (group, epoch) = applying
+                .store
+                .owner(slot)
+                .unwrap_or((self.first_owner(slot), FIRST_EPOCH));
             // What is left of a move that is installed is to tidy up.
-            let moves_to = moves.get(&slot).copied().filter(|to| *to != group).unwrap_or(0);
-            Shard { slot: slot.0.into(), group, epoch, moves_to }
+            let moves_to = moves
+                .get(&slot)
+                .copied()
+                .filter(|to| *to != group)
+                .unwrap_or(0);
+            Shard {
+                slot: slot.0.into(),
+                group,
+                epoch,
+                moves_to,
+            }
         };
         Ok((0..SLOTS).map(Slot).map(shard).collect())
     }
@@ -84,7 +125,13 @@ impl<E: Env> Shards<E> {
     /// Takes a step in a group.
     async fn step(&self, group: u64, step: SlotStep) -> Result<(), Status> {
         let replica = &self.groups[group as usize];
-        replica.replicate(Command { request: Some(command::Request::SlotStep(step)), ..Default::default() }).await.map(drop)
+        replica
+            .replicate(Command {
+                request: Some(command::Request::SlotStep(step)),
+                ..Default::default()
+            })
+            .await
+            .map(drop)
     }
 
     /// While Raft runs: where this node leads group 0, drives each move.
@@ -97,14 +144,22 @@ impl<E: Env> Shards<E> {
                 continue;
             }
             let moves: Vec<Move> = self.first().machine.applying().store.moves().collect();
-            for m in moves.into_iter().filter(|m| under_way.lock().expect("no panic under this lock").insert(m.slot.0)) {
+            for m in moves.into_iter().filter(|m| {
+                under_way
+                    .lock()
+                    .expect("no panic under this lock")
+                    .insert(m.slot.0)
+            }) {
                 let (shards, under_way) = (self.clone(), under_way.clone());
                 drop(E::spawn(async move {
                     // What fails of it is tried again, by whoever leads then.
                     if shards.carry(m).await.is_err() {
                         E::sleep(CHECKED_EVERY).await;
                     }
-                    under_way.lock().expect("no panic under this lock").remove(&m.slot.0);
+                    under_way
+                        .lock()
+                        .expect("no panic under this lock")
+                        .remove(&m.slot.0);
                 }));
             }
         }
@@ -124,7 +179,11 @@ impl<E: Env> Shards<E> {
         if !m.installed {
             self.pause(Failpoint::BeforeShardFreeze).await?;
             self.step(m.from, step(Step::Freeze, None)).await?;
-            let pieces = self.groups[m.from as usize].machine.applying().store.export(m.slot, m.epoch);
+            let pieces = self.groups[m.from as usize]
+                .machine
+                .applying()
+                .store
+                .export(m.slot, m.epoch);
             // Nothing to export: it is collected already, by another leader, and this one is late.
             let pieces = pieces.ok_or_else(|| Status::from(RequestError::ShardMoved))?;
             if E::bug(Bug::ShardGcEarly) {
@@ -144,19 +203,33 @@ impl<E: Env> Shards<E> {
     }
 
     async fn pause(&self, at: Failpoint) -> Result<(), Status> {
-        E::failpoint(at).await.map_err(|e| Status::unavailable(e.to_string()))?;
+        E::failpoint(at)
+            .await
+            .map_err(|e| Status::unavailable(e.to_string()))?;
         // Whoever does not lead any more leaves it to whoever does.
-        self.first().leads().map(drop).ok_or_else(|| Refused::NotLeader(None).status())
+        self.first()
+            .leads()
+            .map(drop)
+            .ok_or_else(|| Refused::NotLeader(None).status())
     }
 
     /// The end of a lease must reach its keys where they go.
     async fn note_leases(&self, pieces: &[SlotPiece], to: u64) -> Result<(), Status> {
         for lease in pieces.iter().flat_map(|piece| &piece.leases) {
-            let step =
-                |step: lease_step::Step| LeaseStep { step: step.into(), id: lease.id, grant: lease.grant, ttl: lease.ttl, group: to };
-            if !self.lease_step(self.first(), step(lease_step::Step::Note)).await? {
+            let step = |step: lease_step::Step| LeaseStep {
+                step: step.into(),
+                id: lease.id,
+                grant: lease.grant,
+                ttl: lease.ttl,
+                group: to,
+            };
+            if !self
+                .lease_step(self.first(), step(lease_step::Step::Note))
+                .await?
+            {
                 // It is over, and nobody will tell the target.
-                self.lease_step(&self.groups[to as usize], step(lease_step::Step::End)).await?;
+                self.lease_step(&self.groups[to as usize], step(lease_step::Step::End))
+                    .await?;
             }
         }
         Ok(())

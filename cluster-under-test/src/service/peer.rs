@@ -5,8 +5,8 @@ use crate::{
     Bug,
     member::{ByGroup, by_group},
     pb::peer::{
-        Answer, ChangeMembersReply, ChangeMembersRequest, LeaseLeftReply, LeaseLeftRequest, LeaseRenewReply, LeaseRenewRequest,
-        MembersReply, MembersRequest, Question, peer_server,
+        Answer, ChangeMembersReply, ChangeMembersRequest, LeaseLeftReply, LeaseLeftRequest,
+        LeaseRenewReply, LeaseRenewRequest, MembersReply, MembersRequest, Question, peer_server,
     },
 };
 use futures_util::Stream;
@@ -28,36 +28,82 @@ pub(crate) struct PeerService<E: Env> {
 impl<E: Env> peer_server::Peer for PeerService<E> {
     type AskStream = Answers;
 
-    async fn ask(&self, request: Request<Streaming<Question>>) -> Result<Response<Answers>, Status> {
-        Ok(Response::new(Box::pin(self.replica.clone().answers(request.into_inner()))))
+    async fn ask(
+        &self,
+        request: Request<Streaming<Question>>,
+    ) -> Result<Response<Answers>, Status> {
+        Ok(Response::new(Box::pin(
+            self.replica.clone().answers(request.into_inner()),
+        )))
     }
 
-    async fn lease_renew(&self, request: Request<LeaseRenewRequest>) -> Result<Response<LeaseRenewReply>, Status> {
+    async fn lease_renew(
+        &self,
+        request: Request<LeaseRenewRequest>,
+    ) -> Result<Response<LeaseRenewReply>, Status> {
         if E::bug(Bug::OneClockRulesAllLocks) {
             self.lessor.is_told_the_time(request.metadata());
         }
-        let ttl = self.lessor.renew_here(request.into_inner().id).await.map_err(|refused| refused.status())?;
+        let ttl = self
+            .lessor
+            .renew_here(request.into_inner().id)
+            .await
+            .map_err(|refused| refused.status())?;
         Ok(Response::new(LeaseRenewReply { ttl }))
     }
 
-    async fn lease_left(&self, request: Request<LeaseLeftRequest>) -> Result<Response<LeaseLeftReply>, Status> {
-        Ok(Response::new(self.lessor.left_here(request.into_inner().id).await.map_err(|refused| refused.status())?))
+    async fn lease_left(
+        &self,
+        request: Request<LeaseLeftRequest>,
+    ) -> Result<Response<LeaseLeftReply>, Status> {
+        Ok(Response::new(
+            self.lessor
+                .left_here(request.into_inner().id)
+                .await
+                .map_err(|refused| refused.status())?,
+        ))
     }
 
-    async fn change_members(&self, request: Request<ChangeMembersRequest>) -> Result<Response<ChangeMembersReply>, Status> {
-        let change = request.into_inner().change.ok_or_else(|| Status::invalid_argument("a change of nothing"))?;
-        Ok(Response::new(self.members.change_here(&change).await.map_err(|refused| refused.status())?))
+    async fn change_members(
+        &self,
+        request: Request<ChangeMembersRequest>,
+    ) -> Result<Response<ChangeMembersReply>, Status> {
+        let change = request
+            .into_inner()
+            .change
+            .ok_or_else(|| Status::invalid_argument("a change of nothing"))?;
+        Ok(Response::new(
+            self.members
+                .change_here(&change)
+                .await
+                .map_err(|refused| refused.status())?,
+        ))
     }
 
-    async fn members(&self, request: Request<MembersRequest>) -> Result<Response<MembersReply>, Status> {
+    async fn members(
+        &self,
+        request: Request<MembersRequest>,
+    ) -> Result<Response<MembersReply>, Status> {
         if request.into_inner().confirmed {
             self.replica.read_barrier().await?;
         }
-        let voters = self.replica.machine.applying().membership.voter_ids().collect();
+        let voters = self
+            .replica
+            .machine
+            .applying()
+            .membership
+            .voter_ids()
+            .collect();
         let replicated = self.replica.replicated();
         let (leads, replicated) = (replicated.is_some(), replicated.unwrap_or_default());
         let (cluster_id, members) = (self.replica.cluster_id, self.members.list());
-        Ok(Response::new(MembersReply { cluster_id, members, voters, leads, replicated }))
+        Ok(Response::new(MembersReply {
+            cluster_id,
+            members,
+            voters,
+            leads,
+            replicated,
+        }))
     }
 }
 

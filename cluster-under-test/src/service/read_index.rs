@@ -29,14 +29,19 @@ struct Majority {
 impl Majority {
     /// How many more it takes at the least.
     fn missing(&self) -> usize {
-        let missing = |set: &BTreeSet<u64>| (set.len() / 2 + 1).saturating_sub(set.intersection(&self.agree).count());
+        let missing = |set: &BTreeSet<u64>| {
+            (set.len() / 2 + 1).saturating_sub(set.intersection(&self.agree).count())
+        };
         self.voters.iter().map(missing).max().unwrap_or(0)
     }
 }
 
 impl<E: Env> Replica<E> {
     /// As the leader: up to which index a read that begins now must see. `asker` asks for a client of its own.
-    pub(crate) async fn read_index_here(&self, asker: Option<ReadIndexRequest>) -> Result<u64, Refused> {
+    pub(crate) async fn read_index_here(
+        &self,
+        asker: Option<ReadIndexRequest>,
+    ) -> Result<u64, Refused> {
         if (E::bug(Bug::RetainedLeader) || E::bug(Bug::SilentAfterWrite))
             && let Some(index) = self.own_word()
         {
@@ -45,12 +50,20 @@ impl<E: Env> Replica<E> {
         if E::bug(Bug::StaleContact) {
             return self.as_openraft_has_it().await;
         }
-        let nobody = |_| Err(Refused::Status(Status::unavailable("etcdserver: no majority says that this member still leads")));
-        timeout::<E, _>(2 * self.leaderless, self.confirmed_index(asker)).await.unwrap_or_else(nobody)
+        let nobody = |_| {
+            Err(Refused::Status(Status::unavailable(
+                "etcdserver: no majority says that this member still leads",
+            )))
+        };
+        timeout::<E, _>(2 * self.leaderless, self.confirmed_index(asker))
+            .await
+            .unwrap_or_else(nobody)
     }
 
     async fn confirmed_index(&self, asker: Option<ReadIndexRequest>) -> Result<u64, Refused> {
-        let term = self.leads().ok_or_else(|| Refused::NotLeader(self.led_by()))?;
+        let term = self
+            .leads()
+            .ok_or_else(|| Refused::NotLeader(self.led_by()))?;
         // What clients may have seen in this term is applied here, or others were told that it is committed. What they may have seen before is
         // once something of this term is applied.
         let mut progress = self.machine.progress_at_leisure();
@@ -67,7 +80,11 @@ impl<E: Env> Replica<E> {
         }
         let (mut majority, mut others) = self.voters();
         majority.agree.insert(self.id);
-        majority.agree.extend(asker.filter(|asker| asker.promised <= term).map(|asker| asker.member));
+        majority.agree.extend(
+            asker
+                .filter(|asker| asker.promised <= term)
+                .map(|asker| asker.member),
+        );
         others.retain(|(id, _)| !majority.agree.contains(id));
         self.ask(term, majority, others).await.map(|()| index)
     }
@@ -77,24 +94,38 @@ impl<E: Env> Replica<E> {
     pub(crate) async fn probe_quorum(&self, term: u64) -> bool {
         let (mut majority, others) = self.voters();
         majority.agree.insert(self.id);
-        timeout::<E, _>(2 * self.leaderless, self.ask(term, majority, others)).await.is_ok()
+        timeout::<E, _>(2 * self.leaderless, self.ask(term, majority, others))
+            .await
+            .is_ok()
     }
 
     /// Returns whether another voter responds in time and has space for its log.
     pub(crate) async fn has_space(&self, member: u64) -> bool {
-        let Some((_, addr)) = self.voters().1.into_iter().find(|(id, _)| *id == member) else { return false };
-        matches!(timeout::<E, _>(self.leaderless, self.wires.has_space(addr, self.group)).await, Ok(Ok(true)))
+        let Some((_, addr)) = self.voters().1.into_iter().find(|(id, _)| *id == member) else {
+            return false;
+        };
+        matches!(
+            timeout::<E, _>(self.leaderless, self.wires.has_space(addr, self.group)).await,
+            Ok(Ok(true))
+        )
     }
 
     /// Asks as many members as it takes, as many more of them when that takes long, and then all.
-    async fn ask(&self, term: u64, mut majority: Majority, mut left: Vec<(u64, SocketAddr)>) -> Result<(), Refused> {
+    async fn ask(
+        &self,
+        term: u64,
+        mut majority: Majority,
+        mut left: Vec<(u64, SocketAddr)>,
+    ) -> Result<(), Refused> {
         if majority.missing() == 0 {
             return Ok(());
         }
         let silent = || self.silent.lock().expect("no panic under this lock");
         // Whoever was silent comes last.
         left.tiny_sort_by_key(|(id, _)| (silent().contains(id), *id));
-        let ask = |(id, addr)| async move { (id, addr, self.wires.follows(addr, self.group, term).await) };
+        let ask = |(id, addr)| async move {
+            (id, addr, self.wires.follows(addr, self.group, term).await)
+        };
         let (mut asked, mut waits, mut failed) = (FuturesUnordered::new(), BTreeSet::new(), vec![]);
         let mut more = majority.missing();
         let mut late = E::sleep(self.leaderless / 16);
@@ -143,9 +174,19 @@ impl<E: Env> Replica<E> {
         let membership = metrics.membership_config.membership();
         let voters = membership.get_joint_config().clone();
         let is_voter = |id: &u64| voters.iter().any(|set| set.contains(id));
-        let others = membership.nodes().filter(|(id, _)| **id != self.id && is_voter(id));
-        let others = others.filter_map(|(id, node)| Some((*id, node.addr()?))).collect();
-        (Majority { voters, agree: BTreeSet::new() }, others)
+        let others = membership
+            .nodes()
+            .filter(|(id, _)| **id != self.id && is_voter(id));
+        let others = others
+            .filter_map(|(id, node)| Some((*id, node.addr()?)))
+            .collect();
+        (
+            Majority {
+                voters,
+                agree: BTreeSet::new(),
+            },
+            others,
+        )
     }
 
     /// Who leads instead, as far as this node knows.
@@ -153,14 +194,23 @@ impl<E: Env> Replica<E> {
         let id = self.leader()?;
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        Some(Leader { id, addr: metrics.membership_config.membership().get_node(&id).and_then(|node| node.addr()) })
+        Some(Leader {
+            id,
+            addr: metrics
+                .membership_config
+                .membership()
+                .get_node(&id)
+                .and_then(|node| node.addr()),
+        })
     }
 
     /// A planted bug: by heartbeats, whose answers may be older than the read.
     async fn as_openraft_has_it(&self) -> Result<u64, Refused> {
         let asked = self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await;
         let linearizer = asked.map_err(|e| match e {
-            RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => Refused::NotLeader(leader::<E>(&to)),
+            RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => {
+                Refused::NotLeader(leader::<E>(&to))
+            }
             other => Refused::Status(Status::unavailable(format!("etcdserver: {other}"))),
         })?;
         Ok(linearizer.read_log_id().index())
@@ -169,11 +219,20 @@ impl<E: Env> Replica<E> {
     /// Planted bugs: a leader that takes its own word for it that it still leads. One of them waits for all that is in its log.
     fn own_word(&self) -> Option<u64> {
         let term = self.leads()?;
-        let last = self.raft.metrics().borrow_watched().last_log_index.unwrap_or(0);
+        let last = self
+            .raft
+            .metrics()
+            .borrow_watched()
+            .last_log_index
+            .unwrap_or(0);
         let applied = self.machine.applying().last_applied?;
         // What earlier leaders committed is there once something of its own term is.
         let is_current = applied.leader_id.term == term && E::bug(Bug::RetainedLeader);
-        Some(if is_current { applied.index } else { last.max(applied.index) })
+        Some(if is_current {
+            applied.index
+        } else {
+            last.max(applied.index)
+        })
     }
 }
 
@@ -185,7 +244,11 @@ mod tests {
     fn a_majority_of_each_configuration_counts() {
         let majority = |voters: &[&[u64]], agree: &[u64]| {
             let set = |ids: &&[u64]| ids.iter().copied().collect();
-            Majority { voters: voters.iter().map(set).collect(), agree: set(&agree) }.missing()
+            Majority {
+                voters: voters.iter().map(set).collect(),
+                agree: set(&agree),
+            }
+            .missing()
         };
         assert_eq!(majority(&[&[1]], &[1]), 0);
         assert_eq!(majority(&[&[1, 2, 3]], &[1]), 1);

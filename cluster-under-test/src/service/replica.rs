@@ -85,7 +85,9 @@ pub(crate) struct Replica<E: Env> {
 
 impl<E: Env> Clone for Replica<E> {
     fn clone(&self) -> Self {
-        Replica { parts: self.parts.clone() }
+        Replica {
+            parts: self.parts.clone(),
+        }
     }
 }
 
@@ -155,16 +157,25 @@ pub(crate) fn timed_out() -> Status {
 
 /// The state machine answered something else than what it was asked.
 pub(crate) fn unexpected<T>(answer: AppliedResponse) -> Result<T, Status> {
-    Err(Status::internal(format!("an answer of another kind than the request: {answer:?}")))
+    Err(Status::internal(format!(
+        "an answer of another kind than the request: {answer:?}"
+    )))
 }
 
 impl<E: Env> Replica<E> {
     pub(crate) fn new(parts: Parts<E>) -> Self {
-        Replica { parts: Arc::new(parts) }
+        Replica {
+            parts: Arc::new(parts),
+        }
     }
 
     pub(crate) fn header(&self, revision: i64, raft_term: u64) -> Option<ResponseHeader> {
-        Some(ResponseHeader { cluster_id: self.cluster_id, member_id: self.id, revision, raft_term })
+        Some(ResponseHeader {
+            cluster_id: self.cluster_id,
+            member_id: self.id,
+            revision,
+            raft_term,
+        })
     }
 
     /// The header of an answer from what this node has applied.
@@ -176,8 +187,17 @@ impl<E: Env> Replica<E> {
     /// To another member.
     pub(crate) fn channel(&self, addr: SocketAddr) -> Channel<E> {
         let mut channels = self.channels.lock().expect("no panic under this lock");
-        let options = || member::channel_options(self.cluster_id, member::round_trip_timeout(self.leaderless), self.patience);
-        let channel = channels.entry(addr).or_insert_with(|| Channel::new(self.net.clone(), addr, options())).clone();
+        let options = || {
+            member::channel_options(
+                self.cluster_id,
+                member::round_trip_timeout(self.leaderless),
+                self.patience,
+            )
+        };
+        let channel = channels
+            .entry(addr)
+            .or_insert_with(|| Channel::new(self.net.clone(), addr, options()))
+            .clone();
         member::of_group(channel, self.group)
     }
 
@@ -201,7 +221,10 @@ impl<E: Env> Replica<E> {
         let mut pause = LOOK_AGAIN;
         loop {
             let known = self.leader();
-            let refused = match timeout_at::<E, _>(deadline, here()).await.map_err(|_| timed_out())? {
+            let refused = match timeout_at::<E, _>(deadline, here())
+                .await
+                .map_err(|_| timed_out())?
+            {
                 Ok(done) => return Ok(done),
                 Err(Refused::Status(status)) => return Err(status),
                 Err(Refused::NotLeader(leader)) => leader.filter(|leader| leader.id != self.id),
@@ -210,7 +233,9 @@ impl<E: Env> Replica<E> {
                 None => no_leader(),
                 Some(addr) => match there(addr, deadline.since(E::now())).await {
                     Ok(done) => return Ok(done),
-                    Err(status) if classify(&status, &crate::REFUSALS) == Certainty::Unknown => return Err(lost(&status)),
+                    Err(status) if classify(&status, &crate::REFUSALS) == Certainty::Unknown => {
+                        return Err(lost(&status));
+                    }
                     Err(status) => status,
                 },
             };
@@ -221,9 +246,17 @@ impl<E: Env> Replica<E> {
             if E::now() + LOOK_AGAIN >= until || !self.has_joined() {
                 return Err(no_leader());
             }
-            _ = timeout_at::<E, _>((E::now() + pause).min(until - LOOK_AGAIN), self.other_leader(known)).await;
+            _ = timeout_at::<E, _>(
+                (E::now() + pause).min(until - LOOK_AGAIN),
+                self.other_leader(known),
+            )
+            .await;
             // A new leader may refuse the first attempt, but not for long.
-            pause = if self.leader() == known { (2 * pause).min(8 * LOOK_AGAIN) } else { LOOK_AGAIN };
+            pause = if self.leader() == known {
+                (2 * pause).min(8 * LOOK_AGAIN)
+            } else {
+                LOOK_AGAIN
+            };
         }
     }
 
@@ -231,12 +264,17 @@ impl<E: Env> Replica<E> {
         let mut metrics = self.raft.server_metrics();
         while self.leader() == known {
             // Raft has ended, and its node is about to.
-            let Ok(()) = metrics.changed().await else { return std::future::pending().await };
+            let Ok(()) = metrics.changed().await else {
+                return std::future::pending().await;
+            };
         }
     }
 
     /// Proposes a command, and answers what it answered when it was applied.
-    pub(crate) async fn propose(&self, request: internal::command::Request) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
+    pub(crate) async fn propose(
+        &self,
+        request: internal::command::Request,
+    ) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
         self.propose_in(None, request).await
     }
 
@@ -246,37 +284,60 @@ impl<E: Env> Replica<E> {
         session: Option<internal::SessionMark>,
         request: internal::command::Request,
     ) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
-        self.replicate(internal::Command { request: Some(request), session, ..Default::default() }).await
+        self.replicate(internal::Command {
+            request: Some(request),
+            session,
+            ..Default::default()
+        })
+        .await
     }
 
     /// The same, of a whole command.
-    pub(crate) async fn replicate(&self, command: internal::Command) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
+    pub(crate) async fn replicate(
+        &self,
+        command: internal::Command,
+    ) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
         let written = self.write(command).await?;
-        Ok((written.applied.result?, self.header(written.applied.revision, written.term)))
+        Ok((
+            written.applied.result?,
+            self.header(written.applied.revision, written.term),
+        ))
     }
 
     async fn write(&self, command: internal::Command) -> Result<Written, Status> {
         let bytes = Bytes::from(command.encode_to_vec());
         // A slot that moves is in pieces of its own size.
-        let is_piece = matches!(command.request, Some(internal::command::Request::SlotStep(_)));
+        let is_piece = matches!(
+            command.request,
+            Some(internal::command::Request::SlotStep(_))
+        );
         if bytes.len() > REQUEST_BYTES_MAX && !is_piece {
             return Err(Status::invalid_argument("etcdserver: request is too large"));
         }
         check_command(command.request.as_ref().expect("just made"))?;
         let here = || self.propose_here(Command(bytes.clone()));
         let there = |leader, left| {
-            let request = peer::ProposeRequest { command: bytes.clone() };
+            let request = peer::ProposeRequest {
+                command: bytes.clone(),
+            };
             async move {
                 let reply = self.ask_to_propose(leader, request, left).await?;
                 let applied = reply.applied.and_then(Applied::from_wire);
-                let applied = applied.ok_or_else(|| Status::internal("a leader's answer that makes no sense"))?;
-                Ok(Written { applied, index: reply.index, term: reply.term, told: reply.committed })
+                let applied = applied
+                    .ok_or_else(|| Status::internal("a leader's answer that makes no sense"))?;
+                Ok(Written {
+                    applied,
+                    index: reply.index,
+                    term: reply.term,
+                    told: reply.committed,
+                })
             }
         };
         let began = E::now();
         let written = self.at_leader(here, there).await?;
         // It is done, whatever comes now; but a client that reads here is to see it.
-        self.seen_here(written.index, written.told.clone(), began + self.patience).await?;
+        self.seen_here(written.index, written.told.clone(), began + self.patience)
+            .await?;
         Ok(written)
     }
 
@@ -286,14 +347,28 @@ impl<E: Env> Replica<E> {
             return Err(Refused::Status(no_space()));
         }
         let written = self.raft.client_write(command).await.map_err(|e| match e {
-            RaftError::APIError(ClientWriteError::ForwardToLeader(to)) => Refused::NotLeader(leader::<E>(&to)),
+            RaftError::APIError(ClientWriteError::ForwardToLeader(to)) => {
+                Refused::NotLeader(leader::<E>(&to))
+            }
             // It was in the log of a leader that lost its term: nobody knows.
-            RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)) => Refused::Status(leader_changed()),
+            RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)) => {
+                Refused::Status(leader_changed())
+            }
             other => Refused::Status(Status::unavailable(format!("etcdserver: {other}"))),
         })?;
-        E::failpoint(Failpoint::BeforeReply).await.map_err(|e| Refused::Status(Status::unavailable(e.to_string())))?;
-        let applied = written.data.0.ok_or_else(|| Refused::Status(Status::internal("a command without an answer")))?;
-        Ok(Written { applied, index: written.log_id.index, term: written.log_id.leader_id.term, told: None })
+        E::failpoint(Failpoint::BeforeReply)
+            .await
+            .map_err(|e| Refused::Status(Status::unavailable(e.to_string())))?;
+        let applied = written
+            .data
+            .0
+            .ok_or_else(|| Refused::Status(Status::internal("a command without an answer")))?;
+        Ok(Written {
+            applied,
+            index: written.log_id.index,
+            term: written.log_id.leader_id.term,
+            told: None,
+        })
     }
 
     /// Waits until a read here sees every write that was acknowledged before it began.
@@ -304,12 +379,18 @@ impl<E: Env> Replica<E> {
         let began = E::now();
         let there = |leader, left| self.ask_for_index(leader, left);
         // What a read asks for does no harm if it is lost.
-        let here = || async { Ok(peer::ReadIndexReply { index: self.read_index_here(None).await?, committed: None }) };
+        let here = || async {
+            Ok(peer::ReadIndexReply {
+                index: self.read_index_here(None).await?,
+                committed: None,
+            })
+        };
         let seen = self.at_leader(here, there).await?;
         if E::bug(Bug::ReadIndexNoWait) {
             return Ok(());
         }
-        self.seen_here(seen.index, seen.committed, began + self.patience).await
+        self.seen_here(seen.index, seen.committed, began + self.patience)
+            .await
     }
 
     /// The same, for a member that asked, or for a service that only the leader gives.
@@ -318,7 +399,12 @@ impl<E: Env> Replica<E> {
             return self.leads().map(drop).ok_or(Refused::NotLeader(None));
         }
         let index = self.read_index_here(None).await?;
-        timeout::<E, _>(self.patience, self.machine.applied(index, self.machine.progress())).await.map_err(|_| Refused::Status(timed_out()))
+        timeout::<E, _>(
+            self.patience,
+            self.machine.applied(index, self.machine.progress()),
+        )
+        .await
+        .map_err(|_| Refused::Status(timed_out()))
     }
 }
 
@@ -332,11 +418,18 @@ fn lost(status: &Status) -> Status {
 
 /// Refused since it does not lead, or never sent.
 fn nobody_leads_there(status: &Status) -> bool {
-    let never_sent = std::error::Error::source(status).is_some_and(|s| s.is::<squall_rpc::NeverSent>());
-    never_sent || [not_leader(), no_leader()].iter().any(|s| s.code() == status.code() && s.message() == status.message())
+    let never_sent =
+        std::error::Error::source(status).is_some_and(|s| s.is::<squall_rpc::NeverSent>());
+    never_sent
+        || [not_leader(), no_leader()]
+            .iter()
+            .any(|s| s.code() == status.code() && s.message() == status.message())
 }
 
 pub(crate) fn leader<E: Env>(to: &ForwardToLeader<Types<E>>) -> Option<Leader> {
     let addr = |node: &PeerUrls| node.addr();
-    to.leader_id.map(|id| Leader { id, addr: to.leader_node.as_ref().and_then(addr) })
+    to.leader_id.map(|id| Leader {
+        id,
+        addr: to.leader_node.as_ref().and_then(addr),
+    })
 }

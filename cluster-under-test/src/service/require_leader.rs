@@ -20,7 +20,9 @@ fn is_in(headers: &http::HeaderMap) -> bool {
 }
 
 /// What every service looks at first.
-pub(crate) fn refuse_without_leader<E: Env>(replica: &Replica<E>) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {
+pub(crate) fn refuse_without_leader<E: Env>(
+    replica: &Replica<E>,
+) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {
     let replica = replica.clone();
     move |headers| match is_in(headers) && replica.served_leader().is_none() {
         true => Err(no_leader()),
@@ -31,7 +33,10 @@ pub(crate) fn refuse_without_leader<E: Env>(replica: &Replica<E>) -> impl Fn(&ht
 type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 /// These answers, until nobody has led for a while.
-pub(crate) fn while_led<E: Env, T: Send + 'static>(answers: Answers<T>, replica: Replica<E>) -> Answers<T> {
+pub(crate) fn while_led<E: Env, T: Send + 'static>(
+    answers: Answers<T>,
+    replica: Replica<E>,
+) -> Answers<T> {
     let led = stream::unfold(Some((answers, 0)), move |standing| {
         let replica = replica.clone();
         async move {

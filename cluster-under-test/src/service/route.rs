@@ -21,7 +21,10 @@ pub(crate) fn has_moved(status: &Status) -> bool {
 }
 
 impl<E: Env> Shards<E> {
-    fn slot<'r>(&self, keys: impl FnOnce(&mut OneSlot<'r>) -> Result<(), Status>) -> Result<Option<Slot>, Status> {
+    fn slot<'r>(
+        &self,
+        keys: impl FnOnce(&mut OneSlot<'r>) -> Result<(), Status>,
+    ) -> Result<Option<Slot>, Status> {
         if self.only().is_some() {
             return Ok(None);
         }
@@ -34,7 +37,11 @@ impl<E: Env> Shards<E> {
     ///
     /// # Errors
     /// Where they may be of several.
-    pub(crate) fn slot_of_range(&self, key: &[u8], range_end: &[u8]) -> Result<Option<Slot>, Status> {
+    pub(crate) fn slot_of_range(
+        &self,
+        key: &[u8],
+        range_end: &[u8],
+    ) -> Result<Option<Slot>, Status> {
         self.slot(|all| all.add(key, range_end))
     }
 
@@ -45,10 +52,21 @@ impl<E: Env> Shards<E> {
 
     /// The group that has a slot, as far as this node knows. What is about no key is the same everywhere.
     pub(crate) fn route(&self, slot: Option<Slot>) -> Route<E> {
-        let Some(slot) = slot else { return Route { replica: self.first().clone(), mark: None } };
+        let Some(slot) = slot else {
+            return Route {
+                replica: self.first().clone(),
+                mark: None,
+            };
+        };
         let moved = self.first().machine.applying().store.owner(slot);
         let (group, epoch) = moved.unwrap_or_else(|| (self.first_owner(slot), FIRST_EPOCH));
-        Route { replica: self.groups[group as usize].clone(), mark: Some(SlotMark { slot: slot.0.into(), epoch }) }
+        Route {
+            replica: self.groups[group as usize].clone(),
+            mark: Some(SlotMark {
+                slot: slot.0.into(),
+                epoch,
+            }),
+        }
     }
 
     /// The group that has a slot before it ever moved.
@@ -74,7 +92,11 @@ impl<E: Env> Shards<E> {
     ///
     /// # Errors
     /// As [`Self::way`], and as it was answered.
-    pub(crate) async fn routed<T, F>(&self, about: impl Into<About>, ask: impl Fn(Route<E>) -> F) -> Result<Response<T>, Status>
+    pub(crate) async fn routed<T, F>(
+        &self,
+        about: impl Into<About>,
+        ask: impl Fn(Route<E>) -> F,
+    ) -> Result<Response<T>, Status>
     where
         F: Future<Output = Result<T, Status>>,
     {
@@ -83,14 +105,20 @@ impl<E: Env> Shards<E> {
             let route = self.way(about).await?;
             let mark = route.mark;
             match ask(route).await {
-                Err(status) if has_moved(&status) && E::now() < until => self.moved_on(about.slot, mark).await?,
+                Err(status) if has_moved(&status) && E::now() < until => {
+                    self.moved_on(about.slot, mark).await?
+                }
                 answer => return answer.map(|answer| given(answer, mark.map(|mark| mark.epoch))),
             }
         }
     }
 
     /// Learns where a slot is that this group refused; waits a little while it is on its way.
-    pub(crate) async fn moved_on(&self, slot: Option<Slot>, refused: Option<SlotMark>) -> Result<(), Status> {
+    pub(crate) async fn moved_on(
+        &self,
+        slot: Option<Slot>,
+        refused: Option<SlotMark>,
+    ) -> Result<(), Status> {
         self.first().read_barrier().await?;
         if self.route(slot).mark == refused {
             E::sleep(LOOK_AGAIN).await;

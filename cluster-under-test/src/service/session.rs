@@ -17,18 +17,36 @@ const HEADER: &str = "squall-session";
 static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
 /// The metadata of a request that is sent in a session, with its name: `proto/session.proto` says what the numbers are.
-pub fn session_header(session: u64, sequence: u64, answered: u64) -> (&'static str, MetadataValue<Ascii>) {
-    (HEADER, format!("{session} {sequence} {answered}").parse().expect("digits and spaces are ASCII"))
+pub fn session_header(
+    session: u64,
+    sequence: u64,
+    answered: u64,
+) -> (&'static str, MetadataValue<Ascii>) {
+    (
+        HEADER,
+        format!("{session} {sequence} {answered}")
+            .parse()
+            .expect("digits and spaces are ASCII"),
+    )
 }
 
 /// Which request of which session this is; `None`: of none.
 pub(super) fn mark(metadata: &MetadataMap) -> Result<Option<SessionMark>, Status> {
-    let Some(value) = metadata.as_ref().get(&NAME) else { return Ok(None) };
-    let numbers = value.to_str().unwrap_or_default().split(' ').map(str::parse::<u64>).collect::<Result<Vec<u64>, _>>();
+    let Some(value) = metadata.as_ref().get(&NAME) else {
+        return Ok(None);
+    };
+    let numbers = value
+        .to_str()
+        .unwrap_or_default()
+        .split(' ')
+        .map(str::parse::<u64>)
+        .collect::<Result<Vec<u64>, _>>();
     match numbers.as_deref() {
-        Ok([session, sequence, answered]) if answered <= sequence => {
-            Ok(Some(SessionMark { session: *session, sequence: *sequence, answered: *answered }))
-        }
+        Ok([session, sequence, answered]) if answered <= sequence => Ok(Some(SessionMark {
+            session: *session,
+            sequence: *sequence,
+            answered: *answered,
+        })),
         _ => Err(Status::invalid_argument(format!(
             "squall: {HEADER} is `SESSION SEQUENCE ANSWERED`, three numbers of which the third is no larger than the second"
         ))),
@@ -45,7 +63,9 @@ pub(crate) struct SessionService<E: Env> {
 #[tonic::async_trait]
 impl<E: Env> session_server::Session for SessionService<E> {
     async fn open(&self, _: Request<OpenRequest>) -> Result<Response<OpenResponse>, Status> {
-        Ok(Response::new(OpenResponse { session: self.shards.open_session(self.most).await? }))
+        Ok(Response::new(OpenResponse {
+            session: self.shards.open_session(self.most).await?,
+        }))
     }
 }
 
@@ -58,11 +78,18 @@ mod tests {
         let read = |value: &str| {
             let mut metadata = MetadataMap::new();
             metadata.insert(HEADER, value.parse().unwrap());
-            mark(&metadata).map(|mark| mark.map(|m| (m.session, m.sequence, m.answered))).map_err(|status| status.code())
+            mark(&metadata)
+                .map(|mark| mark.map(|m| (m.session, m.sequence, m.answered)))
+                .map_err(|status| status.code())
         };
         let (name, value) = session_header(3, 7, 5);
-        assert_eq!((name, read(value.to_str().unwrap())), (HEADER, Ok(Some((3, 7, 5)))));
-        for wrong in ["", "3", "3 7", "3 7 8", "3 7 5 1", "3  7 5", "-3 7 5", "a b c"] {
+        assert_eq!(
+            (name, read(value.to_str().unwrap())),
+            (HEADER, Ok(Some((3, 7, 5))))
+        );
+        for wrong in [
+            "", "3", "3 7", "3 7 8", "3 7 5 1", "3  7 5", "-3 7 5", "a b c",
+        ] {
             assert_eq!(read(wrong), Err(tonic::Code::InvalidArgument), "{wrong:?}");
         }
         assert_eq!(mark(&MetadataMap::new()).unwrap(), None);

@@ -13,7 +13,10 @@ use crate::{
     mvcc::{AppliedResponse, RequestError, Store},
     pb::{
         etcdserverpb::{RequestOp, ResponseHeader, TxnRequest, request_op::Request as OpRequest},
-        internal::{Command, LeaseMeant, LeaseStep, SessionJoin, SessionMark, SessionOpen, SlotMark, command, lease_step::Step},
+        internal::{
+            Command, LeaseMeant, LeaseStep, SessionJoin, SessionMark, SessionOpen, SlotMark,
+            command, lease_step::Step,
+        },
     },
     slot::{SLOTS, Slot, slot_of},
 };
@@ -41,7 +44,8 @@ pub(crate) struct Route<E: Env> {
 impl<E: Env> Route<E> {
     /// Refuses where what is applied here has the slot no more, or not yet.
     pub(crate) fn check(&self, store: &Store) -> Result<(), RequestError> {
-        let has = self.mark.as_ref().is_none_or(|mark| store.has(mark)) || E::bug(Bug::ShardOldOwnerServes);
+        let has = self.mark.as_ref().is_none_or(|mark| store.has(mark))
+            || E::bug(Bug::ShardOldOwnerServes);
         has.then_some(()).ok_or(RequestError::ShardMoved)
     }
 }
@@ -53,7 +57,9 @@ pub(crate) struct Shards<E: Env> {
 
 impl<E: Env> Clone for Shards<E> {
     fn clone(&self) -> Self {
-        Shards { groups: self.groups.clone() }
+        Shards {
+            groups: self.groups.clone(),
+        }
     }
 }
 
@@ -75,7 +81,9 @@ fn leases_of(txn: &TxnRequest, all: &mut BTreeSet<i64>) {
 
 impl<E: Env> Shards<E> {
     pub(crate) fn new(groups: &[Replica<E>]) -> Self {
-        Shards { groups: groups.into() }
+        Shards {
+            groups: groups.into(),
+        }
     }
 
     /// The one that has the leases; or the only one, which has everything.
@@ -118,7 +126,11 @@ impl<E: Env> Shards<E> {
     /// # Errors
     /// Where it names none that is there.
     pub(crate) fn named_or_first<T>(&self, request: &Request<T>) -> Result<&Replica<E>, Status> {
-        if group_of(request)?.is_none() { Ok(self.first()) } else { self.named(request) }
+        if group_of(request)?.is_none() {
+            Ok(self.first())
+        } else {
+            self.named(request)
+        }
     }
 
     /// Proposes a change of keys to the group that has their slot, and answers what it answered when it was applied.
@@ -129,7 +141,10 @@ impl<E: Env> Shards<E> {
         request: command::Request,
     ) -> Result<Response<Applied>, Status> {
         let request = &request;
-        self.routed(about, |route| self.propose_there(route, session, request.clone())).await
+        self.routed(about, |route| {
+            self.propose_there(route, session, request.clone())
+        })
+        .await
     }
 
     /// The same, on this way.
@@ -154,7 +169,14 @@ impl<E: Env> Shards<E> {
             let grant = self.attach(&replica, id).await?.unwrap_or(0);
             meant.push(LeaseMeant { id, grant });
         }
-        let answer = replica.replicate(Command { request: Some(request), session, leases: meant, slot: mark }).await;
+        let answer = replica
+            .replicate(Command {
+                request: Some(request),
+                session,
+                leases: meant,
+                slot: mark,
+            })
+            .await;
         if answer.as_ref().is_err_and(is_no_lease) {
             for id in leases {
                 self.is_gone(id).await?;
@@ -180,19 +202,43 @@ impl<E: Env> Shards<E> {
         let known = {
             let applying = self.first().machine.applying();
             let store = &applying.store;
-            store.leases().get(&id).map(|lease| (lease.ttl, lease.grant, store.noted(lease.grant).any(|noted| noted == group)))
+            store.leases().get(&id).map(|lease| {
+                (
+                    lease.ttl,
+                    lease.grant,
+                    store.noted(lease.grant).any(|noted| noted == group),
+                )
+            })
         };
-        let Some((ttl, grant, is_noted)) = known else { return Ok(None) };
-        let step = |step: Step| LeaseStep { step: step.into(), id, grant, ttl, group };
+        let Some((ttl, grant, is_noted)) = known else {
+            return Ok(None);
+        };
+        let step = |step: Step| LeaseStep {
+            step: step.into(),
+            id,
+            grant,
+            ttl,
+            group,
+        };
         if !is_noted && !self.lease_step(self.first(), step(Step::Note)).await? {
             return Ok(None);
         }
-        let is_there = replica.machine.applying().store.leases().get(&id).is_some_and(|lease| lease.grant == grant);
+        let is_there = replica
+            .machine
+            .applying()
+            .store
+            .leases()
+            .get(&id)
+            .is_some_and(|lease| lease.grant == grant);
         Ok((is_there || self.lease_step(replica, step(Step::Attach)).await?).then_some(grant))
     }
 
     /// Takes a step; whether the lease was there to take it.
-    pub(super) async fn lease_step(&self, replica: &Replica<E>, step: LeaseStep) -> Result<bool, Status> {
+    pub(super) async fn lease_step(
+        &self,
+        replica: &Replica<E>,
+        step: LeaseStep,
+    ) -> Result<bool, Status> {
         match replica.propose(command::Request::LeaseStep(step)).await {
             Ok(_) => Ok(true),
             Err(status) if is_no_lease(&status) => Ok(false),
@@ -201,14 +247,32 @@ impl<E: Env> Shards<E> {
     }
 
     /// Ends a lease that is over in group 0 wherever else it may have keys. Whoever does it again does no harm.
-    pub(crate) async fn end(&self, id: i64, grant: u64, groups: BTreeSet<u64>) -> Result<(), Status> {
-        let step = |step: Step, group| LeaseStep { step: step.into(), id, grant, ttl: 0, group };
+    pub(crate) async fn end(
+        &self,
+        id: i64,
+        grant: u64,
+        groups: BTreeSet<u64>,
+    ) -> Result<(), Status> {
+        let step = |step: Step, group| LeaseStep {
+            step: step.into(),
+            id,
+            grant,
+            ttl: 0,
+            group,
+        };
         for group in groups {
-            let replica = usize::try_from(group).ok().and_then(|group| self.groups.get(group));
-            self.lease_step(replica.ok_or_else(|| Status::internal("a lease in a group that is not there"))?, step(Step::End, group))
-                .await?;
+            let replica = usize::try_from(group)
+                .ok()
+                .and_then(|group| self.groups.get(group));
+            self.lease_step(
+                replica.ok_or_else(|| Status::internal("a lease in a group that is not there"))?,
+                step(Step::End, group),
+            )
+            .await?;
         }
-        self.lease_step(self.first(), step(Step::Ended, 0)).await.map(drop)
+        self.lease_step(self.first(), step(Step::Ended, 0))
+            .await
+            .map(drop)
     }
 
     /// The same, of every lease of this id that is over.
@@ -224,7 +288,11 @@ impl<E: Env> Shards<E> {
     /// What is over in group 0, and may have keys elsewhere still.
     pub(crate) fn ending(&self) -> Vec<(i64, u64, BTreeSet<u64>)> {
         let applying = self.first().machine.applying();
-        applying.store.ending().map(|(id, grant, groups)| (id, grant, groups.clone())).collect()
+        applying
+            .store
+            .ending()
+            .map(|(id, grant, groups)| (id, grant, groups.clone()))
+            .collect()
     }
 
     /// The keys of a lease, in order.
@@ -247,7 +315,11 @@ impl<E: Env> Shards<E> {
         // Of a slot that moves, two groups have the keys for a while: the newer epoch counts.
         let mut found: BTreeMap<bytes::Bytes, (u64, bool)> = BTreeMap::new();
         let mut newest: BTreeMap<Slot, (u64, bool)> = BTreeMap::new();
-        for replica in self.groups.iter().filter(|replica| replica.group == 0 || noted.contains(&replica.group)) {
+        for replica in self
+            .groups
+            .iter()
+            .filter(|replica| replica.group == 0 || noted.contains(&replica.group))
+        {
             if replica.group != 0 {
                 replica.read_barrier().await?;
             }
@@ -270,24 +342,39 @@ impl<E: Env> Shards<E> {
             let applying = self.first().machine.applying();
             let missed = |slot: &Slot, epoch: u64| {
                 let owner = applying.store.owner(*slot).filter(|(_, now)| *now >= epoch);
-                owner.is_some_and(|(group, _)| applying.store.noted(grant).any(|noted| noted == group))
+                owner.is_some_and(|(group, _)| {
+                    applying.store.noted(grant).any(|noted| noted == group)
+                })
             };
-            if newest.iter().any(|(slot, (epoch, here))| !here && missed(slot, *epoch)) {
+            if newest
+                .iter()
+                .any(|(slot, (epoch, here))| !here && missed(slot, *epoch))
+            {
                 return Ok(None);
             }
         }
-        found.retain(|key, held| newest.get(&slot_of(key)).is_none_or(|newest| newest == held));
+        found.retain(|key, held| {
+            newest
+                .get(&slot_of(key))
+                .is_none_or(|newest| newest == held)
+        });
         Ok(Some(found.into_keys().collect()))
     }
 
     /// Opens a session: in group 0, which numbers it, then in the others, each of which keeps its own answers.
     pub(crate) async fn open_session(&self, most: u64) -> Result<u64, Status> {
-        let session = match self.first().propose(command::Request::SessionOpen(SessionOpen { most })).await? {
+        let session = match self
+            .first()
+            .propose(command::Request::SessionOpen(SessionOpen { most }))
+            .await?
+        {
             (AppliedResponse::SessionOpen(session), _) => session,
             (other, _) => return unexpected(other),
         };
         for replica in &self.groups[1..] {
-            replica.propose(command::Request::SessionJoin(SessionJoin { session, most })).await?;
+            replica
+                .propose(command::Request::SessionJoin(SessionJoin { session, most }))
+                .await?;
         }
         Ok(session)
     }

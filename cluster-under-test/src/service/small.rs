@@ -4,7 +4,10 @@ use super::replica::Replica;
 use crate::Bug;
 use crate::pb::{
     etcdserverpb::{AuthRequest, AuthResponse, auth_server},
-    grpc::health::v1::{HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus, health_server},
+    grpc::health::v1::{
+        HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
+        health_server,
+    },
     myservice::{self, my_service_server},
 };
 use futures_util::{Stream, stream};
@@ -20,7 +23,11 @@ pub(crate) struct HealthService<E: Env> {
 
 impl<E: Env> HealthService<E> {
     fn status(replica: &Replica<E>) -> ServingStatus {
-        if replica.leader().is_some() { ServingStatus::Serving } else { ServingStatus::NotServing }
+        if replica.leader().is_some() {
+            ServingStatus::Serving
+        } else {
+            ServingStatus::NotServing
+        }
     }
 
     fn knows(service: &str) -> bool {
@@ -31,29 +38,44 @@ impl<E: Env> HealthService<E> {
 
 #[tonic::async_trait]
 impl<E: Env> health_server::Health for HealthService<E> {
-    async fn check(&self, request: Request<HealthCheckRequest>) -> Result<Response<HealthCheckResponse>, Status> {
+    async fn check(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<HealthCheckResponse>, Status> {
         if !Self::knows(&request.get_ref().service) {
             return Err(Status::not_found("unknown service"));
         }
-        Ok(Response::new(HealthCheckResponse { status: Self::status(&self.replica).into() }))
+        Ok(Response::new(HealthCheckResponse {
+            status: Self::status(&self.replica).into(),
+        }))
     }
 
     type WatchStream = Pin<Box<dyn Stream<Item = Result<HealthCheckResponse, Status>> + Send>>;
 
-    async fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Self::WatchStream>, Status> {
+    async fn watch(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
         let known = Self::knows(&request.get_ref().service);
         let (replica, metrics) = (self.replica.clone(), self.replica.raft.server_metrics());
         let told: Option<ServingStatus> = None;
-        let answers = stream::unfold((replica, metrics, told), move |(replica, mut metrics, told)| async move {
-            loop {
-                let now = if known { Self::status(&replica) } else { ServingStatus::ServiceUnknown };
-                if told != Some(now) {
-                    let answer = HealthCheckResponse { status: now.into() };
-                    return Some((Ok(answer), (replica, metrics, Some(now))));
+        let answers = stream::unfold(
+            (replica, metrics, told),
+            move |(replica, mut metrics, told)| async move {
+                loop {
+                    let now = if known {
+                        Self::status(&replica)
+                    } else {
+                        ServingStatus::ServiceUnknown
+                    };
+                    if told != Some(now) {
+                        let answer = HealthCheckResponse { status: now.into() };
+                        return Some((Ok(answer), (replica, metrics, Some(now))));
+                    }
+                    metrics.changed().await.ok()?;
                 }
-                metrics.changed().await.ok()?;
-            }
-        });
+            },
+        );
         Ok(Response::new(Box::pin(answers)))
     }
 }
@@ -67,20 +89,31 @@ pub(crate) struct Greeter<E: Env> {
 
 impl<E: Env> Greeter<E> {
     pub(crate) fn new() -> Self {
-        Greeter { last: Mutex::default(), env: PhantomData }
+        Greeter {
+            last: Mutex::default(),
+            env: PhantomData,
+        }
     }
 }
 
 #[tonic::async_trait]
 impl<E: Env> my_service_server::MyService for Greeter<E> {
-    async fn my_method(&self, request: Request<myservice::Request>) -> Result<Response<myservice::Response>, Status> {
+    async fn my_method(
+        &self,
+        request: Request<myservice::Request>,
+    ) -> Result<Response<myservice::Response>, Status> {
         let mut name = request.into_inner().name;
         if E::bug(Bug::GreetsAnother) {
-            self.last.lock().expect("no panic under this lock").clone_from(&name);
+            self.last
+                .lock()
+                .expect("no panic under this lock")
+                .clone_from(&name);
             E::sleep(Duration::from_millis(2)).await;
             name.clone_from(&self.last.lock().expect("no panic under this lock"));
         }
-        Ok(Response::new(myservice::Response { message: format!("Hello {name}") }))
+        Ok(Response::new(myservice::Response {
+            message: format!("Hello {name}"),
+        }))
     }
 }
 

@@ -115,38 +115,88 @@ pub(crate) struct Wal<E: Env> {
 
 impl<E: Env> Wal<E> {
     /// Opens the log, or makes one, in files of this many bytes. Leaves a torn tail out; refuses corruption.
-    pub(crate) async fn open(disk: E::Disk, segment_bytes: u64) -> Result<(Wal<E>, Recovered), WalError> {
+    pub(crate) async fn open(
+        disk: E::Disk,
+        segment_bytes: u64,
+    ) -> Result<(Wal<E>, Recovered), WalError> {
         disk.create_dir(DIR).await?;
         // Nothing in these was ever acknowledged; the room that they take may be needed.
-        for left in disk.list(DIR).await?.iter().filter(|name| sequence_of(name).is_none()) {
+        for left in disk
+            .list(DIR)
+            .await?
+            .iter()
+            .filter(|name| sequence_of(name).is_none())
+        {
             disk.remove(&format!("{DIR}/{left}")).await?;
         }
-        let mut sequences: Vec<u64> = disk.list(DIR).await?.iter().filter_map(|name| sequence_of(name)).collect();
+        let mut sequences: Vec<u64> = disk
+            .list(DIR)
+            .await?
+            .iter()
+            .filter_map(|name| sequence_of(name))
+            .collect();
         sequences.tiny_sort();
         let mut recovered = Recovered::default();
         let mut segments = VecDeque::new();
         let mut end = 0;
         for (i, &sequence) in sequences.iter().enumerate() {
             let is_last = i + 1 == sequences.len();
-            let corrupt = |what| Err(WalError::Corrupt { file: path(sequence), offset: 0, what });
+            let corrupt = |what| {
+                Err(WalError::Corrupt {
+                    file: path(sequence),
+                    offset: 0,
+                    what,
+                })
+            };
             if i > 0 && sequence != sequences[i - 1] + 1 {
-                return corrupt(format!("the segment before it is {}, one is missing", file_name(sequences[i - 1])));
+                return corrupt(format!(
+                    "the segment before it is {}, one is missing",
+                    file_name(sequences[i - 1])
+                ));
             }
             let file = disk.open(&path(sequence), OpenMode::Existing).await?;
             let len = file.len().await?;
             let bytes = file.read_at(0, len as usize).await?;
-            let scanned = scan(sequence, &bytes, is_last, if E::bug(Bug::WalAcceptsTornTail) { Check::Nothing } else { Check::Sum })?;
-            if let Some(Record::Head(head)) = scanned.records.first().filter(|_| i > 0 && !E::bug(Bug::WalAcceptsTornTail))
+            let scanned = scan(
+                sequence,
+                &bytes,
+                is_last,
+                if E::bug(Bug::WalAcceptsTornTail) {
+                    Check::Nothing
+                } else {
+                    Check::Sum
+                },
+            )?;
+            if let Some(Record::Head(head)) = scanned
+                .records
+                .first()
+                .filter(|_| i > 0 && !E::bug(Bug::WalAcceptsTornTail))
                 && head.before != end
             {
-                return corrupt(format!("the segment before it ends at {end}, and ended at {}", head.before));
+                return corrupt(format!(
+                    "the segment before it ends at {end}, and ended at {}",
+                    head.before
+                ));
             }
             end = scanned.end as u64;
             if is_last {
                 rewrite::<E>(&disk, sequence, &bytes, end).await?;
             }
-            let last_index = scanned.records.iter().filter_map(|r| if let Record::Entry(e) = r { Some(e.index) } else { None }).max();
-            segments.push_back(Segment { sequence, last_index });
+            let last_index = scanned
+                .records
+                .iter()
+                .filter_map(|r| {
+                    if let Record::Entry(e) = r {
+                        Some(e.index)
+                    } else {
+                        None
+                    }
+                })
+                .max();
+            segments.push_back(Segment {
+                sequence,
+                last_index,
+            });
             for record in scanned.records {
                 recovered.replay(record);
             }
@@ -172,8 +222,21 @@ impl<E: Env> Wal<E> {
             space: space.clone(),
         };
         wal.begin_segment(next, segment_bytes).await?;
-        begin::<E>(&disk, &space, &Begin { before: None, file: wal.file.clone(), sequence: next }).await?;
-        drop(E::spawn(flush_all::<E>(disk.clone(), space.clone(), requests)));
+        begin::<E>(
+            &disk,
+            &space,
+            &Begin {
+                before: None,
+                file: wal.file.clone(),
+                sequence: next,
+            },
+        )
+        .await?;
+        drop(E::spawn(flush_all::<E>(
+            disk.clone(),
+            space.clone(),
+            requests,
+        )));
         drop(E::spawn(async move { space.keep_ready::<E>(disk).await }));
         Ok((wal, recovered))
     }
@@ -181,7 +244,11 @@ impl<E: Env> Wal<E> {
     /// Whether there is no log at all.
     pub(crate) async fn is_new(disk: &E::Disk) -> io::Result<bool> {
         disk.create_dir(DIR).await?;
-        Ok(disk.list(DIR).await?.iter().all(|name| sequence_of(name).is_none()))
+        Ok(disk
+            .list(DIR)
+            .await?
+            .iter()
+            .all(|name| sequence_of(name).is_none()))
     }
 
     /// How much room is left.
@@ -191,12 +258,23 @@ impl<E: Env> Wal<E> {
 
     /// Writes the head of a fresh, empty segment. It has no name yet.
     async fn begin_segment(&mut self, sequence: u64, bytes: u64) -> io::Result<()> {
-        self.segments.push_back(Segment { sequence, last_index: None });
+        self.segments.push_back(Segment {
+            sequence,
+            last_index: None,
+        });
         let before = std::mem::take(&mut self.len);
         self.capacity = room(bytes);
         self.durable = Arc::default();
         let (vote, committed, purged) = (self.vote, self.committed, self.purged);
-        let head = SegmentHead { format: 2, sequence, vote, committed, purged, bytes, before };
+        let head = SegmentHead {
+            format: 2,
+            sequence,
+            vote,
+            committed,
+            purged,
+            bytes,
+            before,
+        };
         self.write(&[Record::Head(head)]).await
     }
 
@@ -207,14 +285,24 @@ impl<E: Env> Wal<E> {
         // More came in at once than is reserved: there is nothing to do but to wait, as on a disk that is slow.
         let file = loop {
             match self.space.take::<E>(&self.disk, next, bytes).await {
-                Err(e) if e.kind() == io::ErrorKind::StorageFull && !E::bug(Bug::FullDiskIsFatal) => E::sleep(LOOK_AGAIN).await,
+                Err(e)
+                    if e.kind() == io::ErrorKind::StorageFull && !E::bug(Bug::FullDiskIsFatal) =>
+                {
+                    E::sleep(LOOK_AGAIN).await
+                }
                 other => break other?,
             }
         };
         let before = std::mem::replace(&mut self.file, Arc::new(file));
         self.begin_segment(next, bytes).await?;
-        let begin = Begin { before: Some(before), file: self.file.clone(), sequence: next };
-        self.flusher.send(Request::Begin(begin)).map_err(|_| io::Error::other("the log's flusher is gone"))
+        let begin = Begin {
+            before: Some(before),
+            file: self.file.clone(),
+            sequence: next,
+        };
+        self.flusher
+            .send(Request::Begin(begin))
+            .map_err(|_| io::Error::other("the log's flusher is gone"))
     }
 
     /// Puts records into the log; a new segment begins when the current one is full. They are visible to nobody
@@ -222,7 +310,12 @@ impl<E: Env> Wal<E> {
     pub(crate) async fn write(&mut self, records: &[Record]) -> io::Result<()> {
         let (mut from, mut bytes) = (self.len, Vec::new());
         for record in records {
-            let place = |wal: &Self| (wal.segments.back().map_or(0, |s| s.sequence), wal.durable.load(Ordering::Relaxed));
+            let place = |wal: &Self| {
+                (
+                    wal.segments.back().map_or(0, |s| s.sequence),
+                    wal.durable.load(Ordering::Relaxed),
+                )
+            };
             let (sequence, durable) = place(self);
             let mut encoded = record.encode(sequence, self.len, durable);
             if self.len + encoded.len() as u64 > self.capacity {
@@ -238,13 +331,20 @@ impl<E: Env> Wal<E> {
                 Record::Committed(id) => self.committed = Some(*id),
                 Record::Purge(id) => self.purged = Some(*id),
                 Record::Entry(entry) => {
-                    let segment = self.segments.back_mut().expect("a log has a current segment");
+                    let segment = self
+                        .segments
+                        .back_mut()
+                        .expect("a log has a current segment");
                     segment.last_index = segment.last_index.max(Some(entry.index));
                 }
                 Record::Head(_) | Record::Truncate { .. } => {}
             }
             self.len += encoded.len() as u64;
-            if bytes.is_empty() { bytes = encoded } else { bytes.extend_from_slice(&encoded) }
+            if bytes.is_empty() {
+                bytes = encoded
+            } else {
+                bytes.extend_from_slice(&encoded)
+            }
         }
         self.put(from, bytes).await?;
         self.space.is_left(file_for(self.capacity - self.len));
@@ -253,14 +353,30 @@ impl<E: Env> Wal<E> {
 
     async fn put(&self, from: u64, bytes: Vec<u8>) -> io::Result<()> {
         let sequence = self.segments.back().map_or(0, |s| s.sequence);
-        if bytes.is_empty() { Ok(()) } else { self.file.write_at(place(from), wrap(sequence, from, &bytes)).await }
+        if bytes.is_empty() {
+            Ok(())
+        } else {
+            self.file
+                .write_at(place(from), wrap(sequence, from, &bytes))
+                .await
+        }
     }
 
     /// Has `done` done once everything written so far is durable.
     pub(crate) fn flush(&self, done: Done) {
-        let flush = Flush { file: self.file.clone(), upto: self.len, durable: self.durable.clone(), done };
-        if let Err(mpsc::error::SendError(Request::Flush(flush))) = self.flusher.send(Request::Flush(flush)) {
-            finish(flush.done, Err(io::Error::other("the log's flusher is gone")));
+        let flush = Flush {
+            file: self.file.clone(),
+            upto: self.len,
+            durable: self.durable.clone(),
+            done,
+        };
+        if let Err(mpsc::error::SendError(Request::Flush(flush))) =
+            self.flusher.send(Request::Flush(flush))
+        {
+            finish(
+                flush.done,
+                Err(io::Error::other("the log's flusher is gone")),
+            );
         }
     }
 
@@ -268,14 +384,17 @@ impl<E: Env> Wal<E> {
     pub(crate) async fn synced(&self) -> io::Result<()> {
         let (tell, told) = oneshot::channel();
         self.flush(Done::Tell(tell));
-        told.await.unwrap_or_else(|_| Err(io::Error::other("the log's flusher is gone")))
+        told.await
+            .unwrap_or_else(|_| Err(io::Error::other("the log's flusher is gone")))
     }
 
     /// Takes the segments that hold nothing after `index` off the books; they can be deleted once
     /// everything written so far is durable.
     pub(crate) fn take_obsolete(&mut self, index: u64) -> Vec<u64> {
         let mut obsolete = Vec::new();
-        while self.segments.len() > 1 && self.segments[0].last_index.is_none_or(|last| last <= index) {
+        while self.segments.len() > 1
+            && self.segments[0].last_index.is_none_or(|last| last <= index)
+        {
             obsolete.extend(self.segments.pop_front().map(|s| s.sequence));
         }
         obsolete
@@ -289,7 +408,9 @@ async fn rewrite<E: Env>(disk: &E::Disk, sequence: u64, file: &[u8], end: u64) -
     let rewritten = disk.open(&temporary, OpenMode::OrCreate).await?;
     rewritten.truncate(0).await?;
     rewritten.allocate(file.len() as u64).await?;
-    rewritten.write_at(0, file[..place(end) as usize].to_vec()).await?;
+    rewritten
+        .write_at(0, file[..place(end) as usize].to_vec())
+        .await?;
     rewritten.sync_data().await?;
     disk.rename(&temporary, &path(sequence)).await?;
     sync_dir::<E>(disk, DIR).await
@@ -321,13 +442,19 @@ async fn sync<E: Env>(file: &<E::Disk as Disk>::File) -> io::Result<()> {
 }
 
 /// Makes durable what is before a new segment, then its head, then its name.
-async fn begin<E: Env>(disk: &E::Disk, space: &Space<<E::Disk as Disk>::File>, segment: &Begin<<E::Disk as Disk>::File>) -> io::Result<()> {
+async fn begin<E: Env>(
+    disk: &E::Disk,
+    space: &Space<<E::Disk as Disk>::File>,
+    segment: &Begin<<E::Disk as Disk>::File>,
+) -> io::Result<()> {
     if let Some(before) = &segment.before {
         before.sync_data().await?;
     }
     segment.file.sync_data().await?;
     E::failpoint(Failpoint::DuringLogRotation).await?;
-    space.name::<E>(disk, segment.sequence, &path(segment.sequence)).await
+    space
+        .name::<E>(disk, segment.sequence, &path(segment.sequence))
+        .await
 }
 
 /// The flusher: one sync for everything that waits, then everyone is told, in order.
@@ -369,7 +496,10 @@ async fn flush_all<E: Env>(
                 }
             }
         }
-        let (file, upto) = (batch[0].file.clone(), batch.iter().map(|f| f.upto).max().unwrap_or(0));
+        let (file, upto) = (
+            batch[0].file.clone(),
+            batch.iter().map(|f| f.upto).max().unwrap_or(0),
+        );
         let synced = match &failed {
             Some((kind, text)) => Err(io::Error::new(*kind, text.clone())),
             None => sync::<E>(&file).await,

@@ -34,7 +34,9 @@ pub enum WalError {
     #[error("the log cannot be read: {0}")]
     Io(#[from] io::Error),
     /// Something is broken that was written whole.
-    #[error("the log is corrupt: {file} at byte {offset}: {what}; this node must not go on with it: restore the file, or replace the node")]
+    #[error(
+        "the log is corrupt: {file} at byte {offset}: {what}; this node must not go on with it: restore the file, or replace the node"
+    )]
     Corrupt {
         /// Which file.
         file: String,

@@ -72,7 +72,11 @@ impl Record {
 
     /// The record as bytes for `offset` of segment `sequence`, of which `durable` bytes are known to be on the disk.
     pub(super) fn encode(&self, sequence: u64, offset: u64, durable: u64) -> Vec<u8> {
-        let payload = if let Record::Entry(entry) = self { entry.encoded_len() } else { 32 };
+        let payload = if let Record::Entry(entry) = self {
+            entry.encoded_len()
+        } else {
+            32
+        };
         let mut out = Vec::with_capacity(8 + BODY + payload + END.len());
         // The sequence stands in for length and sum at first, so one pass gives what `checksum` gives.
         out.extend_from_slice(&sequence.to_le_bytes());
@@ -103,7 +107,12 @@ impl Record {
     }
 
     /// The good record whose bytes begin at `offset`, wherever it says that it is.
-    pub(super) fn decode(sequence: u64, stream: &[u8], offset: usize, check: Check) -> Option<Found> {
+    pub(super) fn decode(
+        sequence: u64,
+        stream: &[u8],
+        offset: usize,
+        check: Check,
+    ) -> Option<Found> {
         let all = stream.get(offset..offset + Record::claimed_len(stream, offset)?)?;
         let sum = u32::from_le_bytes(all[4..8].try_into().ok()?);
         let body = &all[8..all.len() - END.len()];
@@ -122,11 +131,18 @@ impl Record {
             2 => Record::Vote(pb::VoteState::decode(payload).ok()?),
             3 => Record::Entry(pb::Entry::decode(Bytes::copy_from_slice(payload)).ok()?),
             4 if payload.is_empty() => Record::Truncate { after: None },
-            4 => Record::Truncate { after: Some(u64::from_le_bytes(payload.try_into().ok()?)) },
+            4 => Record::Truncate {
+                after: Some(u64::from_le_bytes(payload.try_into().ok()?)),
+            },
             5 => Record::Purge(pb::LogId::decode(payload).ok()?),
             6 => Record::Committed(pb::LogId::decode(payload).ok()?),
             _ => return None,
         };
-        Some(Found { record, offset: claims, durable, next: offset + all.len() })
+        Some(Found {
+            record,
+            offset: claims,
+            durable,
+            next: offset + all.len(),
+        })
     }
 }

@@ -16,13 +16,18 @@ const GUARD: usize = 4;
 const PAYLOAD: usize = SECTOR - GUARD;
 
 fn guard(sequence: u64, sector: u64) -> [u8; GUARD] {
-    let sum = crc32c::crc32c_append(crc32c::crc32c(&sequence.to_le_bytes()), &sector.to_le_bytes());
+    let sum = crc32c::crc32c_append(
+        crc32c::crc32c(&sequence.to_le_bytes()),
+        &sector.to_le_bytes(),
+    );
     sum.to_le_bytes().map(|byte| byte | 1)
 }
 
 /// Whether nothing was written there. Most of a segment is so: it is compared a sector at a time.
 pub(super) fn is_zero(bytes: &[u8]) -> bool {
-    bytes.chunks(SECTOR).all(|chunk| *chunk == [0; SECTOR][..chunk.len()])
+    bytes
+        .chunks(SECTOR)
+        .all(|chunk| *chunk == [0; SECTOR][..chunk.len()])
 }
 
 /// Where a place of the stream is in the file.
@@ -71,12 +76,19 @@ pub(super) enum Guard {
 
 /// A file's stream, and what the guards of its sectors say.
 pub(super) fn unwrap(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
-    let (mut stream, mut guards) = (Vec::with_capacity(file.len()), Vec::with_capacity(file.len() / SECTOR));
+    let (mut stream, mut guards) = (
+        Vec::with_capacity(file.len()),
+        Vec::with_capacity(file.len() / SECTOR),
+    );
     for (n, sector) in file.chunks(SECTOR).enumerate() {
         let (payload, found) = sector.split_at(sector.len().min(PAYLOAD));
         let expected = guard(sequence, n as u64);
-        let written = found.iter().position(|byte| *byte == 0).unwrap_or(found.len());
-        let is_prefix = found[..written] == expected[..written] && found[written..].iter().all(|byte| *byte == 0);
+        let written = found
+            .iter()
+            .position(|byte| *byte == 0)
+            .unwrap_or(found.len());
+        let is_prefix = found[..written] == expected[..written]
+            && found[written..].iter().all(|byte| *byte == 0);
         guards.push(match is_prefix {
             true if written == GUARD => Guard::Whole,
             true if written == 0 && is_zero(payload) => Guard::Empty,
@@ -109,8 +121,23 @@ mod tests {
             at += step;
         }
         let (stream, guards) = unwrap(9, &file);
-        assert_eq!((&stream[..3_000], stream.len() as u64), (&bytes[..], room(file.len() as u64)));
-        assert_eq!(guards, [Guard::Whole, Guard::Whole, Guard::Whole, Guard::Whole, Guard::Whole, Guard::Open, Guard::Empty, Guard::Empty]);
+        assert_eq!(
+            (&stream[..3_000], stream.len() as u64),
+            (&bytes[..], room(file.len() as u64))
+        );
+        assert_eq!(
+            guards,
+            [
+                Guard::Whole,
+                Guard::Whole,
+                Guard::Whole,
+                Guard::Whole,
+                Guard::Whole,
+                Guard::Open,
+                Guard::Empty,
+                Guard::Empty
+            ]
+        );
         file.copy_within(0..SECTOR, 2 * SECTOR);
         assert_eq!(unwrap(9, &file).1[2], Guard::Foreign);
         assert_eq!(unwrap(8, &file).1[0], Guard::Foreign);

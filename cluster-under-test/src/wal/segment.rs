@@ -31,28 +31,52 @@ pub(super) fn sequence_of(name: &str) -> Option<u64> {
 
 /// Reads a segment. Only the log's last segment may have a torn tail. `check` is what makes a record
 /// a good one.
-pub(super) fn scan(sequence: u64, file: &[u8], is_last: bool, check: Check) -> Result<Scanned, WalError> {
+pub(super) fn scan(
+    sequence: u64,
+    file: &[u8],
+    is_last: bool,
+    check: Check,
+) -> Result<Scanned, WalError> {
     let (stream, guards) = unwrap(sequence, file);
     let (mut records, mut at, mut durable) = (Vec::new(), 0, 0);
-    let good_here =
-        |at: usize, check| Record::decode(sequence, &stream, at, check).filter(|f| check == Check::Nothing || f.offset == at as u64);
+    let good_here = |at: usize, check| {
+        Record::decode(sequence, &stream, at, check)
+            .filter(|f| check == Check::Nothing || f.offset == at as u64)
+    };
     while let Some(found) = good_here(at, check) {
         records.push(found.record);
         durable = durable.max(found.durable);
         at = found.next;
     }
-    let corrupt =
-        |what: &str| Err(WalError::Corrupt { file: format!("wal/{}", file_name(sequence)), offset: at as u64, what: what.to_string() });
+    let corrupt = |what: &str| {
+        Err(WalError::Corrupt {
+            file: format!("wal/{}", file_name(sequence)),
+            offset: at as u64,
+            what: what.to_string(),
+        })
+    };
     match records.first() {
         // It got its name only once its head was durable.
         Some(Record::Head(head)) if head.bytes == file.len() as u64 => {}
-        Some(Record::Head(head)) => return corrupt(&format!("the file has {} bytes, and had {}", file.len(), head.bytes)),
+        Some(Record::Head(head)) => {
+            return corrupt(&format!(
+                "the file has {} bytes, and had {}",
+                file.len(),
+                head.bytes
+            ));
+        }
         _ => return corrupt("there is no head, although it was written before anything else"),
     }
     let empty_beyond = |guard: &Guard| *guard == Guard::Empty;
-    if is_zero(&stream[at..]) && guards[(sector_of(at) + 1).min(guards.len())..].iter().all(empty_beyond) {
+    if is_zero(&stream[at..])
+        && guards[(sector_of(at) + 1).min(guards.len())..]
+            .iter()
+            .all(empty_beyond)
+    {
         return match (at as u64) < durable {
-            true => corrupt(&format!("nothing is there, although the first {durable} bytes were durable")),
+            true => corrupt(&format!(
+                "nothing is there, although the first {durable} bytes were durable"
+            )),
             false => Ok(Scanned { records, end: at }),
         };
     }
@@ -66,12 +90,16 @@ pub(super) fn scan(sequence: u64, file: &[u8], is_last: bool, check: Check) -> R
     for beyond in at + 1..stream.len() {
         match Record::decode(sequence, &stream, beyond, Check::Sum) {
             Some(found) if found.offset == beyond as u64 => durable = durable.max(found.durable),
-            Some(found) => return corrupt(&format!("at {beyond} is what belongs to {}", found.offset)),
+            Some(found) => {
+                return corrupt(&format!("at {beyond} is what belongs to {}", found.offset));
+            }
             None => {}
         }
     }
     if (at as u64) < durable {
-        return corrupt(&format!("a broken record, although the first {durable} bytes were durable"));
+        return corrupt(&format!(
+            "a broken record, although the first {durable} bytes were durable"
+        ));
     }
     if guards[sector_of(at)..].contains(&Guard::Foreign) {
         return corrupt("a sector that belongs somewhere else, or is damaged");
@@ -85,17 +113,29 @@ pub(super) fn scan(sequence: u64, file: &[u8], is_last: bool, check: Check) -> R
 /// Whether nothing is torn in the broken record that begins here; if it does not even say how long it is, in
 /// everything from here on.
 fn was_written_whole(stream: &[u8], guards: &[Guard], at: usize) -> bool {
-    let whole_up_to = |end: usize| guards[sector_of(at)..sector_of(end - 1).max(sector_of(at))].iter().all(|guard| *guard == Guard::Whole);
-    let claimed = Record::claimed_len(stream, at).map(|len| at + len).filter(|end| *end <= stream.len());
+    let whole_up_to = |end: usize| {
+        guards[sector_of(at)..sector_of(end - 1).max(sector_of(at))]
+            .iter()
+            .all(|guard| *guard == Guard::Whole)
+    };
+    let claimed = Record::claimed_len(stream, at)
+        .map(|len| at + len)
+        .filter(|end| *end <= stream.len());
     if let Some(end) = claimed.filter(|end| whole_up_to(*end)) {
         // A tear leaves the beginning of the mark, and zeros.
         let mark = &stream[end - END.len()..end];
         let written = mark.iter().position(|byte| *byte == 0).unwrap_or(END.len());
-        if written == END.len() || mark[..written] != END[..written] || mark[written..].iter().any(|byte| *byte != 0) {
+        if written == END.len()
+            || mark[..written] != END[..written]
+            || mark[written..].iter().any(|byte| *byte != 0)
+        {
             return true;
         }
     }
-    let last = stream.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    let last = stream
+        .iter()
+        .rposition(|byte| *byte != 0)
+        .map_or(0, |last| last + 1);
     last > at && stream[..last].ends_with(&END) && whole_up_to(last)
 }
 
@@ -112,7 +152,10 @@ mod tests {
 
     impl Draws {
         fn below(&mut self, n: u64) -> u64 {
-            self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            self.0 = self
+                .0
+                .wrapping_mul(6_364_136_223_846_793_005)
+                .wrapping_add(1_442_695_040_888_963_407);
             (self.0 >> 33) % n
         }
     }
@@ -123,13 +166,26 @@ mod tests {
     /// Also where each record ends.
     fn segment(sequence: u64, entries: u64, synced: u64, size: usize) -> (Vec<u8>, Vec<usize>) {
         let (mut stream, mut ends) = (Vec::new(), Vec::new());
-        let head = SegmentHead { format: 2, sequence, bytes: FILE as u64, ..Default::default() };
+        let head = SegmentHead {
+            format: 2,
+            sequence,
+            bytes: FILE as u64,
+            ..Default::default()
+        };
         stream.extend(Record::Head(head).encode(sequence, 0, 0));
         ends.push(stream.len());
         for index in 1..=entries {
-            let durable = if index <= synced { stream.len() } else { ends[synced as usize] };
+            let durable = if index <= synced {
+                stream.len()
+            } else {
+                ends[synced as usize]
+            };
             let command = vec![if index % 3 == 0 { 0 } else { b'x' }; size].into();
-            let entry = raft::Entry { index, term: 1, payload: Some(raft::entry::Payload::Command(command)) };
+            let entry = raft::Entry {
+                index,
+                term: 1,
+                payload: Some(raft::entry::Payload::Command(command)),
+            };
             let record = Record::Entry(entry).encode(sequence, stream.len() as u64, durable as u64);
             stream.extend(record);
             ends.push(stream.len());
@@ -142,7 +198,9 @@ mod tests {
     }
 
     fn outcome(file: &[u8], is_last: bool) -> Result<(usize, usize), String> {
-        scan(7, file, is_last, Check::Sum).map(|s| (s.records.len(), s.end)).map_err(|e| e.to_string())
+        scan(7, file, is_last, Check::Sum)
+            .map(|s| (s.records.len(), s.end))
+            .map_err(|e| e.to_string())
     }
 
     #[test]
@@ -223,8 +281,12 @@ mod tests {
                 };
                 file[sector.clone()][..new].copy_from_slice(&after[sector][..new]);
             }
-            let (records, end) = outcome(&file, true).unwrap_or_else(|why| panic!("round {round}: {why}"));
-            assert!(end >= durable && records > synced as usize, "round {round}: {end} of {durable}");
+            let (records, end) =
+                outcome(&file, true).unwrap_or_else(|why| panic!("round {round}: {why}"));
+            assert!(
+                end >= durable && records > synced as usize,
+                "round {round}: {end} of {durable}"
+            );
         }
     }
 
@@ -264,7 +326,11 @@ mod tests {
         let last = ends[4] - 3;
         torn[last..].fill(0);
         assert_eq!(outcome(&torn, true), Ok((4, ends[3])));
-        assert!(outcome(&torn, false).unwrap_err().contains("later segments exist"));
+        assert!(
+            outcome(&torn, false)
+                .unwrap_err()
+                .contains("later segments exist")
+        );
         // Another segment's records are not this one's.
         assert!(scan(8, &file, true, Check::Sum).is_err());
     }

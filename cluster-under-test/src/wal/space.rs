@@ -43,7 +43,11 @@ fn taken_path(sequence: u64) -> String {
 }
 
 /// A new file of zeros whose blocks are reserved, durably.
-async fn reserve<E: Env>(disk: &E::Disk, path: &str, bytes: u64) -> io::Result<<E::Disk as Disk>::File> {
+async fn reserve<E: Env>(
+    disk: &E::Disk,
+    path: &str,
+    bytes: u64,
+) -> io::Result<<E::Disk as Disk>::File> {
     let file = disk.open(path, OpenMode::OrCreate).await?;
     file.truncate(0).await?;
     file.allocate(bytes).await?;
@@ -53,7 +57,11 @@ async fn reserve<E: Env>(disk: &E::Disk, path: &str, bytes: u64) -> io::Result<<
 
 impl<F: File> Space<F> {
     pub(super) fn new(segment_bytes: u64) -> Space<F> {
-        let (ready, full, closed) = (AtomicBool::new(false), AtomicBool::new(false), AtomicBool::new(false));
+        let (ready, full, closed) = (
+            AtomicBool::new(false),
+            AtomicBool::new(false),
+            AtomicBool::new(false),
+        );
         Space {
             segment_bytes,
             spare: Mutex::new(None),
@@ -74,7 +82,11 @@ impl<F: File> Space<F> {
 
     /// Whether a write of this many bytes may still be taken in.
     pub(crate) fn admits(&self, bytes: usize) -> bool {
-        let spare = if self.ready.load(Ordering::Relaxed) { self.segment_bytes } else { 0 };
+        let spare = if self.ready.load(Ordering::Relaxed) {
+            self.segment_bytes
+        } else {
+            0
+        };
         let left = self.left.load(Ordering::Relaxed) + spare;
         !self.full.load(Ordering::Relaxed) || left >= self.segment_bytes / 4 + 2 * bytes as u64
     }
@@ -97,7 +109,12 @@ impl<F: File> Space<F> {
     }
 
     /// A file for a segment of this many bytes, which has no name yet that recovery would look at.
-    pub(super) async fn take<E: Env>(&self, disk: &E::Disk, sequence: u64, bytes: u64) -> io::Result<F>
+    pub(super) async fn take<E: Env>(
+        &self,
+        disk: &E::Disk,
+        sequence: u64,
+        bytes: u64,
+    ) -> io::Result<F>
     where
         E::Disk: Disk<File = F>,
     {
@@ -115,7 +132,12 @@ impl<F: File> Space<F> {
     }
 
     /// Names what was taken for this segment, for good.
-    pub(super) async fn name<E: Env>(&self, disk: &E::Disk, sequence: u64, path: &str) -> io::Result<()>
+    pub(super) async fn name<E: Env>(
+        &self,
+        disk: &E::Disk,
+        sequence: u64,
+        path: &str,
+    ) -> io::Result<()>
     where
         E::Disk: Disk<File = F>,
     {
@@ -146,7 +168,9 @@ impl<F: File> Space<F> {
                         break;
                     }
                     // Whatever else is wrong with the disk, whoever writes to it will be told.
-                    Err(e) => self.full.store(e.kind() == io::ErrorKind::StorageFull, Ordering::Relaxed),
+                    Err(e) => self
+                        .full
+                        .store(e.kind() == io::ErrorKind::StorageFull, Ordering::Relaxed),
                 }
                 drop(spare);
                 self.filled.notify_one();

@@ -13,7 +13,9 @@ use std::{env, path::PathBuf};
 /// # Panics
 /// Panics outside a build script.
 pub fn manifest_dir() -> PathBuf {
-    env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR").into()
+    env::var_os("CARGO_MANIFEST_DIR")
+        .expect("cargo sets CARGO_MANIFEST_DIR")
+        .into()
 }
 
 /// Returns whether `--cfg madsim` is set for this build.
@@ -44,7 +46,11 @@ pub fn install_advice(origin: &Origin, package_dir: &std::path::Path) -> String 
 /// Quotes `word` for a POSIX shell, unless it needs no quotes.
 pub fn shell_quote(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/:@._-+".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) { word.to_string() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_string()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
 }
 
 #[cfg(test)]
@@ -54,10 +60,16 @@ mod tests {
 
     #[test]
     fn install_advice_names_the_source() {
-        let git = Origin { url: Some("https://example.org/squall.git".to_string()), commit: None };
+        let git = Origin {
+            url: Some("https://example.org/squall.git".to_string()),
+            commit: None,
+        };
         let command = "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --git https://example.org/squall.git squall\n";
         assert!(install_advice(&git, Path::new("/src")).contains(command));
         let unpacked = install_advice(&Origin::default(), Path::new("/it's here"));
-        assert!(unpacked.contains(r"--locked --path '/it'\''s here'"), "{unpacked}");
+        assert!(
+            unpacked.contains(r"--locked --path '/it'\''s here'"),
+            "{unpacked}"
+        );
     }
 }

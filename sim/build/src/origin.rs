@@ -25,14 +25,18 @@ impl Origin {
             Some(root) => {
                 // A commit changes the first of these, and a push the second.
                 for log in ["logs/HEAD", "logs/refs/remotes/origin"] {
-                    let path = git(&root, &["rev-parse", "--git-path", log]).map(|path| root.join(path));
+                    let path =
+                        git(&root, &["rev-parse", "--git-path", log]).map(|path| root.join(path));
                     if let Some(path) = path.filter(|path| path.exists()) {
                         println!("cargo::rerun-if-changed={}", path.display());
                     }
                 }
                 Origin::of_checkout(&root)
             }
-            None => Origin { url: None, commit: packaged_commit(&package) },
+            None => Origin {
+                url: None,
+                commit: packaged_commit(&package),
+            },
         };
         println!("cargo::rerun-if-env-changed=SQUALL_GIT_URL");
         if let Ok(url) = env::var("SQUALL_GIT_URL") {
@@ -56,39 +60,75 @@ impl Origin {
         if !root.join(".git").exists() {
             return Origin::default();
         }
-        let Some(commit) = git(root, &["rev-parse", "HEAD"]) else { return Origin::default() };
+        let Some(commit) = git(root, &["rev-parse", "HEAD"]) else {
+            return Origin::default();
+        };
         let remote = git(root, &["config", "--get", "remote.origin.url"]);
         let url = if root.join(".cargo-ok").exists() {
             remote.and_then(|database| fetched_url(&database))
         } else {
-            let is_pushed = git(root, &["branch", "--remotes", "--contains", "HEAD", "--list", "origin/*"]).is_some();
-            remote.filter(|_| is_pushed).and_then(|url| portable_url(&url)).or_else(|| portable_url(&root.display().to_string()))
+            let is_pushed = git(
+                root,
+                &[
+                    "branch",
+                    "--remotes",
+                    "--contains",
+                    "HEAD",
+                    "--list",
+                    "origin/*",
+                ],
+            )
+            .is_some();
+            remote
+                .filter(|_| is_pushed)
+                .and_then(|url| portable_url(&url))
+                .or_else(|| portable_url(&root.display().to_string()))
         };
-        Origin { url, commit: Some(commit) }
+        Origin {
+            url,
+            commit: Some(commit),
+        }
     }
 }
 
 /// Returns the trimmed output of a git command, or `None` if it fails or prints nothing.
 fn git(dir: &Path, args: &[&str]) -> Option<String> {
-    let output = Command::new("git").args(args).current_dir(dir).output().ok().filter(|output| output.status.success())?;
+    let output = Command::new("git")
+        .args(args)
+        .current_dir(dir)
+        .output()
+        .ok()
+        .filter(|output| output.status.success())?;
     Some(String::from_utf8(output.stdout).ok()?.trim().to_string()).filter(|text| !text.is_empty())
 }
 
 /// Reads the commit that `cargo package` recorded.
 fn packaged_commit(package: &Path) -> Option<String> {
     let info = fs::read_to_string(package.join(".cargo_vcs_info.json")).ok()?;
-    Some(info.split_once("\"sha1\"")?.1.split('"').nth(1)?.to_string())
+    Some(
+        info.split_once("\"sha1\"")?
+            .1
+            .split('"')
+            .nth(1)?
+            .to_string(),
+    )
 }
 
 /// Cargo clones a git source from a local database, whose FETCH_HEAD names the real repository.
 fn fetched_url(database: &str) -> Option<String> {
-    let fetch_head = fs::read_to_string(Path::new(database.trim_start_matches("file://")).join("FETCH_HEAD")).ok()?;
+    let fetch_head =
+        fs::read_to_string(Path::new(database.trim_start_matches("file://")).join("FETCH_HEAD"))
+            .ok()?;
     portable_url(url_in_fetch_head(&fetch_head)?)
 }
 
 fn url_in_fetch_head(text: &str) -> Option<&str> {
     let description = text.lines().next()?.splitn(3, '\t').nth(2)?;
-    Some(description.split_once("' of ").map_or(description, |(_, url)| url))
+    Some(
+        description
+            .split_once("' of ")
+            .map_or(description, |(_, url)| url),
+    )
 }
 
 /// Converts a git remote to a URL that cargo accepts, without credentials. Returns `None` for a relative path.
@@ -97,11 +137,16 @@ pub fn portable_url(remote: &str) -> Option<String> {
         let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         let authority = match authority.rsplit_once('@') {
             // SSH needs its user name. Elsewhere the user name may be a token.
-            Some((user, host)) if scheme == "ssh" => format!("{}@{host}", user.split(':').next().unwrap_or(user)),
+            Some((user, host)) if scheme == "ssh" => {
+                format!("{}@{host}", user.split(':').next().unwrap_or(user))
+            }
             Some((_, host)) => host.to_string(),
             None => authority.to_string(),
         };
-        return Some(format!("{scheme}://{authority}{}", path.replace(' ', "%20")));
+        return Some(format!(
+            "{scheme}://{authority}{}",
+            path.replace(' ', "%20")
+        ));
     }
     if remote.starts_with('/') {
         let escape = |byte: u8| match byte {
@@ -109,9 +154,14 @@ pub fn portable_url(remote: &str) -> Option<String> {
             _ if byte.is_ascii_alphanumeric() => char::from(byte).to_string(),
             _ => format!("%{byte:02X}"),
         };
-        return Some(format!("file://{}", remote.bytes().map(escape).collect::<String>()));
+        return Some(format!(
+            "file://{}",
+            remote.bytes().map(escape).collect::<String>()
+        ));
     }
-    let (host, path) = remote.split_once(':').filter(|(host, _)| !host.contains('/'))?;
+    let (host, path) = remote
+        .split_once(':')
+        .filter(|(host, _)| !host.contains('/'))?;
     Some(format!("ssh://{host}/{}", path.trim_start_matches('/')))
 }
 
@@ -122,11 +172,26 @@ mod tests {
     #[test]
     fn remotes_become_urls_without_credentials() {
         for (remote, url) in [
-            ("https://example.org/a/squall.git", Some("https://example.org/a/squall.git")),
-            ("https://user:secret@example.org/a@b", Some("https://example.org/a@b")),
-            ("https://token@example.org/squall", Some("https://example.org/squall")),
-            ("ssh://git@example.org/squall", Some("ssh://git@example.org/squall")),
-            ("git@example.org:a/squall.git", Some("ssh://git@example.org/a/squall.git")),
+            (
+                "https://example.org/a/squall.git",
+                Some("https://example.org/a/squall.git"),
+            ),
+            (
+                "https://user:secret@example.org/a@b",
+                Some("https://example.org/a@b"),
+            ),
+            (
+                "https://token@example.org/squall",
+                Some("https://example.org/squall"),
+            ),
+            (
+                "ssh://git@example.org/squall",
+                Some("ssh://git@example.org/squall"),
+            ),
+            (
+                "git@example.org:a/squall.git",
+                Some("ssh://git@example.org/a/squall.git"),
+            ),
             ("/src/my squall#1", Some("file:///src/my%20squall%231")),
             ("file:///src/squall", Some("file:///src/squall")),
             ("../squall", None),
@@ -137,8 +202,14 @@ mod tests {
 
     #[test]
     fn fetch_head_names_the_repository() {
-        assert_eq!(url_in_fetch_head("abc\t\thttps://example.org/squall\n"), Some("https://example.org/squall"));
-        assert_eq!(url_in_fetch_head("abc\tnot-for-merge\tbranch 'main' of file:///src\nmore"), Some("file:///src"));
+        assert_eq!(
+            url_in_fetch_head("abc\t\thttps://example.org/squall\n"),
+            Some("https://example.org/squall")
+        );
+        assert_eq!(
+            url_in_fetch_head("abc\tnot-for-merge\tbranch 'main' of file:///src\nmore"),
+            Some("file:///src")
+        );
         assert_eq!(url_in_fetch_head(""), None);
     }
 }

@@ -65,7 +65,11 @@ impl Pack for Misbehaving {
 
     fn prepare(&self) {
         if let (How::TossesCoins, Some(told)) = (self.0, std::env::var_os("TELLS_WHO_PREPARES")) {
-            let mut told = std::fs::OpenOptions::new().append(true).create(true).open(told).expect("a file to tell it");
+            let mut told = std::fs::OpenOptions::new()
+                .append(true)
+                .create(true)
+                .open(told)
+                .expect("a file to tell it");
             writeln!(told, "{}", std::process::id()).expect("a file to tell it");
         }
     }
@@ -78,12 +82,21 @@ impl Pack for Misbehaving {
         static BOOTS: AtomicU64 = AtomicU64::new(0);
         let before = BOOTS.fetch_add(1, Ordering::Relaxed);
         if let Some(told) = std::env::var_os("TELLS_BOOTS_BEFORE") {
-            let mut told = std::fs::OpenOptions::new().append(true).create(true).open(told).expect("a file to tell it");
+            let mut told = std::fs::OpenOptions::new()
+                .append(true)
+                .create(true)
+                .open(told)
+                .expect("a file to tell it");
             write!(told, "{before}").expect("a file to tell it");
         }
         match self.0 {
             How::Remembers if before < 3 => {
-                node.on_probe(move || vec![Observation::Final { applied: 1, hash: before }]);
+                node.on_probe(move || {
+                    vec![Observation::Final {
+                        applied: 1,
+                        hash: before,
+                    }]
+                });
                 Box::pin(std::future::pending())
             }
             How::Crashes | How::Remembers => std::process::abort(),
@@ -106,7 +119,12 @@ impl Pack for Misbehaving {
                 }
             }
             How::TossesCoins => {
-                node.on_probe(|| vec![Observation::Final { applied: 1, hash: u64::from(std::process::id()) }]);
+                node.on_probe(|| {
+                    vec![Observation::Final {
+                        applied: 1,
+                        hash: u64::from(std::process::id()),
+                    }]
+                });
                 Box::pin(std::future::pending())
             }
         }
@@ -119,7 +137,12 @@ impl Pack for Misbehaving {
 
 impl Client for Nobody {
     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
-        Box::pin(async { Outcome::Ok(Answer { output: Output::new(Ticket(0)), position: None }) })
+        Box::pin(async {
+            Outcome::Ok(Answer {
+                output: Output::new(Ticket(0)),
+                position: None,
+            })
+        })
     }
 }
 
@@ -127,8 +150,17 @@ fn main() -> ExitCode {
     if std::env::var_os("HAS_A_THREAD").is_some() {
         std::thread::spawn(std::thread::park);
     }
-    let mut systems: Vec<Arc<dyn Pack>> = vec![Arc::new(squall_etcd::Etcd), Arc::new(PrimaryBackup)];
-    for how in [How::Crashes, How::Hangs, How::Loops, How::Yields, How::Eats, How::TossesCoins, How::Remembers] {
+    let mut systems: Vec<Arc<dyn Pack>> =
+        vec![Arc::new(squall_etcd::Etcd), Arc::new(PrimaryBackup)];
+    for how in [
+        How::Crashes,
+        How::Hangs,
+        How::Loops,
+        How::Yields,
+        How::Eats,
+        How::TossesCoins,
+        How::Remembers,
+    ] {
         systems.push(Arc::new(Misbehaving(how)));
     }
     squall::main(systems)

@@ -7,7 +7,10 @@ use crate::{failure::Failure, session::Judged};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use squall_history::write_jsonl;
-use squall_report::{CommandLine, FailureSummary, Format, REGISTRY, RunReport, kept_files_with, run_page, trace_excerpt};
+use squall_report::{
+    CommandLine, FailureSummary, Format, REGISTRY, RunReport, kept_files_with, run_page,
+    trace_excerpt,
+};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{
@@ -35,22 +38,41 @@ pub(crate) struct Code {
 /// The code that runs here, asked once.
 pub(crate) fn code() -> &'static Code {
     static CODE: LazyLock<Code> = LazyLock::new(|| {
-        let squall = || Code { source: SOURCE.to_string(), commit: COMMIT.to_string(), is_committed: false };
+        let squall = || Code {
+            source: SOURCE.to_string(),
+            commit: COMMIT.to_string(),
+            is_committed: false,
+        };
         if squall_report::program() == "squall" {
             return squall();
         }
         let own = std::env::current_exe().and_then(fs::read);
-        let source = own.map_or(SOURCE.to_string(), |bytes| Sha256::digest(&bytes).iter().map(|b| format!("{b:02x}")).collect());
+        let source = own.map_or(SOURCE.to_string(), |bytes| {
+            Sha256::digest(&bytes)
+                .iter()
+                .map(|b| format!("{b:02x}"))
+                .collect()
+        });
         let here = commit_here();
-        Code { source, is_committed: here.is_some(), commit: here.unwrap_or_else(|| "unknown".to_string()) }
+        Code {
+            source,
+            is_committed: here.is_some(),
+            commit: here.unwrap_or_else(|| "unknown".to_string()),
+        }
     });
     &CODE
 }
 
 /// The commit that is checked out here.
 pub(crate) fn commit_here() -> Option<String> {
-    let out = Command::new("git").args(["rev-parse", "HEAD"]).stderr(Stdio::null()).output().ok().filter(|out| out.status.success())?;
-    Some(String::from_utf8_lossy(&out.stdout).trim().to_string()).filter(|commit| !commit.is_empty())
+    let out = Command::new("git")
+        .args(["rev-parse", "HEAD"])
+        .stderr(Stdio::null())
+        .output()
+        .ok()
+        .filter(|out| out.status.success())?;
+    Some(String::from_utf8_lossy(&out.stdout).trim().to_string())
+        .filter(|commit| !commit.is_empty())
 }
 
 /// The version of the files in a report directory.
@@ -61,7 +83,11 @@ const PAGE: &str = include_str!("reports_page.md");
 
 fn page() -> String {
     let row = |(file, what): (&str, &str)| format!("| `{file}` | {what} |\n");
-    let formats: String = REGISTRY.iter().filter_map(Format::kept_as).map(row).collect();
+    let formats: String = REGISTRY
+        .iter()
+        .filter_map(Format::kept_as)
+        .map(row)
+        .collect();
     PAGE.replace("{{formats}}\n", &formats)
 }
 
@@ -82,11 +108,18 @@ const RUNS: &str = "runs";
 pub(crate) fn new_directory(reports: &Path) -> Result<PathBuf, Failure> {
     let runs = reports.join(RUNS);
     fs::create_dir_all(&runs).map_err(Failure::io(&runs))?;
-    #[allow(clippy::disallowed_methods, reason = "it names a directory, and decides nothing")]
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "it names a directory, and decides nothing"
+    )]
     let now = chrono::DateTime::<chrono::Utc>::from(std::time::SystemTime::now());
     let name = now.format("%Y-%m-%dT%H-%M-%SZ").to_string();
     for twin in 1..10_000 {
-        let dir = runs.join(if twin == 1 { name.clone() } else { format!("{name}-{twin}") });
+        let dir = runs.join(if twin == 1 {
+            name.clone()
+        } else {
+            format!("{name}-{twin}")
+        });
         match fs::create_dir(&dir) {
             Ok(()) => {
                 fs::write(dir.join("README.md"), page()).map_err(Failure::io(&dir))?;
@@ -97,16 +130,24 @@ pub(crate) fn new_directory(reports: &Path) -> Result<PathBuf, Failure> {
             Err(e) => return Err(Failure::io(&dir)(e)),
         }
     }
-    Err(Failure::Usage(format!("{} already has too many reports from this second", reports.display())))
+    Err(Failure::Usage(format!(
+        "{} already has too many reports from this second",
+        reports.display()
+    )))
 }
 
 /// `latest` leads to the newest directory; where links cannot be made, there is none.
 fn link_latest(reports: &Path, dir: &Path) {
-    let (link, fresh) = (reports.join("latest"), reports.join(format!(".latest-{}", std::process::id())));
+    let (link, fresh) = (
+        reports.join("latest"),
+        reports.join(format!(".latest-{}", std::process::id())),
+    );
     #[cfg(unix)]
     if let Some(name) = dir.file_name() {
         let _ = fs::remove_file(&fresh);
-        if std::os::unix::fs::symlink(Path::new(RUNS).join(name), &fresh).is_ok() && fs::rename(&fresh, &link).is_err() {
+        if std::os::unix::fs::symlink(Path::new(RUNS).join(name), &fresh).is_ok()
+            && fs::rename(&fresh, &link).is_err()
+        {
             let _ = fs::remove_file(&fresh);
         }
     }
@@ -114,7 +155,8 @@ fn link_latest(reports: &Path, dir: &Path) {
 
 /// Where a run is kept within the directory of its command.
 pub(crate) fn place(dir: &Path, plan: &Plan) -> PathBuf {
-    dir.join(&plan.name).join(plan.seed.as_deref().unwrap_or("plan"))
+    dir.join(&plan.name)
+        .join(plan.seed.as_deref().unwrap_or("plan"))
 }
 
 /// How to run it again.
@@ -144,22 +186,38 @@ fn run_json(plan: &Plan, judged: &Judged) -> Value {
 /// The name of this machine, as its system tells it.
 pub(crate) fn machine() -> &'static str {
     static NAME: std::sync::OnceLock<String> = std::sync::OnceLock::new();
-    let told = || fs::read_to_string("/proc/sys/kernel/hostname").ok().or_else(|| std::env::var("HOSTNAME").ok());
+    let told = || {
+        fs::read_to_string("/proc/sys/kernel/hostname")
+            .ok()
+            .or_else(|| std::env::var("HOSTNAME").ok())
+    };
     NAME.get_or_init(|| told().map_or("unknown".to_string(), |name| name.trim().to_string()))
 }
 
 fn summarize(judged: &Judged) -> FailureSummary {
-    FailureSummary::of(&judged.report, &judged.run.history, &|checker, kind| rules::rule(&*judged.pack, checker, kind))
+    FailureSummary::of(&judged.report, &judged.run.history, &|checker, kind| {
+        rules::rule(&*judged.pack, checker, kind)
+    })
 }
 
 /// Returns the report with the log lines and messages around the violation. Unless the run was traced, this repeats it up to there.
 fn with_trace(plan: &Plan, judged: &Judged, summary: &FailureSummary) -> RunReport {
     let mut report = judged.report.clone();
-    let Some((from, to)) = summary.trace_window().filter(|_| report.told.is_empty() && report.cpu_s <= TRACED_CPU_MAX_S) else {
+    let Some((from, to)) = summary
+        .trace_window()
+        .filter(|_| report.told.is_empty() && report.cpu_s <= TRACED_CPU_MAX_S)
+    else {
         return report;
     };
     // The messages of a run that went differently would mislead.
-    let is_same = |again: &Run| again.history.iter().zip(&judged.run.history).take_while(|(_, ours)| ours.t < to).all(|(a, b)| a == b);
+    let is_same = |again: &Run| {
+        again
+            .history
+            .iter()
+            .zip(&judged.run.history)
+            .take_while(|(_, ours)| ours.t < to)
+            .all(|(a, b)| a == b)
+    };
     if let Ok((again, trace)) = squall_run::run_traced_until(plan, judged.pack.clone(), from, to)
         && is_same(&again)
     {
@@ -174,15 +232,32 @@ pub(crate) fn render(format: &Format, plan: &Plan, judged: &Judged) -> Result<St
         return Ok(format.run(&judged.report, &judged.run.history)?);
     }
     let summary = summarize(judged);
-    Ok(run_page(&with_trace(plan, judged, &summary), &judged.run.history, &summary))
+    Ok(run_page(
+        &with_trace(plan, judged, &summary),
+        &judged.run.history,
+        &summary,
+    ))
 }
 
 /// Writes everything about a run into `dir`, atomically: what was there is replaced.
-pub(crate) fn keep(plan: &Plan, source: Option<&str>, judged: &Judged, dir: &Path) -> Result<(), Failure> {
+pub(crate) fn keep(
+    plan: &Plan,
+    source: Option<&str>,
+    judged: &Judged,
+    dir: &Path,
+) -> Result<(), Failure> {
     // Processes that share a sweep may save the same run at the same time.
-    let fresh = dir.with_extension(format!("partial-{}-{}", machine().replace(['.', '/'], "-"), std::process::id()));
+    let fresh = dir.with_extension(format!(
+        "partial-{}-{}",
+        machine().replace(['.', '/'], "-"),
+        std::process::id()
+    ));
     let summary = summarize(judged);
-    let report = RunReport { replay: Some(replay_command(dir)), columns: None, ..with_trace(plan, judged, &summary) };
+    let report = RunReport {
+        replay: Some(replay_command(dir)),
+        columns: None,
+        ..with_trace(plan, judged, &summary)
+    };
     let write = || -> io::Result<()> {
         if fresh.exists() {
             fs::remove_dir_all(&fresh)?;
@@ -207,15 +282,29 @@ pub(crate) fn keep(plan: &Plan, source: Option<&str>, judged: &Judged, dir: &Pat
         }
         replace(&fresh, dir)
     };
-    write().inspect_err(|_| _ = fs::remove_dir_all(&fresh)).map_err(Failure::io(dir))
+    write()
+        .inspect_err(|_| _ = fs::remove_dir_all(&fresh))
+        .map_err(Failure::io(dir))
 }
 
 /// Moves `fresh` to `dir`. If another process saves the run there in the meantime, its copy stays.
 fn replace(fresh: &Path, dir: &Path) -> io::Result<()> {
-    let is_race =
-        |e: &io::Error| matches!(e.kind(), io::ErrorKind::NotFound | io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists);
+    let is_race = |e: &io::Error| {
+        matches!(
+            e.kind(),
+            io::ErrorKind::NotFound
+                | io::ErrorKind::DirectoryNotEmpty
+                | io::ErrorKind::AlreadyExists
+        )
+    };
     fs::remove_dir_all(dir).or_else(|e| if is_race(&e) { Ok(()) } else { Err(e) })?;
-    fs::rename(fresh, dir).or_else(|e| if is_race(&e) && dir.join("plan.yaml").exists() { fs::remove_dir_all(fresh) } else { Err(e) })
+    fs::rename(fresh, dir).or_else(|e| {
+        if is_race(&e) && dir.join("plan.yaml").exists() {
+            fs::remove_dir_all(fresh)
+        } else {
+            Err(e)
+        }
+    })
 }
 
 fn pretty(value: &Value) -> String {
@@ -227,14 +316,24 @@ fn pretty(value: &Value) -> String {
 /// A sentence when a report directory was written by other code than this, or by a newer one.
 pub(crate) fn differs(dir: &Path) -> Result<Option<String>, Failure> {
     let path = dir.join("run.json");
-    let Ok(text) = fs::read_to_string(&path) else { return Ok(None) };
-    let run: Value = serde_json::from_str(&text).map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))?;
+    let Ok(text) = fs::read_to_string(&path) else {
+        return Ok(None);
+    };
+    let run: Value = serde_json::from_str(&text)
+        .map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))?;
     if run["format"].as_u64().is_some_and(|format| format > FORMAT) {
-        let text = format!("{} has format {}, newer than {FORMAT}: use a newer squall", path.display(), run["format"]);
+        let text = format!(
+            "{} has format {}, newer than {FORMAT}: use a newer squall",
+            path.display(),
+            run["format"]
+        );
         return Err(Failure::Usage(text));
     }
     let mut other = Vec::new();
-    for (key, ours, what) in [("source_sha256", code().source.as_str(), "sources"), ("lock_sha256", LOCK, "dependencies (Cargo.lock)")] {
+    for (key, ours, what) in [
+        ("source_sha256", code().source.as_str(), "sources"),
+        ("lock_sha256", LOCK, "dependencies (Cargo.lock)"),
+    ] {
         if run[key].as_str().is_some_and(|theirs| theirs != ours) {
             other.push(what);
         }
@@ -253,6 +352,10 @@ pub(crate) fn differs(dir: &Path) -> Result<Option<String>, Failure> {
 pub(crate) fn digest_of(dir: &Path) -> Option<(String, Option<usize>)> {
     let run: Value = serde_json::from_str(&fs::read_to_string(dir.join("run.json")).ok()?).ok()?;
     let stopped = run["stopped"].as_bool() == Some(true);
-    let entries = if stopped { Some(run["entries"].as_u64()? as usize) } else { None };
+    let entries = if stopped {
+        Some(run["entries"].as_u64()? as usize)
+    } else {
+        None
+    };
     Some((run["digest"].as_str()?.to_string(), entries))
 }

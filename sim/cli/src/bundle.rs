@@ -21,16 +21,25 @@ impl Given {
     /// Unpacks a `.zip`, and what comes from standard input (`-`) or a pipe: a `.zip` or a plan.
     pub(crate) fn open(path: &Path) -> Result<Given, Failure> {
         let from_input = crate::input::is_stream(path);
-        let is_zip = path.is_file() && path.extension().is_some_and(|e| e.eq_ignore_ascii_case("zip"));
+        let is_zip = path.is_file()
+            && path
+                .extension()
+                .is_some_and(|e| e.eq_ignore_ascii_case("zip"));
         if !(from_input || is_zip) {
-            return Ok(Given { path: path.to_path_buf(), unpacked: None });
+            return Ok(Given {
+                path: path.to_path_buf(),
+                unpacked: None,
+            });
         }
         let bytes = squall_input::read_bytes(path).map_err(Failure::io(path))?;
         let dir = tempfile::tempdir().map_err(Failure::io(path))?;
         if from_input && !bytes.starts_with(b"PK") {
             let plan = dir.path().join("plan.yaml");
             fs::write(&plan, bytes).map_err(Failure::io(&plan))?;
-            return Ok(Given { path: plan, unpacked: Some(dir) });
+            return Ok(Given {
+                path: plan,
+                unpacked: Some(dir),
+            });
         }
         extract(bytes, &dir, path)?;
         if !dir.path().join("plan.yaml").exists() {
@@ -40,12 +49,19 @@ impl Given {
                 squall_report::program()
             )));
         }
-        Ok(Given { path: dir.path().to_path_buf(), unpacked: Some(dir) })
+        Ok(Given {
+            path: dir.path().to_path_buf(),
+            unpacked: Some(dir),
+        })
     }
 
     /// What to call this file of it: what was unpacked has no name that lasts.
     pub(crate) fn name(&self, given: &Path, file: &Path) -> String {
-        if self.unpacked.is_some() { given.display().to_string() } else { file.display().to_string() }
+        if self.unpacked.is_some() {
+            given.display().to_string()
+        } else {
+            file.display().to_string()
+        }
     }
 }
 
@@ -60,7 +76,10 @@ pub(crate) fn unzip(path: &Path) -> Result<TempDir, Failure> {
     let dir = tempfile::tempdir().map_err(Failure::io(path))?;
     // Whoever gives something else learns what is wanted.
     if !bytes.starts_with(b"PK") {
-        return Err(Failure::Usage(format!("{} is neither a directory nor a .zip", path.display())));
+        return Err(Failure::Usage(format!(
+            "{} is neither a directory nor a .zip",
+            path.display()
+        )));
     }
     extract(bytes, &dir, path).map(|()| dir)
 }
@@ -70,7 +89,11 @@ fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut all = vec![];
     for entry in fs::read_dir(dir)? {
         let path = entry?.path();
-        if path.is_dir() { all.extend(files(&path)?) } else { all.push(path) }
+        if path.is_dir() {
+            all.extend(files(&path)?)
+        } else {
+            all.push(path)
+        }
     }
     all.sort();
     Ok(all)
@@ -83,7 +106,12 @@ pub(crate) fn pack(dir: &Path, out: &Path) -> Result<usize, Failure> {
         let options = SimpleFileOptions::default().last_modified_time(DateTime::default());
         let files = files(dir)?;
         for file in &files {
-            let name: Vec<_> = file.strip_prefix(dir).unwrap_or(file).iter().map(|part| part.to_string_lossy()).collect();
+            let name: Vec<_> = file
+                .strip_prefix(dir)
+                .unwrap_or(file)
+                .iter()
+                .map(|part| part.to_string_lossy())
+                .collect();
             zip.start_file(name.join("/"), options)?;
             zip.write_all(&fs::read(file)?)?;
         }

@@ -53,22 +53,43 @@ impl Aborted {
 
     /// Returns its record in a sweep.
     pub(crate) fn record(&self, scenario: &str, seed: &str) -> Record {
-        let (ending, fingerprint) =
-            if self.is_stuck { (Ending::TimedOut, Self::NO_PROGRESS) } else { (Ending::Crashed, Self::UNSUPPORTED) };
-        Record { fingerprint: Some(fingerprint.to_string()), ..Record::of_no_run(scenario, seed, ending, self.message.clone()) }
+        let (ending, fingerprint) = if self.is_stuck {
+            (Ending::TimedOut, Self::NO_PROGRESS)
+        } else {
+            (Ending::Crashed, Self::UNSUPPORTED)
+        };
+        Record {
+            fingerprint: Some(fingerprint.to_string()),
+            ..Record::of_no_run(scenario, seed, ending, self.message.clone())
+        }
     }
 
     fn of_record(record: &Record) -> Option<Aborted> {
-        let fingerprint = record.fingerprint.as_deref().filter(|found| [Self::UNSUPPORTED, Self::NO_PROGRESS].contains(found))?;
-        Some(Aborted { is_stuck: fingerprint == Self::NO_PROGRESS, message: record.reasons.get("harness")?.clone(), replay: None })
+        let fingerprint = record
+            .fingerprint
+            .as_deref()
+            .filter(|found| [Self::UNSUPPORTED, Self::NO_PROGRESS].contains(found))?;
+        Some(Aborted {
+            is_stuck: fingerprint == Self::NO_PROGRESS,
+            message: record.reasons.get("harness")?.clone(),
+            replay: None,
+        })
     }
 
     /// Returns the exit code of a sweep, or as an error the first of its aborted runs if only those made it [`Exit::Harness`].
     pub(crate) fn refine(exit: Exit, sweep: &Sweep) -> Result<Exit, Failure> {
         let failures = sweep.failures();
-        let without_verdict = failures.iter().filter(|record| record.verdict > Ending::Invalid);
-        let aborted: Option<Vec<Aborted>> = without_verdict.map(|record| Aborted::of_record(record)).collect();
-        match aborted.into_iter().flatten().min_by_key(|aborted| aborted.is_stuck) {
+        let without_verdict = failures
+            .iter()
+            .filter(|record| record.verdict > Ending::Invalid);
+        let aborted: Option<Vec<Aborted>> = without_verdict
+            .map(|record| Aborted::of_record(record))
+            .collect();
+        match aborted
+            .into_iter()
+            .flatten()
+            .min_by_key(|aborted| aborted.is_stuck)
+        {
             Some(aborted) if exit == Exit::Harness => Err(Failure::Aborted(aborted)),
             _ => Ok(exit),
         }
@@ -93,8 +114,14 @@ impl Failure {
 
     /// Returns the exit code of the process.
     pub(crate) fn code(&self) -> u8 {
-        let Failure::Aborted(aborted) = self else { return self.exit() as u8 };
-        if aborted.is_stuck { Exit::NO_PROGRESS } else { Exit::UNSUPPORTED }
+        let Failure::Aborted(aborted) = self else {
+            return self.exit() as u8;
+        };
+        if aborted.is_stuck {
+            Exit::NO_PROGRESS
+        } else {
+            Exit::UNSUPPORTED
+        }
     }
 }
 
@@ -111,9 +138,13 @@ impl fmt::Display for Failure {
             Failure::Usage(text) => writeln!(f, "error: {text}"),
             Failure::NonDeterminism(text) => writeln!(f, "error: {text}\n{NONDETERMINISM_CAUSES}"),
             Failure::Run(e) => writeln!(f, "error: {e}"),
-            Failure::Aborted(Aborted { message, replay, .. }) => {
+            Failure::Aborted(Aborted {
+                message, replay, ..
+            }) => {
                 writeln!(f, "error: {}", message.replace(char::is_control, " "))?;
-                replay.iter().try_for_each(|replay| writeln!(f, "replay      {replay}"))
+                replay
+                    .iter()
+                    .try_for_each(|replay| writeln!(f, "replay      {replay}"))
             }
             Failure::Forwarded { text, .. } => f.write_str(text),
         }
@@ -124,9 +155,11 @@ impl From<RunError> for Failure {
     /// It must be called on the thread that started the run.
     fn from(e: RunError) -> Failure {
         match take_abort() {
-            Some(abort) => {
-                Failure::Aborted(Aborted { is_stuck: abort.kind == AbortKind::NoProgress, message: abort.to_string(), replay: None })
-            }
+            Some(abort) => Failure::Aborted(Aborted {
+                is_stuck: abort.kind == AbortKind::NoProgress,
+                message: abort.to_string(),
+                replay: None,
+            }),
             None => Failure::Run(e),
         }
     }

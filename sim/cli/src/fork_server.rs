@@ -45,15 +45,22 @@ pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
     say("ready")?;
     let server = getpid();
     loop {
-        let Some(arguments) = request()? else { return Ok(None) };
-        #[allow(unsafe_code, reason = "there is one thread, so all that the new process finds is whole")]
+        let Some(arguments) = request()? else {
+            return Ok(None);
+        };
+        #[allow(
+            unsafe_code,
+            reason = "there is one thread, so all that the new process finds is whole"
+        )]
         let run = unsafe { libc::fork() };
         if run == 0 {
             end_with_parent();
             println!("{}", std::process::id());
             return Ok(Some(arguments).filter(|_| getppid() == Some(server)));
         }
-        let run = Pid::from_raw(run).filter(|_| run > 0).ok_or_else(io::Error::last_os_error)?;
+        let run = Pid::from_raw(run)
+            .filter(|_| run > 0)
+            .ok_or_else(io::Error::last_os_error)?;
         let status = loop {
             match waitpid(Some(run), WaitOptions::empty()) {
                 Ok(Some((_, status))) => break status,
@@ -61,7 +68,9 @@ pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
                 Err(e) => return Err(e.into()),
             }
         };
-        let ended = status.exit_status().map_or("signal".to_string(), |code| code.to_string());
+        let ended = status
+            .exit_status()
+            .map_or("signal".to_string(), |code| code.to_string());
         say(&ended)?;
     }
 }
@@ -72,19 +81,35 @@ pub(crate) fn settle() {
     {
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
         let range = |line: &str| {
-            let mut ends = line.split(['-', ' ']).map(|hex| usize::from_str_radix(hex, 16).ok());
+            let mut ends = line
+                .split(['-', ' '])
+                .map(|hex| usize::from_str_radix(hex, 16).ok());
             Some(ends.next()??..ends.next()??)
         };
-        let Some(heap) = maps.lines().filter_map(range).find(|range| range.contains(&maps.as_ptr().addr())) else { return };
+        let Some(heap) = maps
+            .lines()
+            .filter_map(range)
+            .find(|range| range.contains(&maps.as_ptr().addr()))
+        else {
+            return;
+        };
         #[allow(unsafe_code, reason = "this advice changes nothing that is in memory")]
-        let _may_be_refused = unsafe { libc::madvise(std::ptr::without_provenance_mut(heap.start), heap.len(), libc::MADV_HUGEPAGE) };
+        let _may_be_refused = unsafe {
+            libc::madvise(
+                std::ptr::without_provenance_mut(heap.start),
+                heap.len(),
+                libc::MADV_HUGEPAGE,
+            )
+        };
     }
 }
 
 /// In a forked process whose run has ended well: waits for the arguments of another one.
 pub(crate) fn stay() -> io::Result<Option<Vec<OsString>>> {
     say(STAYS)?;
-    let Some(arguments) = request()? else { return Ok(None) };
+    let Some(arguments) = request()? else {
+        return Ok(None);
+    };
     // The peak of memory is counted from here on.
     _ = std::fs::write("/proc/self/clear_refs", "5");
     println!("{}", std::process::id());
@@ -95,7 +120,11 @@ pub(crate) fn stay() -> io::Result<Option<Vec<OsString>>> {
 fn request() -> io::Result<Option<Vec<OsString>>> {
     let mut line = String::new();
     io::stdin().read_line(&mut line)?;
-    Ok(if line.trim().is_empty() { None } else { Some(serde_json::from_str(&line)?) })
+    Ok(if line.trim().is_empty() {
+        None
+    } else {
+        Some(serde_json::from_str(&line)?)
+    })
 }
 
 fn say(word: &str) -> io::Result<()> {
@@ -137,10 +166,18 @@ struct Heard {
 
 impl ForkServer {
     /// Starts a program that calls [`serve`]; `None` if it cannot fork.
-    pub(crate) fn start(command: &mut Command, limits: Limits, interrupted: &AtomicBool) -> io::Result<Option<ForkServer>> {
+    pub(crate) fn start(
+        command: &mut Command,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> io::Result<Option<ForkServer>> {
         // As in `supervise::run`: a Ctrl-C is for the sweep, and when the sweep is gone so is standard input.
         let (_unread, requests) = io::pipe()?;
-        command.process_group(0).stdin(_unread.try_clone()?).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .process_group(0)
+            .stdin(_unread.try_clone()?)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         // What one run frees, the next one needs: to give it back to the kernel in between costs a twentieth of a run.
         command.env("MIMALLOC_PURGE_DELAY", "-1");
         let mut process = command.spawn()?;
@@ -148,7 +185,14 @@ impl ForkServer {
             return Ok(None);
         };
         let id = process.id();
-        let mut server = ForkServer { process, requests, _unread, out, err, staying: None };
+        let mut server = ForkServer {
+            process,
+            requests,
+            _unread,
+            out,
+            err,
+            staying: None,
+        };
         let heard = server.hear(Some(id), limits, interrupted)?;
         Ok(heard.word.map(|_| server))
     }
@@ -163,24 +207,43 @@ impl ForkServer {
         interrupted: &AtomicBool,
     ) -> io::Result<(Option<Output>, Option<ForkServer>)> {
         // What earlier runs have left is not to count much against the limit of this one.
-        let is_small = |id| resident(id).is_some_and(|bytes| bytes < RESIDENT_MAX.min(limits.memory / 4));
-        let is_spent = |staying: Staying| !may_share || staying.runs >= RUNS_MAX || !is_small(staying.id);
+        let is_small =
+            |id| resident(id).is_some_and(|bytes| bytes < RESIDENT_MAX.min(limits.memory / 4));
+        let is_spent =
+            |staying: Staying| !may_share || staying.runs >= RUNS_MAX || !is_small(staying.id);
         if self.staying.is_some_and(is_spent) && !self.dismiss()? {
             return Ok((None, None));
         }
-        let mut request = serde_json::to_string(&[arguments, may_share.then(|| "--stays".into()).as_slice()].concat())?;
+        let mut request = serde_json::to_string(
+            &[arguments, may_share.then(|| "--stays".into()).as_slice()].concat(),
+        )?;
         request.push('\n');
         // A server that has died says so by its silence.
         _ = self.requests.write_all(request.as_bytes());
-        let Heard { id, stdout, mut stderr, word, killed, cpu } = self.hear(None, limits, interrupted)?;
+        let Heard {
+            id,
+            stdout,
+            mut stderr,
+            word,
+            killed,
+            cpu,
+        } = self.hear(None, limits, interrupted)?;
         let is_there = word.is_some() && killed.is_none();
-        let (stays, runs) = (word.as_deref() == Some(STAYS), self.staying.map_or(0, |staying| staying.runs) + 1);
-        self.staying = id.filter(|_| stays && is_there).map(|id| Staying { id, runs });
+        let (stays, runs) = (
+            word.as_deref() == Some(STAYS),
+            self.staying.map_or(0, |staying| staying.runs) + 1,
+        );
+        self.staying = id
+            .filter(|_| stays && is_there)
+            .map(|id| Staying { id, runs });
         if runs > 1 {
             stderr += &format!("(it was run {runs} of that process)");
         }
         // A mark that comes before the run has begun tells of the death of a process that waited.
-        let ended = match (word.as_deref().filter(|_| id.is_some()).map(str::parse), killed) {
+        let ended = match (
+            word.as_deref().filter(|_| id.is_some()).map(str::parse),
+            killed,
+        ) {
             (Some(_), _) if stays => Ended::Exit(0),
             (Some(Ok(code)), _) => Ended::Exit(code),
             (_, Some(why)) => why,
@@ -189,19 +252,41 @@ impl ForkServer {
             (Some(Err(_)), None) => Ended::Signal,
             (None, None) => return Ok((None, None)),
         };
-        Ok((Some(Output { ended, stdout, stderr, cpu }), is_there.then_some(self)))
+        Ok((
+            Some(Output {
+                ended,
+                stdout,
+                stderr,
+                cpu,
+            }),
+            is_there.then_some(self),
+        ))
     }
 
     /// Lets the process end that stays, if one does. Says whether the server is ready then.
     fn dismiss(&mut self) -> io::Result<bool> {
-        let Some(Staying { id, .. }) = self.staying.take() else { return Ok(true) };
+        let Some(Staying { id, .. }) = self.staying.take() else {
+            return Ok(true);
+        };
         _ = self.requests.write_all(b"\n");
-        let heard = self.hear(Some(id), Limits { timeout: ENDS_WITHIN, memory: u64::MAX }, &AtomicBool::new(false))?;
+        let heard = self.hear(
+            Some(id),
+            Limits {
+                timeout: ENDS_WITHIN,
+                memory: u64::MAX,
+            },
+            &AtomicBool::new(false),
+        )?;
         Ok(heard.word.as_deref() == Some("0") && heard.killed.is_none())
     }
 
     /// Listens until the next mark, and looks after the process that is to write it: this one, or the one whose number is told first.
-    fn hear(&mut self, id: Option<u32>, limits: Limits, interrupted: &AtomicBool) -> io::Result<Heard> {
+    fn hear(
+        &mut self,
+        id: Option<u32>,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> io::Result<Heard> {
         let (run, finished) = (AtomicU32::new(id.unwrap_or(0)), AtomicBool::new(false));
         // The whole group: the server has not been waited for, so its number is still its own.
         let group = Pid::from_child(&self.process);
@@ -213,7 +298,10 @@ impl ForkServer {
             let keeper = scope.spawn(|| keep_limits(id, end, limits, &finished, interrupted));
             let said = until_mark(out, usize::MAX, |said| {
                 if let (None, Some(end)) = (id(), said.iter().position(|b| *b == b'\n')) {
-                    run.store(String::from_utf8_lossy(&said[..end]).parse().unwrap_or(0), Ordering::Relaxed);
+                    run.store(
+                        String::from_utf8_lossy(&said[..end]).parse().unwrap_or(0),
+                        Ordering::Relaxed,
+                    );
                 }
             });
             let stderr = listening.join().unwrap_or_else(|_| Ok(Default::default()));
@@ -221,7 +309,14 @@ impl ForkServer {
             keeper.thread().unpark();
             let (killed, cpu) = keeper.join().unwrap_or_default();
             let ((stdout, word), (stderr, _)) = (said?, stderr?);
-            Ok(Heard { id: id(), stdout, stderr, word, killed, cpu })
+            Ok(Heard {
+                id: id(),
+                stdout,
+                stderr,
+                word,
+                killed,
+                cpu,
+            })
         })
     }
 }
@@ -236,7 +331,11 @@ impl Drop for ForkServer {
 }
 
 /// Reads until the next mark or the end; tells `hear` what there is so far, and keeps the last `most` bytes before the mark, and its word.
-fn until_mark(from: &mut impl Read, most: usize, mut hear: impl FnMut(&[u8])) -> io::Result<(String, Option<String>)> {
+fn until_mark(
+    from: &mut impl Read,
+    most: usize,
+    mut hear: impl FnMut(&[u8]),
+) -> io::Result<(String, Option<String>)> {
     let (mut said, mut piece) = (Vec::new(), [0; 4096]);
     let mut word = None;
     loop {
@@ -250,8 +349,14 @@ fn until_mark(from: &mut impl Read, most: usize, mut hear: impl FnMut(&[u8])) ->
         hear(&said);
         // Nothing follows a mark before the next request, unless a process is killed while it waits.
         let tail = said.len().saturating_sub(MARK.len() + 16);
-        if let Some(at) = said[tail..].windows(MARK.len()).position(|bytes| bytes == MARK.as_bytes()).filter(|_| said.ends_with(b"\n")) {
-            word = Some(String::from_utf8_lossy(&said[tail + at + MARK.len()..said.len() - 1]).into_owned());
+        if let Some(at) = said[tail..]
+            .windows(MARK.len())
+            .position(|bytes| bytes == MARK.as_bytes())
+            .filter(|_| said.ends_with(b"\n"))
+        {
+            word = Some(
+                String::from_utf8_lossy(&said[tail + at + MARK.len()..said.len() - 1]).into_owned(),
+            );
             said.truncate(tail + at);
             break;
         }

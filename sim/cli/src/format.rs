@@ -25,7 +25,12 @@ impl FormatOf {
 impl TypedValueParser for FormatOf {
     type Value = &'static Format;
 
-    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<&'static Format, Error> {
+    fn parse_ref(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<&'static Format, Error> {
         let text = value.to_string_lossy();
         let wrong = |why: String| command.clone().error(ErrorKind::InvalidValue, why);
         if let Some(format) = Format::named(&text) {
@@ -33,7 +38,10 @@ impl TypedValueParser for FormatOf {
             if self.0 == Kind::Check && EXPORTS.contains(&format.name) {
                 return Ok(format);
             }
-            return format.can_write(self.0).map(|()| format).map_err(|e| wrong(e.to_string()));
+            return format
+                .can_write(self.0)
+                .map(|()| format)
+                .map_err(|e| wrong(e.to_string()));
         }
         // It says what there is, and what is nearly the same.
         let name = PossibleValuesParser::new(self.names()).parse_ref(command, arg, value)?;

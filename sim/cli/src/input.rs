@@ -13,7 +13,9 @@ static STREAMS: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
 
 /// Whether the path is `-`, a pipe or a device.
 pub(crate) fn is_stream(path: &Path) -> bool {
-    squall_input::is_stdin(path) || path == Path::new("/dev/stdin") || fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
+    squall_input::is_stdin(path)
+        || path == Path::new("/dev/stdin")
+        || fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
 }
 
 fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
@@ -31,7 +33,8 @@ fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
 
 /// The text of a scenario or plan. Bytes that are not text are reported like any other error in a scenario.
 pub(crate) fn read(path: &Path) -> Result<String, Failure> {
-    squall_scenario::decode(&path.display().to_string(), bytes(path)?).map_err(|errors| Failure::Scenario(Box::new(errors)))
+    squall_scenario::decode(&path.display().to_string(), bytes(path)?)
+        .map_err(|errors| Failure::Scenario(Box::new(errors)))
 }
 
 /// Replaces each stream among the paths with a copy in `REPORTS/stdin`, which child processes and later commands can read.
@@ -41,9 +44,15 @@ pub(crate) fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf
             return Ok(path.clone());
         }
         let (text, dir) = (read(path)?, reports.join("stdin"));
-        let hash: String = Sha256::digest(text.as_bytes()).iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+        let hash: String = Sha256::digest(text.as_bytes())
+            .iter()
+            .take(6)
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
         let copy = dir.join(format!("{hash}.yaml"));
-        fs::create_dir_all(&dir).and_then(|()| fs::write(&copy, text)).map_err(Failure::io(&copy))?;
+        fs::create_dir_all(&dir)
+            .and_then(|()| fs::write(&copy, text))
+            .map_err(Failure::io(&copy))?;
         Ok(copy)
     };
     paths.iter().map(persist).collect()

@@ -52,7 +52,9 @@ enum Reply<T> {
 }
 
 fn worker_failed(why: impl std::fmt::Display) -> Failure {
-    Failure::Run(RunError::Harness(format!("a worker process gave no result: {why}")))
+    Failure::Run(RunError::Harness(format!(
+        "a worker process gave no result: {why}"
+    )))
 }
 
 /// Returns a command that starts this very program, even if its file has been replaced.
@@ -67,9 +69,17 @@ fn call_worker(name: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
     fs::write(file.path(), request).map_err(Failure::io(file.path()))?;
     let mut worker = this_program();
     // The original arguments are for `ps`, and for the `run.json` of a saved run.
-    worker.args(["worker", name]).arg(file.path()).arg("--").args(std::env::args_os().skip(1));
+    worker
+        .args(["worker", name])
+        .arg(file.path())
+        .arg("--")
+        .args(std::env::args_os().skip(1));
     // Ctrl-C is for the command, which lets the current run finish.
-    let status = worker.stdin(Stdio::null()).process_group(0).status().map_err(worker_failed)?;
+    let status = worker
+        .stdin(Stdio::null())
+        .process_group(0)
+        .status()
+        .map_err(worker_failed)?;
     if !status.success() {
         return Err(worker_failed(status));
     }
@@ -79,23 +89,33 @@ fn call_worker(name: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
 /// Executes the request in `file`, and replaces it with the result.
 pub(crate) fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Failure> {
     IS_WORKER.store(true, Ordering::Relaxed);
-    let (plan, job): (String, J) = serde_json::from_slice(&fs::read(file).map_err(Failure::io(file))?).map_err(worker_failed)?;
+    let (plan, job): (String, J) =
+        serde_json::from_slice(&fs::read(file).map_err(Failure::io(file))?)
+            .map_err(worker_failed)?;
     let execute = || {
-        let scenario = squall_scenario::parse("plan", &plan, &systems.vocabulary()).map_err(|e| Failure::Scenario(Box::new(e)))?;
+        let scenario = squall_scenario::parse("plan", &plan, &systems.vocabulary())
+            .map_err(|e| Failure::Scenario(Box::new(e)))?;
         job.execute(&Plan::try_from(scenario).map_err(worker_failed)?, systems)
     };
     let reply = match execute() {
         Ok(output) => Reply::Done(output),
         Err(Failure::Aborted(aborted)) => Reply::Aborted(aborted),
         Err(Failure::Run(RunError::Harness(why))) => Reply::Harness(why),
-        Err(failure) => Reply::Failed { exit: failure.exit(), text: failure.to_string() },
+        Err(failure) => Reply::Failed {
+            exit: failure.exit(),
+            text: failure.to_string(),
+        },
     };
     fs::write(file, serde_json::to_vec(&reply).map_err(worker_failed)?).map_err(Failure::io(file))
 }
 
 /// Returns what a job that has measured `cpu_s` CPU-seconds has cost, including the start of its process.
 pub(crate) fn cost(cpu_s: f64) -> f64 {
-    if IS_WORKER.load(Ordering::Relaxed) { cpu_time::ProcessTime::now().as_duration().as_secs_f64() } else { cpu_s }
+    if IS_WORKER.load(Ordering::Relaxed) {
+        cpu_time::ProcessTime::now().as_duration().as_secs_f64()
+    } else {
+        cpu_s
+    }
 }
 
 /// Starts this program again without address space randomization, from which hashbrown and ahash take their seeds.
@@ -107,11 +127,20 @@ pub(crate) fn restart_with_fixed_addresses() {
     let is_changed = unsafe {
         let flags = libc::personality(0xffff_ffff);
         // The kernel clears the flag for a privileged program, which would restart for ever.
-        let can_change = flags >= 0 && flags & libc::ADDR_NO_RANDOMIZE == 0 && libc::getauxval(libc::AT_SECURE) == 0;
+        let can_change = flags >= 0
+            && flags & libc::ADDR_NO_RANDOMIZE == 0
+            && libc::getauxval(libc::AT_SECURE) == 0;
         can_change && libc::personality((flags | libc::ADDR_NO_RANDOMIZE) as libc::c_ulong) >= 0
     };
-    if is_changed && let (Ok(program), Some(name)) = (std::env::current_exe(), std::env::args_os().next()) {
+    if is_changed
+        && let (Ok(program), Some(name)) = (std::env::current_exe(), std::env::args_os().next())
+    {
         // If this fails, the program continues as it is.
-        drop(Command::new(program).arg0(name).args(std::env::args_os().skip(1)).exec());
+        drop(
+            Command::new(program)
+                .arg0(name)
+                .args(std::env::args_os().skip(1))
+                .exec(),
+        );
     }
 }

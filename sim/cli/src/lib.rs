@@ -23,7 +23,12 @@ use squall_run::Pack;
 use std::{process::ExitCode, sync::Arc};
 
 #[derive(Parser)]
-#[command(name = "squall", version, about = "Find out, tonight, whether your cluster loses data.", max_term_width = 100)]
+#[command(
+    name = "squall",
+    version,
+    about = "Find out, tonight, whether your cluster loses data.",
+    max_term_width = 100
+)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -105,14 +110,23 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Ok(cli) => cli,
         Err(e) => {
             // Help and version are answers, not mistakes.
-            let exit = if e.use_stderr() { Exit::Usage } else { Exit::Ok };
+            let exit = if e.use_stderr() {
+                Exit::Usage
+            } else {
+                Exit::Ok
+            };
             let _ = e.print();
             return exit.into();
         }
     };
     let simulates = matches!(
         cli.command,
-        Command::Run(_) | Command::Sweep(_) | Command::Replay(_) | Command::Shrink(_) | Command::Explain(_) | Command::Keep(_)
+        Command::Run(_)
+            | Command::Sweep(_)
+            | Command::Replay(_)
+            | Command::Shrink(_)
+            | Command::Explain(_)
+            | Command::Keep(_)
     );
     if simulates && systems.0.iter().any(|pack| !pack.may_share_process()) {
         isolate::restart_with_fixed_addresses();

@@ -12,20 +12,32 @@ pub(crate) struct Project {
 }
 
 /// A workspace whose own `.cargo/config.toml` has the simulator's flags, such as a checkout of Squall.
-const WORKSPACE: Project = Project { build: "cargo build --release --locked", release_dir: "target/release" };
+const WORKSPACE: Project = Project {
+    build: "cargo build --release --locked",
+    release_dir: "target/release",
+};
 
 /// A project written by `squall init`, in which the harness is a separate workspace.
-const HARNESS: Project = Project { build: squall_init::BUILD_COMMAND, release_dir: "harness/target/release" };
+const HARNESS: Project = Project {
+    build: squall_init::BUILD_COMMAND,
+    release_dir: "harness/target/release",
+};
 
 impl Project {
     /// Returns the layout of the project in the current directory.
     pub(crate) fn here() -> Project {
-        if Path::new(squall_init::HARNESS_CONFIG).exists() { HARNESS } else { WORKSPACE }
+        if Path::new(squall_init::HARNESS_CONFIG).exists() {
+            HARNESS
+        } else {
+            WORKSPACE
+        }
     }
 
     /// Returns the layout that builds the binary at `path`, or `None` if it is not a release build of a project.
     pub(crate) fn building(path: &str) -> Option<Project> {
-        [WORKSPACE, HARNESS].into_iter().find(|project| Path::new(path.trim_start_matches("./")).starts_with(project.release_dir))
+        [WORKSPACE, HARNESS].into_iter().find(|project| {
+            Path::new(path.trim_start_matches("./")).starts_with(project.release_dir)
+        })
     }
 
     /// Returns the path of the running program's release build.
@@ -36,18 +48,29 @@ impl Project {
 
 /// Returns the file name of the running program.
 pub(crate) fn program_name() -> &'static str {
-    squall_report::program().rsplit('/').next().unwrap_or("squall")
+    squall_report::program()
+        .rsplit('/')
+        .next()
+        .unwrap_or("squall")
 }
 
 /// Checks that the current directory is inside the sources of the running program, which `command` has to rebuild.
 pub(crate) fn require_sources(command: &str) -> Result<(), Failure> {
     let name = program_name();
-    let marker = if name == "squall" { "sim/cli/Cargo.toml" } else { "Cargo.toml" };
+    let marker = if name == "squall" {
+        "sim/cli/Cargo.toml"
+    } else {
+        "Cargo.toml"
+    };
     let here = std::env::current_dir().map_err(Failure::io(Path::new(".")))?;
     if here.ancestors().any(|dir| dir.join(marker).exists()) {
         return Ok(());
     }
-    let sources = if name == "squall" { "a checkout of Squall" } else { "the project that contains the harness" };
+    let sources = if name == "squall" {
+        "a checkout of Squall"
+    } else {
+        "the project that contains the harness"
+    };
     Err(Failure::Usage(format!(
         "`{name} {command}` rebuilds {name} and needs its sources, but {} has no {marker}. Run it in {sources}, or pass --build COMMAND",
         here.display()

@@ -23,7 +23,10 @@ pub(crate) fn text(systems: &Systems) -> String {
     }
     for page in &pages {
         let file = &page.file;
-        text = text.replace(&format!("]({file}#"), "](#").replace(&format!("]({file})"), &format!("](#{})", slug(page.title())));
+        text = text.replace(&format!("]({file}#"), "](#").replace(
+            &format!("]({file})"),
+            &format!("](#{})", slug(page.title())),
+        );
     }
     text
 }
@@ -37,7 +40,9 @@ pub(crate) fn write(systems: &Systems, dir: &Path) -> Result<usize, Failure> {
         match fs::read(&path) {
             Ok(old) if !old.starts_with(MARKER.as_bytes()) => {
                 let path = path.display();
-                return Err(Failure::Usage(format!("{path} exists and is not a generated page; remove it or choose another directory")));
+                return Err(Failure::Usage(format!(
+                    "{path} exists and is not a generated page; remove it or choose another directory"
+                )));
             }
             Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(Failure::io(&path)(e)),
             _ => {}
@@ -45,8 +50,14 @@ pub(crate) fn write(systems: &Systems, dir: &Path) -> Result<usize, Failure> {
     }
     fs::create_dir_all(dir).map_err(Failure::io(dir))?;
     for (index, Page { file, text, .. }) in pages.iter().enumerate() {
-        let footer = if index == 0 { String::new() } else { format!("\nBack to the [scenario reference]({}).\n", pages[0].file) };
-        let content = format!("{MARKER} --out DIR`. Do not edit: the source is in sim/cli/src/reference/. -->\n\n{text}{footer}");
+        let footer = if index == 0 {
+            String::new()
+        } else {
+            format!("\nBack to the [scenario reference]({}).\n", pages[0].file)
+        };
+        let content = format!(
+            "{MARKER} --out DIR`. Do not edit: the source is in sim/cli/src/reference/. -->\n\n{text}{footer}"
+        );
         let path = dir.join(file);
         fs::write(&path, content).map_err(Failure::io(&path))?;
     }

@@ -18,15 +18,28 @@ use std::{
 impl Systems {
     /// The system of this name.
     pub(crate) fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Failure> {
-        self.0.iter().find(|s| s.name() == name).cloned().ok_or_else(|| {
-            let names: Vec<&str> = self.0.iter().map(|s| s.name()).collect();
-            Failure::Usage(format!("there is no system `{name}`; the systems are: {}", names.join(", ")))
-        })
+        self.0
+            .iter()
+            .find(|s| s.name() == name)
+            .cloned()
+            .ok_or_else(|| {
+                let names: Vec<&str> = self.0.iter().map(|s| s.name()).collect();
+                Failure::Usage(format!(
+                    "there is no system `{name}`; the systems are: {}",
+                    names.join(", ")
+                ))
+            })
     }
 
     /// The names that a scenario may use.
     pub(crate) fn vocabulary(&self) -> Vocabulary {
-        Vocabulary { services: self.0.iter().map(|pack| Arc::new(service(&**pack))).collect() }
+        Vocabulary {
+            services: self
+                .0
+                .iter()
+                .map(|pack| Arc::new(service(&**pack)))
+                .collect(),
+        }
     }
 
     /// Reads a history of any of them, and says of which it is: of the first that knows its operations.
@@ -36,16 +49,28 @@ impl Systems {
             match Systems::read_as(path, &**pack)? {
                 Ok(history) => return Ok((history, pack.clone())),
                 // What came furthest knew most of it.
-                Err(e) if furthest.as_ref().is_none_or(|other| other.line() < e.line()) => furthest = Some(e),
+                Err(e)
+                    if furthest
+                        .as_ref()
+                        .is_none_or(|other| other.line() < e.line()) =>
+                {
+                    furthest = Some(e)
+                }
                 Err(_) => {}
             }
         }
-        let why = furthest.map_or("there is no system that could have written it".to_string(), |e| e.to_string());
+        let why = furthest.map_or(
+            "there is no system that could have written it".to_string(),
+            |e| e.to_string(),
+        );
         Err(Failure::Usage(format!("{}: {why}", path.display())))
     }
 
     /// The same of this system.
-    pub(crate) fn read_as(path: &Path, pack: &dyn Pack) -> Result<Result<History, ReadError>, Failure> {
+    pub(crate) fn read_as(
+        path: &Path,
+        pack: &dyn Pack,
+    ) -> Result<Result<History, ReadError>, Failure> {
         let file = fs::File::open(path).map_err(Failure::io(path))?;
         Ok(read_jsonl(BufReader::new(file), pack.dialect()))
     }
@@ -76,12 +101,21 @@ pub(crate) struct Loaded {
 /// Reads a scenario or a plan, and switches these bugs on in it.
 pub(crate) fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<Loaded, Failure> {
     let source = crate::input::read(path)?;
-    let parsed = squall_scenario::parse(&path.display().to_string(), &source, &systems.vocabulary());
+    let parsed =
+        squall_scenario::parse(&path.display().to_string(), &source, &systems.vocabulary());
     let mut scenario = parsed.map_err(|d| Failure::Scenario(Box::new(d)))?;
     for bug in bugs {
         if !scenario.service.bugs.iter().any(|known| known.name == bug) {
-            let known = scenario.service.bugs.iter().map(|known| known.name).collect();
-            return Err(Failure::Run(squall_run::RunError::NoSuchBug { name: bug.clone(), known }));
+            let known = scenario
+                .service
+                .bugs
+                .iter()
+                .map(|known| known.name)
+                .collect();
+            return Err(Failure::Run(squall_run::RunError::NoSuchBug {
+                name: bug.clone(),
+                known,
+            }));
         }
         if !scenario.bugs.contains(bug) {
             scenario.bugs.push(bug.clone());
@@ -107,7 +141,10 @@ pub(crate) struct StopAt {
 
 impl StopAt {
     pub(crate) fn violation(checker: &str, kind: &str) -> StopAt {
-        StopAt { checkers: vec![checker.to_string()], kind: Some(kind.to_string()) }
+        StopAt {
+            checkers: vec![checker.to_string()],
+            kind: Some(kind.to_string()),
+        }
     }
 }
 
@@ -117,7 +154,10 @@ pub(crate) fn decisive(plan: &Plan) -> StopAt {
         Expect::Violation { checker, .. } => vec![checker.clone()],
         Expect::Valid => plan.checkers.clone(),
     };
-    StopAt { checkers, kind: None }
+    StopAt {
+        checkers,
+        kind: None,
+    }
 }
 
 /// Judges a history while it is made, in a thread of its own: what it does must not be seen in the simulation.
@@ -136,16 +176,28 @@ impl Monitor {
             while let Ok(more) = told.recv() {
                 finals |= more.iter().any(|entry| entry.what == EntryKind::FinalReads);
                 history.extend(more);
-                let is_it = |witness: &Witness| stop_at.kind.as_ref().is_none_or(|kind| witness.kind == kind);
-                let so_far = || unexplained(|| violations_so_far(&View::new(&history), &stop_at.checkers, own));
-                if say.send(finals || !so_far().iter().any(|(_, witness)| is_it(witness))).is_err() {
+                let is_it = |witness: &Witness| {
+                    stop_at
+                        .kind
+                        .as_ref()
+                        .is_none_or(|kind| witness.kind == kind)
+                };
+                let so_far = || {
+                    unexplained(|| violations_so_far(&View::new(&history), &stop_at.checkers, own))
+                };
+                if say
+                    .send(finals || !so_far().iter().any(|(_, witness)| is_it(witness)))
+                    .is_err()
+                {
                     break;
                 }
             }
             cpu.elapsed()
         });
         // Should it panic, the run goes on to its end, and is judged there.
-        let go_on: ContinueFn = Box::new(move |more: &[Entry]| tell.send(more.to_vec()).is_err() || said.recv().unwrap_or(true));
+        let go_on: ContinueFn = Box::new(move |more: &[Entry]| {
+            tell.send(more.to_vec()).is_err() || said.recv().unwrap_or(true)
+        });
         (Monitor { thread }, go_on)
     }
 
@@ -161,47 +213,95 @@ pub(crate) fn run_once(plan: &Plan, systems: &Systems) -> Result<Judged, Failure
 }
 
 /// The same, but no longer than needed. What is stopped is the same run, up to there.
-pub(crate) fn run_until(plan: &Plan, stop_at: Option<StopAt>, systems: &Systems) -> Result<Judged, Failure> {
+pub(crate) fn run_until(
+    plan: &Plan,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Result<Judged, Failure> {
     run_otherwise(plan, Otherwise::default(), stop_at, systems)
 }
 
 /// The same, but for this.
-pub(crate) fn run_otherwise(plan: &Plan, otherwise: Otherwise, stop_at: Option<StopAt>, systems: &Systems) -> Result<Judged, Failure> {
+pub(crate) fn run_otherwise(
+    plan: &Plan,
+    otherwise: Otherwise,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Result<Judged, Failure> {
     let judging = std::panic::AssertUnwindSafe(|| run_and_judge(plan, otherwise, stop_at, systems));
-    std::panic::catch_unwind(judging)
-        .unwrap_or_else(|_| Err(Failure::Run(squall_run::RunError::Harness("a checker or a report panicked".to_string()))))
+    std::panic::catch_unwind(judging).unwrap_or_else(|_| {
+        Err(Failure::Run(squall_run::RunError::Harness(
+            "a checker or a report panicked".to_string(),
+        )))
+    })
 }
 
-fn run_and_judge(plan: &Plan, otherwise: Otherwise, stop_at: Option<StopAt>, systems: &Systems) -> Result<Judged, Failure> {
+fn run_and_judge(
+    plan: &Plan,
+    otherwise: Otherwise,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Result<Judged, Failure> {
     let pack = systems.get(&plan.system)?;
     let own = pack.checkers();
     let (monitor, go_on) = stop_at.map(|stop_at| Monitor::start(stop_at, own)).unzip();
     let run = squall_run::run_otherwise(plan, pack.clone(), otherwise, go_on)?;
-    Ok(judged(plan, run, monitor.map_or(Duration::ZERO, Monitor::end), pack))
+    Ok(judged(
+        plan,
+        run,
+        monitor.map_or(Duration::ZERO, Monitor::end),
+        pack,
+    ))
 }
 
 /// Whether a plan's run breaks this checker's promise with this kind of witness, and the CPU-seconds that it took to know: nothing else is
 /// judged, and once that is certain the run ends.
-pub(crate) fn breaks(plan: &Plan, (checker, kind): (&str, &str), systems: &Systems) -> Result<(bool, f64), Failure> {
+pub(crate) fn breaks(
+    plan: &Plan,
+    (checker, kind): (&str, &str),
+    systems: &Systems,
+) -> Result<(bool, f64), Failure> {
     let pack = systems.get(&plan.system)?;
     let (own, only) = (pack.checkers(), [checker.to_string()]);
     let (monitor, mut go_on) = Monitor::start(StopAt::violation(checker, kind), own);
     let until_then = move |more: &[Entry]| {
         // Where it is asked as the final reads begin, they are no part of it yet.
-        let [before @ .., Entry { what: EntryKind::FinalReads, .. }] = more else { return go_on(more) };
+        let [
+            before @ ..,
+            Entry {
+                what: EntryKind::FinalReads,
+                ..
+            },
+        ] = more
+        else {
+            return go_on(more);
+        };
         go_on(before)
     };
     let run = squall_run::run_by_phases(plan, pack.clone(), Box::new(until_then))?;
     let judging = squall_run::cpu_clock();
     let judged = || unexplained(|| check_all(&View::new(&run.history), &only, own));
-    let verdicts = std::panic::catch_unwind(std::panic::AssertUnwindSafe(judged))
-        .map_err(|_| Failure::Run(squall_run::RunError::Harness(format!("the checker `{checker}` panicked"))))?;
-    let is_broken = verdicts.iter().any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == kind));
-    Ok((is_broken, (run.cpu + judging.elapsed() + monitor.end()).as_secs_f64()))
+    let verdicts =
+        std::panic::catch_unwind(std::panic::AssertUnwindSafe(judged)).map_err(|_| {
+            Failure::Run(squall_run::RunError::Harness(format!(
+                "the checker `{checker}` panicked"
+            )))
+        })?;
+    let is_broken = verdicts
+        .iter()
+        .any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == kind));
+    Ok((
+        is_broken,
+        (run.cpu + judging.elapsed() + monitor.end()).as_secs_f64(),
+    ))
 }
 
 /// A run of a plan, and what was said and logged between two moments of it.
-pub(crate) fn run_traced(plan: &Plan, (from, to): (SimTime, SimTime), systems: &Systems) -> Result<Judged, Failure> {
+pub(crate) fn run_traced(
+    plan: &Plan,
+    (from, to): (SimTime, SimTime),
+    systems: &Systems,
+) -> Result<Judged, Failure> {
     let pack = systems.get(&plan.system)?;
     let (run, told) = squall_run::run_traced(plan, pack.clone(), from, to)?;
     let mut judged = judged(plan, run, Duration::ZERO, pack);
@@ -213,8 +313,13 @@ pub(crate) fn run_traced(plan: &Plan, (from, to): (SimTime, SimTime), systems: &
 fn judged(plan: &Plan, run: Run, looked_on: Duration, pack: Arc<dyn Pack>) -> Judged {
     let judging = squall_run::cpu_clock();
     let seed = plan.seed.clone().unwrap_or_default();
-    let judged_by =
-        Judging { scenario: &plan.name, seed: &seed, nodes: plan.nodes(), sometimes: &plan.sometimes, canary: plan.expect.checker() };
+    let judged_by = Judging {
+        scenario: &plan.name,
+        seed: &seed,
+        nodes: plan.nodes(),
+        sometimes: &plan.sometimes,
+        canary: plan.expect.checker(),
+    };
     let mut judged = judge(&run.history, &plan.checkers, pack.checkers());
     if run.overflowed {
         judged.is_cut_off();
@@ -263,7 +368,8 @@ pub(crate) fn rss_mb() -> f64 {
 fn status_kb(field: &str) -> f64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find(|line| line.starts_with(field));
-    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok()).unwrap_or(0.0)
+    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok())
+        .unwrap_or(0.0)
 }
 
 #[cfg(test)]
@@ -278,7 +384,11 @@ mod tests {
         prefix: true,
         applies: &|_| true,
         check: &|view| {
-            let kind = if view.entries().count() > 1 { "second" } else { "first" };
+            let kind = if view.entries().count() > 1 {
+                "second"
+            } else {
+                "first"
+            };
             Verdict::Invalid(Box::new(Witness {
                 kind,
                 summary: String::new(),
@@ -292,7 +402,10 @@ mod tests {
 
     #[test]
     fn a_run_is_stopped_by_the_violation_that_is_wanted() {
-        let entry = [Entry { t: SimTime(1), what: EntryKind::End }];
+        let entry = [Entry {
+            t: SimTime(1),
+            what: EntryKind::End,
+        }];
         let asked_twice = |stop_at| {
             let (monitor, mut go_on) = Monitor::start(stop_at, &FICKLE);
             let answers = [go_on(&entry), go_on(&entry)];
@@ -300,8 +413,20 @@ mod tests {
             monitor.end();
             answers
         };
-        assert_eq!(asked_twice(StopAt { checkers: vec![], kind: None }), [false, false]);
-        assert_eq!(asked_twice(StopAt::violation("fickle", "second")), [true, false]);
-        assert_eq!(asked_twice(StopAt::violation("another", "second")), [true, true]);
+        assert_eq!(
+            asked_twice(StopAt {
+                checkers: vec![],
+                kind: None
+            }),
+            [false, false]
+        );
+        assert_eq!(
+            asked_twice(StopAt::violation("fickle", "second")),
+            [true, false]
+        );
+        assert_eq!(
+            asked_twice(StopAt::violation("another", "second")),
+            [true, true]
+        );
     }
 }

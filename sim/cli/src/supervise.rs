@@ -50,12 +50,20 @@ const TICK: Duration = Duration::from_millis(20);
 pub(crate) const STDERR_MAX: usize = 8 << 10;
 
 /// Runs a command to its end, or to its limits.
-pub(crate) fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBool) -> io::Result<Output> {
+pub(crate) fn run(
+    command: &mut Command,
+    limits: Limits,
+    interrupted: &AtomicBool,
+) -> io::Result<Output> {
     // A Ctrl-C on the terminal is for the sweep: it ends its children itself, and knows why they ended. Where the sweep dies without a
     // word (SIGKILL), the pipe to the child's standard input closes, and the child ends by itself ([`end_with_parent`]).
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(command, 0);
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()?;
     let (mut out, mut err) = (child.stdout.take(), child.stderr.take());
     let child = Arc::new(Mutex::new(child));
     let finished = AtomicBool::new(false);
@@ -71,7 +79,9 @@ pub(crate) fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBoo
             keep_limits(|| Some(id), end, limits, &finished, interrupted)
         });
         let mut stdout = String::new();
-        let read = out.as_mut().map_or(Ok(0), |out| out.read_to_string(&mut stdout));
+        let read = out
+            .as_mut()
+            .map_or(Ok(0), |out| out.read_to_string(&mut stdout));
         // It has closed its standard output: it ends now, or the keeper of limits ends it.
         let stderr = listening.join().unwrap_or_default();
         let status = loop {
@@ -90,7 +100,12 @@ pub(crate) fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBoo
             None => Ended::Signal,
         };
         let ended = killed.unwrap_or_else(by_itself);
-        Ok(Output { ended, stdout, stderr, cpu })
+        Ok(Output {
+            ended,
+            stdout,
+            stderr,
+            cpu,
+        })
     })
 }
 
@@ -139,7 +154,10 @@ pub(crate) fn keep_limits(
             Some(Ended::Interrupted)
         } else if waited >= limits.timeout {
             Some(Ended::TimedOut)
-        } else if id().and_then(resident).is_some_and(|bytes| bytes > limits.memory) {
+        } else if id()
+            .and_then(resident)
+            .is_some_and(|bytes| bytes > limits.memory)
+        {
             Some(Ended::OutOfMemory)
         } else {
             None
@@ -157,7 +175,13 @@ pub(crate) fn keep_limits(
 fn cpu_time(id: u32) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
     // The user and system times, in hundredths of a second, are the 12th and 13th fields after the name.
-    let ticks = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2).map(|ticks| ticks.parse::<u64>().ok());
+    let ticks = stat
+        .rsplit_once(')')?
+        .1
+        .split_whitespace()
+        .skip(11)
+        .take(2)
+        .map(|ticks| ticks.parse::<u64>().ok());
     Some(Duration::from_millis(10 * ticks.sum::<Option<u64>>()?))
 }
 

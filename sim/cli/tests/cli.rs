@@ -1,6 +1,8 @@
 //! The command line, as its users meet it: answers, exit codes, machine-readable output.
 
-use crate::support::{broken_store, ends, quick, scenario, scenarios, squall, text, write_short_first};
+use crate::support::{
+    broken_store, ends, quick, scenario, scenarios, squall, text, write_short_first,
+};
 use squall_primary_backup::PrimaryBackup;
 use squall_run::Pack as _;
 use std::{fs, path::Path, process::Command};
@@ -8,26 +10,58 @@ use std::{fs, path::Path, process::Command};
 #[test]
 fn the_broken_store_goes_red_shows_why_and_replays() {
     let dir = tempfile::tempdir().unwrap();
-    let out = squall(dir.path(), &["run", &scenario("tutorial/00-broken-store.yaml")]);
+    let out = squall(
+        dir.path(),
+        &["run", &scenario("tutorial/00-broken-store.yaml")],
+    );
     let shown = text(&out.stdout);
-    assert_eq!(out.status.code(), Some(0), "it is expected to fail: {shown}");
-    for expect in
-        ["INVALID  00-broken-store", "tickets          invalid", "no order of the operations allows that", "partition-1", "█", "replay"]
-    {
+    assert_eq!(
+        out.status.code(),
+        Some(0),
+        "it is expected to fail: {shown}"
+    );
+    for expect in [
+        "INVALID  00-broken-store",
+        "tickets          invalid",
+        "no order of the operations allows that",
+        "partition-1",
+        "█",
+        "replay",
+    ] {
         assert!(shown.contains(expect), "missing {expect:?} in:\n{shown}");
     }
-    let digest = |shown: &str| shown.lines().find(|l| l.starts_with("digest")).unwrap().to_string();
+    let digest = |shown: &str| {
+        shown
+            .lines()
+            .find(|l| l.starts_with("digest"))
+            .unwrap()
+            .to_string()
+    };
     let again = squall(dir.path(), &["replay", "reports/latest/00-broken-store/0"]);
-    assert_eq!(digest(&text(&again.stdout)), digest(&shown), "the replay is the same run");
-    let history = std::fs::read(dir.path().join("reports/latest/00-broken-store/0/history.jsonl")).unwrap();
+    assert_eq!(
+        digest(&text(&again.stdout)),
+        digest(&shown),
+        "the replay is the same run"
+    );
+    let history = std::fs::read(
+        dir.path()
+            .join("reports/latest/00-broken-store/0/history.jsonl"),
+    )
+    .unwrap();
     let back = squall_history::read_jsonl(&history[..], PrimaryBackup.dialect()).unwrap();
-    assert!(digest(&shown).ends_with(&squall_history::digest_of(&back)), "the kept history is the run's");
+    assert!(
+        digest(&shown).ends_with(&squall_history::digest_of(&back)),
+        "the kept history is the run's"
+    );
 }
 
 #[test]
 fn json_has_the_promised_keys() {
     let dir = tempfile::tempdir().unwrap();
-    let out = squall(dir.path(), &["run", "--json", &scenario("tutorial/00-broken-store.yaml")]);
+    let out = squall(
+        dir.path(),
+        &["run", "--json", &scenario("tutorial/00-broken-store.yaml")],
+    );
     let json: serde_json::Value = serde_json::from_slice(&out.stdout).unwrap();
     assert_eq!(json["format"], 2);
     assert_eq!(json["scenario"], "00-broken-store");
@@ -37,7 +71,11 @@ fn json_has_the_promised_keys() {
     for key in ["seed", "sometimes", "sim_s", "cpu_s", "rss_mb"] {
         assert!(!json[key].is_null(), "{key} is missing: {json}");
     }
-    assert!(json["ops"]["ok"].as_u64().unwrap() > 100 && json["ops"]["fail"].is_u64() && json["ops"]["info"].is_u64());
+    assert!(
+        json["ops"]["ok"].as_u64().unwrap() > 100
+            && json["ops"]["fail"].is_u64()
+            && json["ops"]["info"].is_u64()
+    );
 }
 
 #[test]
@@ -46,31 +84,90 @@ fn mistakes_get_an_answer_and_their_exit_code() {
     let bad = dir.path().join("bad.yaml");
     std::fs::write(&bad, "format: 1\nname: bad\nworkloads: []\nduration: 5s\n").unwrap();
     let stranger = dir.path().join("stranger.yaml");
-    std::fs::write(&stranger, "format: 1\nname: s\nsystem: oracle\nworkloads: [ register: {} ]\nduration: 1s\n").unwrap();
+    std::fs::write(
+        &stranger,
+        "format: 1\nname: s\nsystem: oracle\nworkloads: [ register: {} ]\nduration: 1s\n",
+    )
+    .unwrap();
     let first = scenario("smoke/first.yaml");
     let plan = dir.path().join("plan.yaml");
     std::fs::write(&plan, squall(dir.path(), &["plan", &first]).stdout).unwrap();
     let evil = dir.path().join("evil.yaml");
-    std::fs::write(&evil, std::fs::read_to_string(&plan).unwrap().replace("seed: \"0\"", "seed: /etc")).unwrap();
-    std::fs::write(dir.path().join("asks.yaml"), quick("asks", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}")).unwrap();
+    std::fs::write(
+        &evil,
+        std::fs::read_to_string(&plan)
+            .unwrap()
+            .replace("seed: \"0\"", "seed: /etc"),
+    )
+    .unwrap();
+    std::fs::write(
+        dir.path().join("asks.yaml"),
+        quick("asks", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"),
+    )
+    .unwrap();
     let cases: [(&[&str], i32, &str); 12] = [
-        (&["run", "asks.yaml"], 65, "a workload needs one of the keys `tickets`, `script`"),
-        (&["run", "plan.yaml", "--seeds", "0..9"], 2, "is a plan: nothing in it is left to a seed"),
-        (&["run", "evil.yaml"], 65, "`seed` must be a name of letters, digits and dashes, found `/etc`"),
+        (
+            &["run", "asks.yaml"],
+            65,
+            "a workload needs one of the keys `tickets`, `script`",
+        ),
+        (
+            &["run", "plan.yaml", "--seeds", "0..9"],
+            2,
+            "is a plan: nothing in it is left to a seed",
+        ),
+        (
+            &["run", "evil.yaml"],
+            65,
+            "`seed` must be a name of letters, digits and dashes, found `/etc`",
+        ),
         (&["run", "nowhere.yaml"], 2, "nowhere.yaml: No such file"),
-        (&["run", "bad.yaml"], 65, "`workloads` must have at least one workload"),
-        (&["run", "stranger.yaml"], 65, "`system` must be a system under test, found `oracle`"),
-        (&["run", &first, "--bug", "no-such"], 65, "there is no planted bug `no-such`: use one of `forget-vote`"),
-        (&["run", &first, "--bug", "stale-raed"], 65, "there is no planted bug `stale-raed`: did you mean `stale-read`?"),
+        (
+            &["run", "bad.yaml"],
+            65,
+            "`workloads` must have at least one workload",
+        ),
+        (
+            &["run", "stranger.yaml"],
+            65,
+            "`system` must be a system under test, found `oracle`",
+        ),
+        (
+            &["run", &first, "--bug", "no-such"],
+            65,
+            "there is no planted bug `no-such`: use one of `forget-vote`",
+        ),
+        (
+            &["run", &first, "--bug", "stale-raed"],
+            65,
+            "there is no planted bug `stale-raed`: did you mean `stale-read`?",
+        ),
         (&["replay", &first], 2, "is a scenario, not a plan"),
-        (&["run", &first, "--seeds", "5..5"], 2, "5..5 has no seed in it: the last one is left out"),
-        (&["run", &first, "--no-such-option"], 2, "unexpected argument"),
+        (
+            &["run", &first, "--seeds", "5..5"],
+            2,
+            "5..5 has no seed in it: the last one is left out",
+        ),
+        (
+            &["run", &first, "--no-such-option"],
+            2,
+            "unexpected argument",
+        ),
         (&["list", "faults", "--help"], 0, ""),
     ];
     for (args, code, expect) in cases {
         let out = squall(dir.path(), args);
-        assert_eq!(out.status.code(), Some(code), "{args:?}: {}", text(&out.stderr));
-        assert!(text(&out.stderr).contains(expect), "{args:?}: {}", text(&out.stderr));
+        assert_eq!(
+            out.status.code(),
+            Some(code),
+            "{args:?}: {}",
+            text(&out.stderr)
+        );
+        assert!(
+            text(&out.stderr).contains(expect),
+            "{args:?}: {}",
+            text(&out.stderr)
+        );
     }
 }
 
@@ -94,8 +191,14 @@ fn lists_name_what_there_is() {
     ] {
         let out = squall(dir.path(), &["list", what]);
         let shown = text(&out.stdout);
-        assert!(out.status.success() && shown.contains(expect), "{what}: {shown}");
-        assert!(shown.lines().all(|l| l.chars().count() <= 110), "{what} is too wide:\n{shown}");
+        assert!(
+            out.status.success() && shown.contains(expect),
+            "{what}: {shown}"
+        );
+        assert!(
+            shown.lines().all(|l| l.chars().count() <= 110),
+            "{what} is too wide:\n{shown}"
+        );
     }
 }
 
@@ -103,45 +206,136 @@ fn lists_name_what_there_is() {
 fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
     let dir = tempfile::tempdir().unwrap();
     write_short_first(dir.path());
-    ends(&squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]), 0);
+    ends(
+        &squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]),
+        0,
+    );
     let kept = "reports/latest/first/3";
     let shown = ends(&squall(dir.path(), &["replay", kept, "--until", "1.5s"]), 0);
-    for expect in ["at 1.500000s", "leader", "log ends", "active faults:", "open operations:", "on the wire:", " keys k"] {
+    for expect in [
+        "at 1.500000s",
+        "leader",
+        "log ends",
+        "active faults:",
+        "open operations:",
+        "on the wire:",
+        " keys k",
+    ] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
     assert_eq!(
-        shown.lines().filter(|l| l.starts_with(" n") && (l.contains(" up, ") || l.contains(" down "))).count(),
+        shown
+            .lines()
+            .filter(|l| l.starts_with(" n") && (l.contains(" up, ") || l.contains(" down ")))
+            .count(),
         5,
         "five nodes:\n{shown}"
     );
-    let shown: serde_json::Value =
-        serde_json::from_str(&ends(&squall(dir.path(), &["replay", kept, "--until", "1.5s", "--json"]), 0)).unwrap();
-    assert!(shown["at_ns"] == 1_500_000_000u64 && shown["nodes"]["n1"]["holds"]["keys"].is_object(), "{shown}");
+    let shown: serde_json::Value = serde_json::from_str(&ends(
+        &squall(dir.path(), &["replay", kept, "--until", "1.5s", "--json"]),
+        0,
+    ))
+    .unwrap();
+    assert!(
+        shown["at_ns"] == 1_500_000_000u64 && shown["nodes"]["n1"]["holds"]["keys"].is_object(),
+        "{shown}"
+    );
     let out = squall(dir.path(), &["replay", kept, "--until", "1h"]);
-    assert!(text(&out.stderr).contains("the run ends at"), "{}", text(&out.stderr));
-    let steps = ends(&squall(dir.path(), &["replay", kept, "--step", "write-acknowledged"]), 0);
-    assert!(steps.starts_with("write-acknowledged, 1 of ") && steps.contains("log ends"), "{steps}");
+    assert!(
+        text(&out.stderr).contains("the run ends at"),
+        "{}",
+        text(&out.stderr)
+    );
+    let steps = ends(
+        &squall(
+            dir.path(),
+            &["replay", kept, "--step", "write-acknowledged"],
+        ),
+        0,
+    );
+    assert!(
+        steps.starts_with("write-acknowledged, 1 of ") && steps.contains("log ends"),
+        "{steps}"
+    );
     let out = squall(dir.path(), &["replay", kept, "--step", "no-such-thing"]);
-    assert!(text(&out.stderr).contains("What did: "), "{}", text(&out.stderr));
+    assert!(
+        text(&out.stderr).contains("What did: "),
+        "{}",
+        text(&out.stderr)
+    );
     // What was said then, as lines and on the page.
-    let said = ends(&squall(dir.path(), &["replay", kept, "--trace", "1s..1.1s"]), 0);
-    assert!(said.lines().count() > 20 && said.contains(" > n") && said.contains("Raft/Append"), "{said}");
-    let page = ends(&squall(dir.path(), &["replay", kept, "--trace", "1s..1.1s", "--format", "html"]), 0);
-    assert!(page.contains(r#""messages":[["#) && page.contains("Arrows are messages"), "no message is on the page");
-    for (window, why) in [("1s", "is not a part of a run"), ("2s..1s", "write the earlier moment first"), ("1h..2h", "the run ends at")] {
+    let said = ends(
+        &squall(dir.path(), &["replay", kept, "--trace", "1s..1.1s"]),
+        0,
+    );
+    assert!(
+        said.lines().count() > 20 && said.contains(" > n") && said.contains("Raft/Append"),
+        "{said}"
+    );
+    let page = ends(
+        &squall(
+            dir.path(),
+            &["replay", kept, "--trace", "1s..1.1s", "--format", "html"],
+        ),
+        0,
+    );
+    assert!(
+        page.contains(r#""messages":[["#) && page.contains("Arrows are messages"),
+        "no message is on the page"
+    );
+    for (window, why) in [
+        ("1s", "is not a part of a run"),
+        ("2s..1s", "write the earlier moment first"),
+        ("1h..2h", "the run ends at"),
+    ] {
         let out = squall(dir.path(), &["replay", kept, "--trace", window]);
-        assert!(text(&out.stderr).contains(why), "{window}: {}", text(&out.stderr));
+        assert!(
+            text(&out.stderr).contains(why),
+            "{window}: {}",
+            text(&out.stderr)
+        );
     }
-    let led = ends(&squall(dir.path(), &["replay", kept, "--trace", "0s..1500ms", "--led-to", "c1"]), 0);
-    assert!(led.lines().count() > 1 && led.lines().last().is_some_and(|last| last.contains(" > c1 ")), "{led}");
-    assert!(ends(&squall(dir.path(), &["replay", kept, "--diff", kept]), 0).contains("the same run"));
+    let led = ends(
+        &squall(
+            dir.path(),
+            &["replay", kept, "--trace", "0s..1500ms", "--led-to", "c1"],
+        ),
+        0,
+    );
+    assert!(
+        led.lines().count() > 1
+            && led
+                .lines()
+                .last()
+                .is_some_and(|last| last.contains(" > c1 ")),
+        "{led}"
+    );
+    assert!(
+        ends(&squall(dir.path(), &["replay", kept, "--diff", kept]), 0).contains("the same run")
+    );
     // Another world seed is another run, from some entry on.
     let plan = fs::read_to_string(dir.path().join(kept).join("plan.yaml")).unwrap();
-    let other: String =
-        plan.lines().map(|l| if l.starts_with("world_seed") { "world_seed: 77\n".to_string() } else { format!("{l}\n") }).collect();
+    let other: String = plan
+        .lines()
+        .map(|l| {
+            if l.starts_with("world_seed") {
+                "world_seed: 77\n".to_string()
+            } else {
+                format!("{l}\n")
+            }
+        })
+        .collect();
     fs::write(dir.path().join("other.yaml"), other).unwrap();
-    let shown = ends(&squall(dir.path(), &["replay", "other.yaml", "--diff", kept]), 1);
-    assert!(shown.contains("they part at entry ") && shown.contains("\n  - {") && shown.contains("\n  + {"), "{shown}");
+    let shown = ends(
+        &squall(dir.path(), &["replay", "other.yaml", "--diff", kept]),
+        1,
+    );
+    assert!(
+        shown.contains("they part at entry ")
+            && shown.contains("\n  - {")
+            && shown.contains("\n  + {"),
+        "{shown}"
+    );
     // Made by other code: it says so, and runs.
     let run = dir.path().join(kept).join("run.json");
     let text_of = fs::read_to_string(&run).unwrap();
@@ -149,29 +343,66 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
     fs::write(&run, text_of.replace(&source, &"0".repeat(64))).unwrap();
     let out = squall(dir.path(), &["replay", kept]);
     ends(&out, 0);
-    assert!(text(&out.stderr).contains("this run was saved by other code (sources differ"), "{}", text(&out.stderr));
+    assert!(
+        text(&out.stderr).contains("this run was saved by other code (sources differ"),
+        "{}",
+        text(&out.stderr)
+    );
 }
 
 #[test]
 fn a_report_directory_tells_the_whole_story() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("tutorial/04-when.yaml"), "--keep"]), 0);
+    ends(
+        &squall(
+            dir.path(),
+            &["run", &scenario("tutorial/04-when.yaml"), "--keep"],
+        ),
+        0,
+    );
     let kept = dir.path().join("reports/latest/04-when/0");
-    let read = |name: &str| fs::read_to_string(kept.join(name)).unwrap_or_else(|e| panic!("{name}: {e}"));
-    assert_eq!(read("scenario.yaml"), fs::read_to_string(scenario("tutorial/04-when.yaml")).unwrap());
+    let read =
+        |name: &str| fs::read_to_string(kept.join(name)).unwrap_or_else(|e| panic!("{name}: {e}"));
+    assert_eq!(
+        read("scenario.yaml"),
+        fs::read_to_string(scenario("tutorial/04-when.yaml")).unwrap()
+    );
     assert!(read("plan.yaml").contains("world_seed"));
     let verdict: serde_json::Value = serde_json::from_str(&read("verdict.json")).unwrap();
-    assert_eq!((&verdict["format"], &verdict["verdict"]), (&1.into(), &"valid".into()));
+    assert_eq!(
+        (&verdict["format"], &verdict["verdict"]),
+        (&1.into(), &"valid".into())
+    );
     let run: serde_json::Value = serde_json::from_str(&read("run.json")).unwrap();
-    for key in ["squall", "commit", "source_sha256", "lock_sha256", "digest", "command"] {
+    for key in [
+        "squall",
+        "commit",
+        "source_sha256",
+        "lock_sha256",
+        "digest",
+        "command",
+    ] {
         assert!(!run[key].is_null(), "{key}: {run}");
     }
     let timeline = read("timeline.txt");
-    for expect in ["n1 ", "c5 ", "partition-1 ", "pause-1 ", "kill-1 ", "leads term", "L leader"] {
+    for expect in [
+        "n1 ",
+        "c5 ",
+        "partition-1 ",
+        "pause-1 ",
+        "kill-1 ",
+        "leads term",
+        "L leader",
+    ] {
         assert!(timeline.contains(expect), "missing {expect:?}:\n{timeline}");
     }
     let log = read("nodes/n1.log");
-    assert!(log.contains("first boot, empty disk") && log.contains("appends") && log.contains("[partition-1] cut"), "{log}");
+    assert!(
+        log.contains("first boot, empty disk")
+            && log.contains("appends")
+            && log.contains("[partition-1] cut"),
+        "{log}"
+    );
     for file in ["history.jsonl", "report.txt"] {
         assert!(!read(file).is_empty());
     }
@@ -186,41 +417,97 @@ fn a_scenario_is_begun_linted_and_completed_in_an_editor() {
     ends(&squall(dir.path(), &["run", "my-first.yaml"]), 0);
     ends(&squall(dir.path(), &["new", "my-first.yaml"]), 2);
     ends(&squall(dir.path(), &["new", "my first.yaml"]), 2);
-    fs::write(dir.path().join("bad.yaml"), quick("bad", "expect: { violation: liveliness }\nbugs: [forget-votes]\n")).unwrap();
+    fs::write(
+        dir.path().join("bad.yaml"),
+        quick(
+            "bad",
+            "expect: { violation: liveliness }\nbugs: [forget-votes]\n",
+        ),
+    )
+    .unwrap();
     let out = squall(dir.path(), &["lint", ".", "--json"]);
-    let mistakes: Vec<serde_json::Value> = ends(&out, 65).lines().map(|l| serde_json::from_str(l).unwrap()).collect();
+    let mistakes: Vec<serde_json::Value> = ends(&out, 65)
+        .lines()
+        .map(|l| serde_json::from_str(l).unwrap())
+        .collect();
     assert_eq!(mistakes.len(), 2, "{mistakes:?}");
     assert_eq!(
-        (&mistakes[0]["line"], &mistakes[0]["column"], &mistakes[0]["help"]),
+        (
+            &mistakes[0]["line"],
+            &mistakes[0]["column"],
+            &mistakes[0]["help"]
+        ),
         (&8.into(), &22.into(), &"did you mean `liveness`?".into())
     );
     assert!(ends(&squall(dir.path(), &["completions", "bash"]), 0).contains("squall"));
-    assert!(ends(&squall(dir.path(), &["lint", &scenarios().display().to_string()]), 0).contains(" 0 errors"));
+    assert!(
+        ends(
+            &squall(dir.path(), &["lint", &scenarios().display().to_string()]),
+            0
+        )
+        .contains(" 0 errors")
+    );
 }
 
 #[test]
 fn the_schema_in_the_repository_is_fresh() {
     let fresh = ends(&squall(&scenarios(), &["schema"]), 0);
     let kept = fs::read_to_string(scenarios().join("schema.json")).unwrap();
-    assert!(fresh == kept, "scenarios/schema.json is stale: `squall schema > scenarios/schema.json`");
+    assert!(
+        fresh == kept,
+        "scenarios/schema.json is stale: `squall schema > scenarios/schema.json`"
+    );
 }
 
 #[test]
 fn a_failure_is_explained_by_experiment() {
     let dir = tempfile::tempdir().unwrap();
-    let source = broken_store("two", "  - { at: 100ms, pause: { target: n2, for: 50ms } }\n");
+    let source = broken_store(
+        "two",
+        "  - { at: 100ms, pause: { target: n2, for: 50ms } }\n",
+    );
     fs::write(dir.path().join("two.yaml"), source).unwrap();
     ends(&squall(dir.path(), &["run", "two.yaml"]), 1);
-    let shown = ends(&squall(dir.path(), &["explain", "reports/latest/two/0", "--budget", "60"]), 0);
-    let line = |begins: &str| shown.lines().find(|line| line.starts_with(begins)).unwrap_or_else(|| panic!("no {begins:?}:\n{shown}"));
-    assert!(shown.starts_with("Plan: reports/latest/two/0/plan.yaml (the original plan"), "{shown}");
-    assert!(shown.find("partition-1, at") < shown.find("pause-1, at"), "the needed fault comes first: {shown}");
-    assert!(line("partition-1, at 500ms").ends_with("enough by itself"), "{shown}");
+    let shown = ends(
+        &squall(
+            dir.path(),
+            &["explain", "reports/latest/two/0", "--budget", "60"],
+        ),
+        0,
+    );
+    let line = |begins: &str| {
+        shown
+            .lines()
+            .find(|line| line.starts_with(begins))
+            .unwrap_or_else(|| panic!("no {begins:?}:\n{shown}"))
+    };
+    assert!(
+        shown.starts_with("Plan: reports/latest/two/0/plan.yaml (the original plan"),
+        "{shown}"
+    );
+    assert!(
+        shown.find("partition-1, at") < shown.find("pause-1, at"),
+        "the needed fault comes first: {shown}"
+    );
+    assert!(
+        line("partition-1, at 500ms").ends_with("enough by itself"),
+        "{shown}"
+    );
     assert!(line("pause-1, at 100ms").ends_with("not needed"), "{shown}");
-    assert!(line("Faults hit 1 host and ").contains("the failure needs the fault on"), "{shown}");
+    assert!(
+        line("Faults hit 1 host and ").contains("the failure needs the fault on"),
+        "{shown}"
+    );
     assert!(shown.contains("Timing does not seem to matter"), "{shown}");
-    let out = squall(dir.path(), &["explain", &scenario("tutorial/02-partition.yaml")]);
-    assert!(text(&out.stderr).contains("is a scenario, not a plan"), "{}", text(&out.stderr));
+    let out = squall(
+        dir.path(),
+        &["explain", &scenario("tutorial/02-partition.yaml")],
+    );
+    assert!(
+        text(&out.stderr).contains("is a scenario, not a plan"),
+        "{}",
+        text(&out.stderr)
+    );
 }
 
 /// Explains this plan; then tells the moment that stands behind some words of that.
@@ -229,7 +516,9 @@ fn explained(plan: &[&str]) -> impl Fn(&str) -> f64 {
     fs::write(dir.path().join("plan.yaml"), plan.join("\n")).unwrap();
     let shown = ends(&squall(dir.path(), &["explain", "plan.yaml"]), 0);
     move |words| {
-        let (_, after) = shown.split_once(words).unwrap_or_else(|| panic!("no {words:?}:\n{shown}"));
+        let (_, after) = shown
+            .split_once(words)
+            .unwrap_or_else(|| panic!("no {words:?}:\n{shown}"));
         after.split_once('s').unwrap().0.parse().unwrap()
     }
 }
@@ -249,7 +538,10 @@ fn what_is_seen_after_the_plans_end_is_certain_before() {
         "duration: 1s",
     ]);
     let (fails, certain) = (at("fails at "), at("\nFrom "));
-    assert!(fails > 1.0 && certain < 1.0, "it fails at {fails} s, and is certain from {certain} s on");
+    assert!(
+        fails > 1.0 && certain < 1.0,
+        "it fails at {fails} s, and is certain from {certain} s on"
+    );
 }
 
 #[test]
@@ -264,33 +556,78 @@ fn the_harm_is_done_when_the_answer_comes_not_when_it_is_asked_for() {
         "workloads: [ election: { clients: 6, think: 20ms..200ms, ttl: 1, seed: 8700534048885592636 } ]",
         "duration: 500ms",
     ]);
-    let (fails, certain, harm) = (at("fails at "), at("\nFrom "), at("The damage occurs between "));
-    assert!(certain < 0.5 && harm > 1.0 && harm < fails, "certain from {certain} s on, done at {harm} s, seen at {fails} s");
+    let (fails, certain, harm) = (
+        at("fails at "),
+        at("\nFrom "),
+        at("The damage occurs between "),
+    );
+    assert!(
+        certain < 0.5 && harm > 1.0 && harm < fails,
+        "certain from {certain} s on, done at {harm} s, seen at {fails} s"
+    );
 }
 
 #[test]
 fn a_kept_run_goes_to_another_machine_in_one_file() {
     let dir = tempfile::tempdir().unwrap();
     write_short_first(dir.path());
-    ends(&squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]), 0);
-    let digest = |out: &str| serde_json::from_str::<serde_json::Value>(out).unwrap()["digest"].clone();
-    let ours = digest(&ends(&squall(dir.path(), &["replay", "reports/latest/first/3", "--json"]), 0));
-    let said = ends(&squall(dir.path(), &["export", "reports/latest/first/3"]), 0);
+    ends(
+        &squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]),
+        0,
+    );
+    let digest =
+        |out: &str| serde_json::from_str::<serde_json::Value>(out).unwrap()["digest"].clone();
+    let ours = digest(&ends(
+        &squall(dir.path(), &["replay", "reports/latest/first/3", "--json"]),
+        0,
+    ));
+    let said = ends(
+        &squall(dir.path(), &["export", "reports/latest/first/3"]),
+        0,
+    );
     assert!(said.contains("replay first-3.zip"), "{said}");
     let there = tempfile::tempdir().unwrap();
     fs::rename(dir.path().join("first-3.zip"), there.path().join("it.zip")).unwrap();
-    assert_eq!(digest(&ends(&squall(there.path(), &["replay", "it.zip", "--json"]), 0)), ours);
+    assert_eq!(
+        digest(&ends(
+            &squall(there.path(), &["replay", "it.zip", "--json"]),
+            0
+        )),
+        ours
+    );
     for (file, what) in [("it.zip", "the file"), ("plan.yaml", "a plan")] {
-        let given = if file == "it.zip" { there.path().join(file) } else { dir.path().join("reports/latest/first/3").join(file) };
+        let given = if file == "it.zip" {
+            there.path().join(file)
+        } else {
+            dir.path().join("reports/latest/first/3").join(file)
+        };
         let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
-        let out = command.args(["replay", "-", "--json"]).current_dir(there.path()).stdin(fs::File::open(given).unwrap()).output().unwrap();
-        assert_eq!(digest(&text(&out.stdout)), ours, "{what} from standard input: {}", text(&out.stderr));
+        let out = command
+            .args(["replay", "-", "--json"])
+            .current_dir(there.path())
+            .stdin(fs::File::open(given).unwrap())
+            .output()
+            .unwrap();
+        assert_eq!(
+            digest(&text(&out.stdout)),
+            ours,
+            "{what} from standard input: {}",
+            text(&out.stderr)
+        );
     }
     fs::write(there.path().join("other.zip"), "no zip").unwrap();
     let out = squall(there.path(), &["replay", "other.zip"]);
-    assert!(out.status.code() == Some(2) && text(&out.stderr).contains("other.zip"), "{}", text(&out.stderr));
+    assert!(
+        out.status.code() == Some(2) && text(&out.stderr).contains("other.zip"),
+        "{}",
+        text(&out.stderr)
+    );
     let out = squall(dir.path(), &["export", "reports"]);
-    assert!(out.status.code() == Some(2) && text(&out.stderr).contains("holds no plan.yaml"), "{}", text(&out.stderr));
+    assert!(
+        out.status.code() == Some(2) && text(&out.stderr).contains("holds no plan.yaml"),
+        "{}",
+        text(&out.stderr)
+    );
 }
 
 #[test]
@@ -299,8 +636,18 @@ fn colours_come_where_they_are_asked_for() {
     fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
     for (name, value, coloured) in [("CLICOLOR_FORCE", "1", true), ("NO_COLOR", "1", false)] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
-        let out = command.args(["run", "quick.yaml"]).env(name, value).current_dir(dir.path()).output().unwrap();
-        assert_eq!(text(&out.stdout).contains("\u{1b}["), coloured, "{name}: {}", text(&out.stdout));
+        let out = command
+            .args(["run", "quick.yaml"])
+            .env(name, value)
+            .current_dir(dir.path())
+            .output()
+            .unwrap();
+        assert_eq!(
+            text(&out.stdout).contains("\u{1b}["),
+            coloured,
+            "{name}: {}",
+            text(&out.stdout)
+        );
     }
 }
 
@@ -308,13 +655,24 @@ fn colours_come_where_they_are_asked_for() {
 fn the_gallery_shows_what_its_plans_do_now() {
     let fresh = tempfile::tempdir().unwrap();
     let gallery = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gallery");
-    let made = Command::new(gallery.join("make")).arg(env!("CARGO_BIN_EXE_squall")).arg(fresh.path()).output().unwrap();
+    let made = Command::new(gallery.join("make"))
+        .arg(env!("CARGO_BIN_EXE_squall"))
+        .arg(fresh.path())
+        .output()
+        .unwrap();
     assert!(made.status.success(), "{}", text(&made.stderr));
-    let files: Vec<_> = fs::read_dir(fresh.path()).unwrap().map(|file| file.unwrap().file_name()).collect();
+    let files: Vec<_> = fs::read_dir(fresh.path())
+        .unwrap()
+        .map(|file| file.unwrap().file_name())
+        .collect();
     assert!(files.len() >= 6, "{files:?}");
     for file in files {
-        let [fresh, kept] = [fresh.path(), &gallery].map(|dir| fs::read_to_string(dir.join(&file)).unwrap_or_default());
-        assert!(fresh == kept, "{file:?} is not what its plan does now: run docs/gallery/make, and look at it");
+        let [fresh, kept] = [fresh.path(), &gallery]
+            .map(|dir| fs::read_to_string(dir.join(&file)).unwrap_or_default());
+        assert!(
+            fresh == kept,
+            "{file:?} is not what its plan does now: run docs/gallery/make, and look at it"
+        );
     }
 }
 
@@ -322,11 +680,18 @@ fn the_gallery_shows_what_its_plans_do_now() {
 fn a_broken_pipe_does_not_end_a_recording() {
     let node = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
-    command.arg("record").arg(scenarios().join("smoke/first.yaml")).args(["--endpoints", &node.local_addr().unwrap().to_string()]);
+    command
+        .arg("record")
+        .arg(scenarios().join("smoke/first.yaml"))
+        .args(["--endpoints", &node.local_addr().unwrap().to_string()]);
     let mut recording = command.spawn().unwrap();
     let connection = node.accept().unwrap();
     // What the kernel sends for a write to a node that has just died.
-    rustix::process::kill_process(rustix::process::Pid::from_child(&recording), rustix::process::Signal::PIPE).unwrap();
+    rustix::process::kill_process(
+        rustix::process::Pid::from_child(&recording),
+        rustix::process::Signal::PIPE,
+    )
+    .unwrap();
     drop((connection, node));
     let ended = recording.wait().unwrap();
     assert!(ended.code().is_some(), "{ended}");

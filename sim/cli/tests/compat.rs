@@ -19,19 +19,33 @@ const OLD: &str = "1657bdb";
 const NEW: &str = "6ceb66f";
 
 fn fixture(release: &str, name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.ci/fixtures").join(release).join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../.ci/fixtures")
+        .join(release)
+        .join(name)
 }
 
 fn unpack(release: &str, archive: &str) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
-    assert!(Command::new("tar").arg("xzf").arg(fixture(release, archive)).current_dir(&dir).status().unwrap().success());
+    assert!(
+        Command::new("tar")
+            .arg("xzf")
+            .arg(fixture(release, archive))
+            .current_dir(&dir)
+            .status()
+            .unwrap()
+            .success()
+    );
     dir
 }
 
 /// A directory with a release's stored files and inputs.
 fn stored(release: &str) -> TempDir {
     let dir = unpack(release, "stored.tar.gz");
-    for input in fs::read_dir(fixture(release, "inputs")).unwrap().map(Result::unwrap) {
+    for input in fs::read_dir(fixture(release, "inputs"))
+        .unwrap()
+        .map(Result::unwrap)
+    {
         fs::copy(input.path(), dir.path().join(input.file_name())).unwrap();
     }
     dir
@@ -39,7 +53,10 @@ fn stored(release: &str) -> TempDir {
 
 /// Runs `squall` with whitespace-separated arguments, asserts its exit code, and returns its standard output.
 fn stdout(dir: &TempDir, args: &str, code: i32) -> String {
-    ends(&squall(dir.path(), &args.split_whitespace().collect::<Vec<_>>()), code)
+    ends(
+        &squall(dir.path(), &args.split_whitespace().collect::<Vec<_>>()),
+        code,
+    )
 }
 
 fn json(dir: &TempDir, args: &str, code: i32) -> Value {
@@ -51,33 +68,77 @@ fn read(dir: &TempDir, path: &str) -> String {
 }
 
 fn documents(text: &str) -> Vec<Value> {
-    serde_json::Deserializer::from_str(text).into_iter().map(|value| value.unwrap_or_else(|e| panic!("{e}: {text}"))).collect()
+    serde_json::Deserializer::from_str(text)
+        .into_iter()
+        .map(|value| value.unwrap_or_else(|e| panic!("{e}: {text}")))
+        .collect()
 }
 
 fn packs() -> [&'static dyn Pack; 3] {
-    [&squall_etcd::Etcd, &squall_primary_backup::PrimaryBackup, &squall_primary_backup::PrimaryBackupKv]
+    [
+        &squall_etcd::Etcd,
+        &squall_primary_backup::PrimaryBackup,
+        &squall_primary_backup::PrimaryBackupKv,
+    ]
 }
 
 #[test]
 fn released_scenarios_and_plans_parse() {
-    let vocabulary = Vocabulary { services: packs().map(|pack| Arc::new(service(pack))).into() };
+    let vocabulary = Vocabulary {
+        services: packs().map(|pack| Arc::new(service(pack))).into(),
+    };
     for (release, scenarios, plans) in [(OLD, 91, 2), (NEW, 143, 156)] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);
-        for path in crate::support::files_below(dir.path()).iter().filter(|path| path.extension().is_some_and(|end| end == "yaml")) {
+        for path in crate::support::files_below(dir.path())
+            .iter()
+            .filter(|path| path.extension().is_some_and(|end| end == "yaml"))
+        {
             let source = fs::read_to_string(path).unwrap();
-            let scenario = squall_scenario::parse(&path.display().to_string(), &source, &vocabulary).unwrap_or_else(|e| panic!("{e}"));
-            let top_level = |key: &str| source.lines().find_map(|line| line.strip_prefix(key)).map(|value| value.trim_matches('"'));
-            assert_eq!(top_level("name: "), Some(&*scenario.name), "{}", path.display());
+            let scenario =
+                squall_scenario::parse(&path.display().to_string(), &source, &vocabulary)
+                    .unwrap_or_else(|e| panic!("{e}"));
+            let top_level = |key: &str| {
+                source
+                    .lines()
+                    .find_map(|line| line.strip_prefix(key))
+                    .map(|value| value.trim_matches('"'))
+            };
+            assert_eq!(
+                top_level("name: "),
+                Some(&*scenario.name),
+                "{}",
+                path.display()
+            );
             let Some(world_seed) = top_level("world_seed: ") else {
                 counts.0 += 1;
                 continue;
             };
-            let faults = source.lines().skip_while(|line| *line != "faults:").skip(1).take_while(|line| line.starts_with([' ', '-']));
-            let bullet = if source.contains("\nfaults:\n- ") { "- " } else { "  - " };
-            assert_eq!(scenario.faults.len(), faults.filter(|line| line.starts_with(bullet)).count(), "{}", path.display());
-            let Ok(plan) = Plan::try_from(scenario) else { panic!("{} is no longer a plan", path.display()) };
-            assert_eq!(plan.world_seed().to_string(), world_seed, "{}", path.display());
+            let faults = source
+                .lines()
+                .skip_while(|line| *line != "faults:")
+                .skip(1)
+                .take_while(|line| line.starts_with([' ', '-']));
+            let bullet = if source.contains("\nfaults:\n- ") {
+                "- "
+            } else {
+                "  - "
+            };
+            assert_eq!(
+                scenario.faults.len(),
+                faults.filter(|line| line.starts_with(bullet)).count(),
+                "{}",
+                path.display()
+            );
+            let Ok(plan) = Plan::try_from(scenario) else {
+                panic!("{} is no longer a plan", path.display())
+            };
+            assert_eq!(
+                plan.world_seed().to_string(),
+                world_seed,
+                "{}",
+                path.display()
+            );
             counts.1 += 1;
         }
         assert_eq!(counts, (scenarios, plans), "{release}");
@@ -94,16 +155,38 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
         (NEW, "kept-run-primary-backup", 1, 154, 63),
     ] {
         let dir = stored(release);
-        let history = squall_history::read_jsonl(read(&dir, &format!("{run}/history.jsonl")).as_bytes(), packs()[pack].dialect()).unwrap();
-        let invocations = history.iter().filter(|entry| matches!(entry.what, squall_history::EntryKind::Invoke { .. }));
-        assert_eq!((history.len(), invocations.count()), (entries, ops), "{release} {run}");
+        let history = squall_history::read_jsonl(
+            read(&dir, &format!("{run}/history.jsonl")).as_bytes(),
+            packs()[pack].dialect(),
+        )
+        .unwrap();
+        let invocations = history
+            .iter()
+            .filter(|entry| matches!(entry.what, squall_history::EntryKind::Invoke { .. }));
+        assert_eq!(
+            (history.len(), invocations.count()),
+            (entries, ops),
+            "{release} {run}"
+        );
 
         let recorded = &documents(&read(&dir, &format!("{run}/verdict.json")))[0];
-        let checked = json(&dir, &format!("check {run}/history.jsonl"), i32::from(recorded["verdict"] == "invalid"));
+        let checked = json(
+            &dir,
+            &format!("check {run}/history.jsonl"),
+            i32::from(recorded["verdict"] == "invalid"),
+        );
         // Release 1657bdb reported `raft` as valid even for a system without Raft; it is now "not applicable".
-        for (name, was) in recorded["checkers"].as_object().unwrap().iter().filter(|(name, _)| pack == 0 || *name != "raft") {
+        for (name, was) in recorded["checkers"]
+            .as_object()
+            .unwrap()
+            .iter()
+            .filter(|(name, _)| pack == 0 || *name != "raft")
+        {
             for key in ["verdict", "kind", "at_ns"] {
-                assert_eq!(checked["checkers"][name][key], was[key], "{release} {run} {name} {key}");
+                assert_eq!(
+                    checked["checkers"][name][key], was[key],
+                    "{release} {run} {name} {key}"
+                );
             }
         }
     }
@@ -113,15 +196,52 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
 fn saved_runs_and_exports_replay() {
     for (release, run, scenario, seed, fingerprint) in [
         (OLD, "kept-run", "stored", "1", None),
-        (OLD, "kept-run-primary-backup", "00-broken-store", "7", Some("linearizable/no-order")),
+        (
+            OLD,
+            "kept-run-primary-backup",
+            "00-broken-store",
+            "7",
+            Some("linearizable/no-order"),
+        ),
         (NEW, "kept-run", "stored", "1", None),
-        (NEW, "kept-run-primary-backup", "failing", "1", Some("tickets/no-order")),
-        (NEW, "kept-run-primary-backup/plan.min.yaml", "failing", "1", Some("tickets/no-order")),
-        (NEW, "exported.zip", "failing", "1", Some("tickets/no-order")),
+        (
+            NEW,
+            "kept-run-primary-backup",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (
+            NEW,
+            "kept-run-primary-backup/plan.min.yaml",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (
+            NEW,
+            "exported.zip",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
     ] {
-        let record = json(&stored(release), &format!("replay {run}"), i32::from(fingerprint.is_some()));
-        let found = json!([record["scenario"], record["seed"], record["fingerprint"], record["faults"]]);
-        assert_eq!(found, json!([scenario, seed, fingerprint, { "partition": 1 }]), "{release} {run}");
+        let record = json(
+            &stored(release),
+            &format!("replay {run}"),
+            i32::from(fingerprint.is_some()),
+        );
+        let found = json!([
+            record["scenario"],
+            record["seed"],
+            record["fingerprint"],
+            record["faults"]
+        ]);
+        assert_eq!(
+            found,
+            json!([scenario, seed, fingerprint, { "partition": 1 }]),
+            "{release} {run}"
+        );
     }
 }
 
@@ -129,18 +249,38 @@ fn saved_runs_and_exports_replay() {
 fn the_old_broken_store_runs_and_is_checked_as_a_register() {
     let dir = stored(OLD);
     let caught = json(&dir, "run 00-broken-store.yaml --seeds 0..1", 0);
-    assert_eq!(caught["canary"], json!({ "checker": "linearizable", "caught": true }));
+    assert_eq!(
+        caught["canary"],
+        json!({ "checker": "linearizable", "caught": true })
+    );
     for verb in ["get", "put", "cas"] {
-        assert!(caught["kinds"][verb]["ok"].as_u64() > Some(50), "{verb}: {caught}");
+        assert!(
+            caught["kinds"][verb]["ok"].as_u64() > Some(50),
+            "{verb}: {caught}"
+        );
     }
     // Without the partition, the same store and the same checkers find nothing.
     let source = read(&dir, "failing.yaml");
-    fs::write(dir.path().join("healthy.yaml"), &source[..source.find("faults:").unwrap()]).unwrap();
+    fs::write(
+        dir.path().join("healthy.yaml"),
+        &source[..source.find("faults:").unwrap()],
+    )
+    .unwrap();
     let healthy = json(&dir, "run healthy.yaml", 0);
-    assert_eq!(json!([healthy["checkers"]["linearizable"], healthy["checkers"]["durable"]]), json!(["valid", "valid"]));
+    assert_eq!(
+        json!([
+            healthy["checkers"]["linearizable"],
+            healthy["checkers"]["durable"]
+        ]),
+        json!(["valid", "valid"])
+    );
     // Plans are written with the current name, and errors in a current scenario still refer to the ticket system.
     assert!(stdout(&dir, "plan 00-broken-store.yaml", 0).contains("system: primary-backup-kv\n"));
-    fs::write(dir.path().join("typo.yaml"), source.replace("register:", "ticket:")).unwrap();
+    fs::write(
+        dir.path().join("typo.yaml"),
+        source.replace("register:", "ticket:"),
+    )
+    .unwrap();
     let linted = squall(dir.path(), &["lint", "typo.yaml"]);
     assert!((ends(&linted, 65) + &text(&linted.stderr)).contains("tickets"));
 }
@@ -151,8 +291,18 @@ fn histories_of_other_tools_keep_their_verdicts() {
     let valid = json(&dir, "check register.jsonl --model register --witness", 0);
     assert_eq!(valid["orders"], json!([{ "key": "x", "order": [1, 2] }]));
     let stale = json(&dir, "check register.log --model cas-register", 1);
-    assert_eq!(json!([stale["format"], stale["calls"], stale["counterexample"]["call"]]), json!(["jepsen-log", 3, 3]));
-    assert_eq!(json(&dir, "check list-append.edn --model list-append", 1)["anomalies"][0]["kind"], "G1a");
+    assert_eq!(
+        json!([
+            stale["format"],
+            stale["calls"],
+            stale["counterexample"]["call"]
+        ]),
+        json!(["jepsen-log", 3, 3])
+    );
+    assert_eq!(
+        json(&dir, "check list-append.edn --model list-append", 1)["anomalies"][0]["kind"],
+        "G1a"
+    );
 }
 
 #[test]
@@ -162,9 +312,23 @@ fn check_format_edn_still_exports() {
     let exported = stdout(&dir, &format!("check {history} --export edn"), 0);
     assert_eq!(exported.matches(":type :invoke").count(), 742);
     for more in [&[][..], &["--model", "kv"]] {
-        let out = squall(dir.path(), &[&["check", history, "--format", "edn"], more].concat());
+        let out = squall(
+            dir.path(),
+            &[&["check", history, "--format", "edn"], more].concat(),
+        );
         assert_eq!(ends(&out, 0), exported);
-        assert!(text(&out.stderr).contains("deprecated; use `check --export edn`"), "{}", text(&out.stderr));
+        assert!(
+            text(&out.stderr).contains("deprecated; use `check --export edn`"),
+            "{}",
+            text(&out.stderr)
+        );
     }
-    assert_eq!(stdout(&dir, &format!("check {history} --format edn --time-limit 1s"), 2), "");
+    assert_eq!(
+        stdout(
+            &dir,
+            &format!("check {history} --format edn --time-limit 1s"),
+            2
+        ),
+        ""
+    );
 }

@@ -2,7 +2,10 @@
 
 use crate::support::{in_parallel, parse};
 use squall_etcd_model::checks::ALL as CHECKERS;
-use squall_history::{ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, Event, NodeId, Observation, Party, Role, SimTime};
+use squall_history::{
+    ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, Event, NodeId, Observation,
+    Party, Role, SimTime,
+};
 use squall_run::run;
 use squall_scenario::plan;
 use std::sync::Arc;
@@ -16,7 +19,10 @@ fn history(nodes: u32, faults: &str) -> Vec<Entry> {
     let scenario = parse("x", &source).unwrap_or_else(|e| panic!("{e}"));
     let run = run(&plan(&scenario, 4), Arc::new(squall_etcd::Etcd)).unwrap();
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
-    assert!(verdicts.iter().all(|(_, v)| v.word() == "valid"), "{verdicts:?}");
+    assert!(
+        verdicts.iter().all(|(_, v)| v.word() == "valid"),
+        "{verdicts:?}"
+    );
     run.history
 }
 
@@ -31,7 +37,10 @@ fn effects(history: &[Entry], id: &str) -> Vec<(SimTime, Effect)> {
 
 fn events(history: &[Entry], event: Event) -> Vec<(SimTime, Option<NodeId>)> {
     let of = |e: &Entry| match e.what {
-        EntryKind::Event { event: happened, node } if happened == event => Some((e.t, node)),
+        EntryKind::Event {
+            event: happened,
+            node,
+        } if happened == event => Some((e.t, node)),
         _ => None,
     };
     history.iter().filter_map(of).collect()
@@ -49,24 +58,36 @@ fn a_trigger_waits_for_its_event_counts_it_and_hits_its_subject() {
          \x20 - { id: hit, when: { event: election-started, count: 2, after: 50ms }, repeat: 2, kill: { target: subject, restart_after: 300ms } }\n",
     );
     let elections = events(&history, Event::ElectionStarted);
-    let kills: Vec<_> = effects(&history, "hit").into_iter().filter(|(_, effect)| effect.result == EffectResult::Started).collect();
+    let kills: Vec<_> = effects(&history, "hit")
+        .into_iter()
+        .filter(|(_, effect)| effect.result == EffectResult::Started)
+        .collect();
     assert!(!kills.is_empty() && kills.len() <= 2, "{kills:?}");
     for (nth, (at, effect)) in kills.iter().enumerate() {
         let (started, node) = elections[2 * (nth + 1) - 1];
         assert_eq!(ms(started, *at), 50, "after {started}: {effect}");
-        assert_eq!((&effect.change, &effect.on[..]), (&EffectChange::Kill, &[Party::Node(node.unwrap())][..]));
+        assert_eq!(
+            (&effect.change, &effect.on[..]),
+            (&EffectChange::Kill, &[Party::Node(node.unwrap())][..])
+        );
     }
 }
 
 #[test]
 fn a_paused_client_asks_nothing_and_goes_on_after() {
-    let history = history(3, "  - { at: 2s, pause: { target: [c1, c2], for: 1500ms } }\n");
+    let history = history(
+        3,
+        "  - { at: 2s, pause: { target: [c1, c2], for: 1500ms } }\n",
+    );
     let asked = |client: u32, from: u64, to: u64| {
         let within = |e: &&Entry| e.t >= SimTime(from * 1_000_000) && e.t < SimTime(to * 1_000_000);
         history.iter().filter(within).filter(|e| matches!(&e.what, EntryKind::Invoke { client: c, .. } if *c == ClientId(client))).count()
     };
     for client in [1, 2] {
-        assert!(asked(client, 1_000, 2_000) > 10 && asked(client, 3_600, 5_000) > 10, "c{client} asks before and after");
+        assert!(
+            asked(client, 1_000, 2_000) > 10 && asked(client, 3_600, 5_000) > 10,
+            "c{client} asks before and after"
+        );
         assert_eq!(asked(client, 2_001, 3_500), 0, "c{client} is paused");
     }
     assert!(asked(3, 2_001, 3_500) > 10, "c3 is not");
@@ -81,10 +102,20 @@ fn clients_that_stick_to_a_node_ask_no_other_until_the_faults_are_over() {
         let run = run(&plan(&scenario, 4), Arc::new(squall_etcd::Etcd)).unwrap();
         let view = squall_history::View::new(&run.history);
         let verdicts = squall_judge::check_all(&view, &[], CHECKERS);
-        assert!(verdicts.iter().all(|(_, v)| v.word() == "valid"), "{verdicts:?}");
+        assert!(
+            verdicts.iter().all(|(_, v)| v.word() == "valid"),
+            "{verdicts:?}"
+        );
         let dead = SimTime(2_400_000_000)..SimTime(5_900_000_000);
         let of = |client: u32| {
-            view.ops().iter().filter(|op| op.client == ClientId(client) && dead.contains(&op.invoked) && op.output().is_some()).count()
+            view.ops()
+                .iter()
+                .filter(|op| {
+                    op.client == ClientId(client)
+                        && dead.contains(&op.invoked)
+                        && op.output().is_some()
+                })
+                .count()
         };
         [1, 2, 3].map(|client| of(client) > 0)
     };
@@ -102,54 +133,143 @@ fn the_end_of_a_fault_takes_back_what_that_one_did_and_nothing_of_another() {
          \x20 - { id: dead, at: 1200ms, pause: { target: n1, for: 2300ms } }\n\
          \x20 - { id: late, at: 3200ms, pause: { target: n1, for: 1s } }\n",
     );
-    let results = |id| effects(&history, id).into_iter().map(|(at, effect)| (at.0 / 1_000_000, effect.result)).collect::<Vec<_>>();
+    let results = |id| {
+        effects(&history, id)
+            .into_iter()
+            .map(|(at, effect)| (at.0 / 1_000_000, effect.result))
+            .collect::<Vec<_>>()
+    };
     use EffectResult::{NoTarget, Started, Stopped};
-    assert_eq!(results("kill"), [(1_000, Started), (3_000, Stopped)], "n1 is down until the end of the fault that killed it");
+    assert_eq!(
+        results("kill"),
+        [(1_000, Started), (3_000, Stopped)],
+        "n1 is down until the end of the fault that killed it"
+    );
     assert_eq!(results("again"), [(1_500, NoTarget)]);
     assert_eq!(results("dead"), [(1_200, NoTarget)]);
     assert_eq!(results("late"), [(3_200, Started), (4_200, Stopped)]);
-    let boots = |e: &Entry| matches!(e.what, EntryKind::Node { node: NodeId(1), saw: Observation::Booted { .. } });
-    let booted: Vec<u64> = history.iter().filter(|e| boots(e)).map(|e| e.t.0 / 1_000_000).collect();
+    let boots = |e: &Entry| {
+        matches!(
+            e.what,
+            EntryKind::Node {
+                node: NodeId(1),
+                saw: Observation::Booted { .. }
+            }
+        )
+    };
+    let booted: Vec<u64> = history
+        .iter()
+        .filter(|e| boots(e))
+        .map(|e| e.t.0 / 1_000_000)
+        .collect();
     assert_eq!(booted, [0, 3_000]);
     let is_still = |e: &&Entry| (SimTime(3_210_000_000)..SimTime(4_190_000_000)).contains(&e.t);
-    let acts = history.iter().filter(is_still).any(|e| matches!(e.what, EntryKind::Node { node: NodeId(1), .. }));
-    assert!(!acts, "it is paused for all of that time, though another pause of it would have ended at 3.5 s");
+    let acts = history.iter().filter(is_still).any(|e| {
+        matches!(
+            e.what,
+            EntryKind::Node {
+                node: NodeId(1),
+                ..
+            }
+        )
+    });
+    assert!(
+        !acts,
+        "it is paused for all of that time, though another pause of it would have ended at 3.5 s"
+    );
 }
 
 #[test]
 fn who_is_asked_to_end_hands_over_and_is_killed_only_after_its_grace() {
     let of_node = |history: &[Entry], node: NodeId, from: SimTime| {
         let word = |e: &Entry| match &e.what {
-            EntryKind::Node { node: n, saw: Observation::Stopped } if *n == node => Some(("stopped", ms(from, e.t))),
-            EntryKind::Node { node: n, saw: Observation::Booted { .. } } if *n == node => Some(("booted", ms(from, e.t))),
+            EntryKind::Node {
+                node: n,
+                saw: Observation::Stopped,
+            } if *n == node => Some(("stopped", ms(from, e.t))),
+            EntryKind::Node {
+                node: n,
+                saw: Observation::Booted { .. },
+            } if *n == node => Some(("booted", ms(from, e.t))),
             _ => None,
         };
-        history.iter().filter(|e| e.t >= from).filter_map(word).collect::<Vec<_>>()
+        history
+            .iter()
+            .filter(|e| e.t >= from)
+            .filter_map(word)
+            .collect::<Vec<_>>()
     };
-    let seen = history(3, "  - { id: ask, at: 3s, stop: { target: leader, grace: 1500ms, restart_after: 500ms } }\n");
+    let seen = history(
+        3,
+        "  - { id: ask, at: 3s, stop: { target: leader, grace: 1500ms, restart_after: 500ms } }\n",
+    );
     let told = effects(&seen, "ask");
-    let [(asked, ask), (_, boot)] = &told[..] else { panic!("{told:?}") };
-    let [Party::Node(leader)] = ask.on[..] else { panic!("{ask}") };
-    assert_eq!((ask.result, &boot.change), (EffectResult::Started, &EffectChange::Boot));
+    let [(asked, ask), (_, boot)] = &told[..] else {
+        panic!("{told:?}")
+    };
+    let [Party::Node(leader)] = ask.on[..] else {
+        panic!("{ask}")
+    };
+    assert_eq!(
+        (ask.result, &boot.change),
+        (EffectResult::Started, &EffectChange::Boot)
+    );
     let leads = |e: &Entry| match e.what {
-        EntryKind::Node { node, saw: Observation::Role { role: Role::Leader, .. } } if node != leader => Some(e.t),
+        EntryKind::Node {
+            node,
+            saw: Observation::Role {
+                role: Role::Leader, ..
+            },
+        } if node != leader => Some(e.t),
         _ => None,
     };
-    let next = seen.iter().filter(|e| e.t > *asked).find_map(leads).expect("another leads");
-    assert!(ms(*asked, next) < 300, "the leadership is handed over, and nobody waits for an election: {} ms", ms(*asked, next));
+    let next = seen
+        .iter()
+        .filter(|e| e.t > *asked)
+        .find_map(leads)
+        .expect("another leads");
+    assert!(
+        ms(*asked, next) < 300,
+        "the leadership is handed over, and nobody waits for an election: {} ms",
+        ms(*asked, next)
+    );
     let lives = of_node(&seen, leader, *asked);
-    assert!(matches!(lives[..], [("stopped", 1..1_400), ("booted", 2_000)]), "{lives:?}");
+    assert!(
+        matches!(lives[..], [("stopped", 1..1_400), ("booted", 2_000)]),
+        "{lives:?}"
+    );
 
     // It cannot hand over.
-    let seen = history(3, "  - { id: ask, at: 3s, stop: { target: all, grace: 20ms, restart_after: 500ms } }\n");
-    let kills: Vec<_> = effects(&seen, "ask").into_iter().filter(|(_, effect)| effect.change == EffectChange::Kill).collect();
-    assert!(!kills.is_empty() && kills.iter().all(|(at, _)| at.0 / 1_000_000 == 3_020), "{kills:?}");
+    let seen = history(
+        3,
+        "  - { id: ask, at: 3s, stop: { target: all, grace: 20ms, restart_after: 500ms } }\n",
+    );
+    let kills: Vec<_> = effects(&seen, "ask")
+        .into_iter()
+        .filter(|(_, effect)| effect.change == EffectChange::Kill)
+        .collect();
+    assert!(
+        !kills.is_empty() && kills.iter().all(|(at, _)| at.0 / 1_000_000 == 3_020),
+        "{kills:?}"
+    );
 
     // The heal comes first.
-    let seen = history(3, "  - { id: ask, at: 5990ms, stop: { target: leader, grace: 2s } }\n");
+    let seen = history(
+        3,
+        "  - { id: ask, at: 5990ms, stop: { target: leader, grace: 2s } }\n",
+    );
     let (asked, ask) = effects(&seen, "ask").remove(0);
-    let [Party::Node(leader)] = ask.on[..] else { panic!("{ask}") };
-    assert!(matches!(of_node(&seen, leader, asked)[..], [("stopped", _), ("booted", 10..100)]), "{:?}", of_node(&seen, leader, asked));
+    let [Party::Node(leader)] = ask.on[..] else {
+        panic!("{ask}")
+    };
+    assert!(
+        matches!(
+            of_node(&seen, leader, asked)[..],
+            [("stopped", _), ("booted", 10..100)]
+        ),
+        "{:?}",
+        of_node(&seen, leader, asked)
+    );
 }
 
 #[test]
@@ -161,20 +281,52 @@ fn administrators_are_obeyed() {
          \x20 - { id: save, at: 4s, snapshot: { target: n2 } }\n",
     );
     for id in ["hand-over", "forget", "save"] {
-        let told: Vec<EffectResult> = effects(&history, id).into_iter().map(|(_, effect)| effect.result).collect();
+        let told: Vec<EffectResult> = effects(&history, id)
+            .into_iter()
+            .map(|(_, effect)| effect.result)
+            .collect();
         assert_eq!(told, [EffectResult::Asked, EffectResult::Applied], "{id}");
     }
     let asked = effects(&history, "hand-over")[0].clone();
     let leads = |e: &Entry| match e.what {
-        EntryKind::Node { node, saw: Observation::Role { role: Role::Leader, .. } } => Some((e.t, node)),
+        EntryKind::Node {
+            node,
+            saw: Observation::Role {
+                role: Role::Leader, ..
+            },
+        } => Some((e.t, node)),
         _ => None,
     };
-    let (at, leader) = history.iter().filter_map(leads).find(|(t, _)| *t > asked.0).expect("another node leads");
-    let ask = EffectChange::Admin { ask: format!("transfer the leadership to {leader}"), said: None };
-    assert!(ms(asked.0, at) < 1_000 && asked.1.change == ask, "{} at {at}", asked.1);
-    let built = |e: &Entry| matches!(e.what, EntryKind::Node { node: NodeId(2), saw: Observation::SnapshotBuilt { .. } });
+    let (at, leader) = history
+        .iter()
+        .filter_map(leads)
+        .find(|(t, _)| *t > asked.0)
+        .expect("another node leads");
+    let ask = EffectChange::Admin {
+        ask: format!("transfer the leadership to {leader}"),
+        said: None,
+    };
+    assert!(
+        ms(asked.0, at) < 1_000 && asked.1.change == ask,
+        "{} at {at}",
+        asked.1
+    );
+    let built = |e: &Entry| {
+        matches!(
+            e.what,
+            EntryKind::Node {
+                node: NodeId(2),
+                saw: Observation::SnapshotBuilt { .. }
+            }
+        )
+    };
     let save = effects(&history, "save")[0].0;
-    assert!(history.iter().any(|e| built(e) && e.t >= save && ms(save, e.t) < 200), "n2 wrote a snapshot when it was told to");
+    assert!(
+        history
+            .iter()
+            .any(|e| built(e) && e.t >= save && ms(save, e.t) < 200),
+        "n2 wrote a snapshot when it was told to"
+    );
 }
 
 #[test]
@@ -184,15 +336,38 @@ fn a_leader_that_is_to_hand_over_to_a_dead_member_leads_on_and_serves() {
         "  - { id: kill, at: 1s, kill: { target: n2 } }\n\
          \x20 - { id: hand-over, at: 3s, transfer-leader: { to: n2 } }\n",
     );
-    let told: Vec<EffectResult> = effects(&history, "hand-over").into_iter().map(|(_, effect)| effect.result).collect();
+    let told: Vec<EffectResult> = effects(&history, "hand-over")
+        .into_iter()
+        .map(|(_, effect)| effect.result)
+        .collect();
     assert_eq!(told[0], EffectResult::Asked);
-    let since = |t: u64| move |e: &&Entry| (SimTime(t * 1_000_000)..SimTime(5_900_000_000)).contains(&e.t);
-    let roles = |e: &&Entry| matches!(e.what, EntryKind::Node { saw: Observation::Role { .. }, .. });
-    assert_eq!(history.iter().filter(since(1_500)).filter(roles).count(), 0, "nobody leads but the one that led before");
-    let served: Vec<SimTime> =
-        history.iter().filter(since(2_900)).filter(|e| matches!(&e.what, EntryKind::Ok { .. })).map(|e| e.t).collect();
+    let since =
+        |t: u64| move |e: &&Entry| (SimTime(t * 1_000_000)..SimTime(5_900_000_000)).contains(&e.t);
+    let roles = |e: &&Entry| {
+        matches!(
+            e.what,
+            EntryKind::Node {
+                saw: Observation::Role { .. },
+                ..
+            }
+        )
+    };
+    assert_eq!(
+        history.iter().filter(since(1_500)).filter(roles).count(),
+        0,
+        "nobody leads but the one that led before"
+    );
+    let served: Vec<SimTime> = history
+        .iter()
+        .filter(since(2_900))
+        .filter(|e| matches!(&e.what, EntryKind::Ok { .. }))
+        .map(|e| e.t)
+        .collect();
     let gap = served.windows(2).map(|two| ms(two[0], two[1])).max();
-    assert!(gap.is_some_and(|gap| gap < 100), "clients waited for {gap:?} ms");
+    assert!(
+        gap.is_some_and(|gap| gap < 100),
+        "clients waited for {gap:?} ms"
+    );
 }
 
 #[test]
@@ -212,40 +387,93 @@ fn a_rolling_restart_takes_one_node_at_a_time_and_a_crash_loop_the_same_one() {
         }
     }
     let leads = |e: &Entry| match e.what {
-        EntryKind::Node { node, saw: Observation::Role { role: Role::Leader, .. } } if e.t < SimTime(1_000_000_000) => Some(node),
+        EntryKind::Node {
+            node,
+            saw: Observation::Role {
+                role: Role::Leader, ..
+            },
+        } if e.t < SimTime(1_000_000_000) => Some(node),
         _ => None,
     };
     let leader = history.iter().filter_map(leads).next_back().unwrap();
-    assert_eq!((order.len(), order[2]), (3, Party::Node(leader)), "the leader goes last: {order:?}");
-    let is_kill = |effect: &Effect| effect.change == EffectChange::Kill && effect.on == [Party::Node(NodeId(2))];
-    let kills = effects(&history, "loop").into_iter().filter(|(_, effect)| effect.begins_something() && is_kill(effect));
+    assert_eq!(
+        (order.len(), order[2]),
+        (3, Party::Node(leader)),
+        "the leader goes last: {order:?}"
+    );
+    let is_kill = |effect: &Effect| {
+        effect.change == EffectChange::Kill && effect.on == [Party::Node(NodeId(2))]
+    };
+    let kills = effects(&history, "loop")
+        .into_iter()
+        .filter(|(_, effect)| effect.begins_something() && is_kill(effect));
     assert_eq!(kills.count(), 3, "at 4.0, 4.4 and 4.8 s");
 }
 
 #[test]
 fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
     // Booted by the heal itself, a moment before the end.
-    let history = history(3, "  - { at: 5900ms, kill: { target: n1, power_loss: true } }\n");
+    let history = history(
+        3,
+        "  - { at: 5900ms, kill: { target: n1, power_loss: true } }\n",
+    );
     let told: Vec<NodeId> = history
         .iter()
-        .filter_map(|e| if let EntryKind::Node { node, saw: Observation::Final { .. } } = e.what { Some(node) } else { None })
+        .filter_map(|e| {
+            if let EntryKind::Node {
+                node,
+                saw: Observation::Final { .. },
+            } = e.what
+            {
+                Some(node)
+            } else {
+                None
+            }
+        })
         .collect();
     assert_eq!(told, [NodeId(1), NodeId(2), NodeId(3)]);
 
     let source = "format: 1\nname: x\ncluster: { nodes: 5 }\nworkloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 3s\n\
                   faults: [ { at: 1s, kill: { target: [n1, n2, n3] } } ]\nliveness: { heal: quorum, within: 10s }\n";
-    let run = run(&plan(&parse("x", source).unwrap(), 1), Arc::new(squall_etcd::Etcd)).unwrap();
-    let healed = run.history.iter().find_map(|e| if let EntryKind::Healed { nodes, .. } = &e.what { Some(nodes.clone()) } else { None });
-    assert_eq!(healed.unwrap(), [3, 4, 5].map(NodeId), "a quorum, and a minority stays dead");
+    let run = run(
+        &plan(&parse("x", source).unwrap(), 1),
+        Arc::new(squall_etcd::Etcd),
+    )
+    .unwrap();
+    let healed = run.history.iter().find_map(|e| {
+        if let EntryKind::Healed { nodes, .. } = &e.what {
+            Some(nodes.clone())
+        } else {
+            None
+        }
+    });
+    assert_eq!(
+        healed.unwrap(),
+        [3, 4, 5].map(NodeId),
+        "a quorum, and a minority stays dead"
+    );
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
-    assert!(verdicts.iter().all(|(_, v)| v.word() == "valid"), "{verdicts:?}");
+    assert!(
+        verdicts.iter().all(|(_, v)| v.word() == "valid"),
+        "{verdicts:?}"
+    );
 }
 
 /// What clients were told between two moments, in milliseconds.
 fn ended(history: &[Entry], from: u64, to: u64) -> Vec<&EntryKind> {
     let inside = |e: &&Entry| (from * 1_000_000..to * 1_000_000).contains(&e.t.0);
-    let ends = |what: &&EntryKind| matches!(what, EntryKind::Ok { .. } | EntryKind::Fail { .. } | EntryKind::Info { .. });
-    history.iter().filter(inside).map(|e| &e.what).filter(ends).collect()
+    let ends = |what: &&EntryKind| {
+        matches!(
+            what,
+            EntryKind::Ok { .. } | EntryKind::Fail { .. } | EntryKind::Info { .. }
+        )
+    };
+    history
+        .iter()
+        .filter(inside)
+        .map(|e| &e.what)
+        .filter(ends)
+        .collect()
 }
 
 #[test]
@@ -257,23 +485,62 @@ fn the_ends_of_http2_connections_drain_them_drop_calls_and_read_nothing() {
          \x20 - { id: few, at: 4500ms, limit-streams: { target: all, streams: 1, for: 1s } }\n",
     );
     let counted = |id: &str| -> u64 {
-        let of = |(_, effect): &(SimTime, Effect)| if let EffectChange::Http2 { count, .. } = effect.change { count } else { None };
+        let of = |(_, effect): &(SimTime, Effect)| {
+            if let EffectChange::Http2 { count, .. } = effect.change {
+                count
+            } else {
+                None
+            }
+        };
         effects(&history, id).iter().filter_map(of).sum()
     };
     // Each node has connections of its peers and of clients; a client has one call at a time.
     assert!(counted("goes") >= 6, "{}", counted("goes"));
-    let drops: Vec<u64> = (1..=17).map(|nth| counted(&format!("drops-{nth}"))).collect();
-    assert!(drops.iter().all(|count| *count <= 3) && drops.iter().sum::<u64>() > 5, "{drops:?}");
+    let drops: Vec<u64> = (1..=17)
+        .map(|nth| counted(&format!("drops-{nth}")))
+        .collect();
+    assert!(
+        drops.iter().all(|count| *count <= 3) && drops.iter().sum::<u64>() > 5,
+        "{drops:?}"
+    );
     let is_unknown = |what: &&&EntryKind| matches!(what, EntryKind::Info { .. });
-    assert_eq!(ended(&history, 990, 1_900).iter().filter(is_unknown).count(), 0, "calls in flight are served");
+    assert_eq!(
+        ended(&history, 990, 1_900)
+            .iter()
+            .filter(is_unknown)
+            .count(),
+        0,
+        "calls in flight are served"
+    );
     let dropped = |what: &&EntryKind| matches!(what, EntryKind::Info { why, .. } if why.starts_with("Cancelled"));
-    assert!(ended(&history, 2_000, 2_900).iter().any(dropped), "nobody knows what became of a write");
+    assert!(
+        ended(&history, 2_000, 2_900).iter().any(dropped),
+        "nobody knows what became of a write"
+    );
     // A refusal is told in an answer's head.
     let is_answered = |what: &&&EntryKind| matches!(what, EntryKind::Ok { .. });
-    assert_eq!(ended(&history, 3_001, 3_899).iter().filter(is_answered).count(), 0, "nobody reads an answer");
-    assert!(ended(&history, 3_900, 4_400).len() > 3 && ended(&history, 4_600, 5_500).len() > 3, "they read on, and are served one by one");
-    let results = |id: &str| effects(&history, id).into_iter().map(|(_, effect)| effect.result).collect::<Vec<_>>();
-    assert_eq!(results("few"), [[EffectResult::Started; 3], [EffectResult::Stopped; 3]].concat());
+    assert_eq!(
+        ended(&history, 3_001, 3_899)
+            .iter()
+            .filter(is_answered)
+            .count(),
+        0,
+        "nobody reads an answer"
+    );
+    assert!(
+        ended(&history, 3_900, 4_400).len() > 3 && ended(&history, 4_600, 5_500).len() > 3,
+        "they read on, and are served one by one"
+    );
+    let results = |id: &str| {
+        effects(&history, id)
+            .into_iter()
+            .map(|(_, effect)| effect.result)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        results("few"),
+        [[EffectResult::Started; 3], [EffectResult::Stopped; 3]].concat()
+    );
 }
 
 #[test]
@@ -283,24 +550,49 @@ fn a_fault_that_finds_nobody_is_said() {
         3,
         "  - { id: too-early, at: 0s, kill: { target: leader, restart_after: 1s } }\n  - { at: 2s, pause: { target: leader, for: 1s } }\n",
     );
-    let judging = squall_report::Judging { scenario: "x", seed: "4", nodes: 3, sometimes: &[], canary: None };
-    let report = squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
-    assert_eq!(report.facts.missed.iter().map(|fault| fault.id.as_str()).collect::<Vec<_>>(), ["too-early"]);
+    let judging = squall_report::Judging {
+        scenario: "x",
+        seed: "4",
+        nodes: 3,
+        sometimes: &[],
+        canary: None,
+    };
+    let report =
+        squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
+    assert_eq!(
+        report
+            .facts
+            .missed
+            .iter()
+            .map(|fault| fault.id.as_str())
+            .collect::<Vec<_>>(),
+        ["too-early"]
+    );
     let text = squall_report::Format::TEXT.run(&report, &history).unwrap();
-    assert!(text.contains("1 fired; without effect: too-early"), "{text}");
+    assert!(
+        text.contains("1 fired; without effect: too-early"),
+        "{text}"
+    );
 }
 
 /// How many operations were asked between two moments, in seconds.
 fn asked(history: &[Entry], from: u64, to: u64) -> usize {
     let inside = |e: &&Entry| (from * 1_000_000_000..to * 1_000_000_000).contains(&e.t.0);
-    history.iter().filter(inside).filter(|e| matches!(e.what, EntryKind::Invoke { .. })).count()
+    history
+        .iter()
+        .filter(inside)
+        .filter(|e| matches!(e.what, EntryKind::Invoke { .. }))
+        .count()
 }
 
 fn run_valid(source: &str) -> Vec<Entry> {
     let scenario = parse("x", source).unwrap_or_else(|e| panic!("{e}"));
     let run = run(&plan(&scenario, 4), Arc::new(squall_etcd::Etcd)).unwrap();
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
-    assert!(verdicts.iter().all(|(_, v)| v.word() == "valid"), "{verdicts:?}");
+    assert!(
+        verdicts.iter().all(|(_, v)| v.word() == "valid"),
+        "{verdicts:?}"
+    );
     run.history
 }
 
@@ -312,10 +604,18 @@ fn clients_rush_or_ask_for_nothing_and_phases_say_when() {
          \x20 - { name: rush, duration: 2s, load: { times: 10 }, faults: [ { id: late, at: 1s, pause: { target: n1, for: 100ms } } ] }\n\
          \x20 - { name: silence, duration: 3s, load: idle }\n",
     );
-    let (calm, rush, silence) = (asked(&history, 0, 2), asked(&history, 2, 4), asked(&history, 5, 7));
+    let (calm, rush, silence) = (
+        asked(&history, 0, 2),
+        asked(&history, 2, 4),
+        asked(&history, 5, 7),
+    );
     assert!(rush > 3 * calm && calm > 20, "calm {calm}, rush {rush}");
     assert_eq!(silence, 0);
-    assert_eq!(effects(&history, "late")[0].0, SimTime(3_000_000_000) + std::time::Duration::from_nanos(50), "the phase's second");
+    assert_eq!(
+        effects(&history, "late")[0].0,
+        SimTime(3_000_000_000) + std::time::Duration::from_nanos(50),
+        "the phase's second"
+    );
 }
 
 #[test]
@@ -328,10 +628,33 @@ fn what_did_nothing_does_not_count_as_fired_and_an_id_counts_under_its_kind() {
          \x20 - { id: away, at: 2s, snapshot: { target: n1 } }\n\
          \x20 - { id: never, at: 4s, failpoint: { point: during-snapshot-install, target: n2, action: kill, for: 1s } }\n",
     );
-    let judging = squall_report::Judging { scenario: "x", seed: "4", nodes: 3, sometimes: &[], canary: None };
-    let report = squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
-    assert_eq!(report.facts.faults.keys().map(|fault| fault.id.as_str()).collect::<Vec<_>>(), ["down"]);
-    assert_eq!(report.facts.missed.iter().map(|fault| fault.id.as_str()).collect::<Vec<_>>(), ["again", "asleep", "away", "never"]);
+    let judging = squall_report::Judging {
+        scenario: "x",
+        seed: "4",
+        nodes: 3,
+        sometimes: &[],
+        canary: None,
+    };
+    let report =
+        squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
+    assert_eq!(
+        report
+            .facts
+            .faults
+            .keys()
+            .map(|fault| fault.id.as_str())
+            .collect::<Vec<_>>(),
+        ["down"]
+    );
+    assert_eq!(
+        report
+            .facts
+            .missed
+            .iter()
+            .map(|fault| fault.id.as_str())
+            .collect::<Vec<_>>(),
+        ["again", "asleep", "away", "never"]
+    );
     let record = squall_report::Record::of(&report, None);
     assert_eq!((record.faults["kill"], record.named["down"]), (1, 1));
 }
@@ -345,9 +668,15 @@ fn a_binding_is_whom_the_other_fault_was_done_to() {
          \x20 - { id: too-early, at: 1ms, as: nobody, pause: { target: leader, for: 1s } }\n\
          \x20 - { id: unbound, at: 1s, kill: { target: { as: nobody } } }\n",
     );
-    let (first, second) = (&effects(&history, "first")[0].1, &effects(&history, "second")[0].1);
+    let (first, second) = (
+        &effects(&history, "first")[0].1,
+        &effects(&history, "second")[0].1,
+    );
     assert_eq!((&first.on, first.on.len()), (&second.on, 1));
-    assert_eq!(effects(&history, "unbound")[0].1.result, EffectResult::NoTarget);
+    assert_eq!(
+        effects(&history, "unbound")[0].1.result,
+        EffectResult::NoTarget
+    );
 }
 
 #[test]
@@ -357,14 +686,24 @@ fn the_lease_holder_and_the_subject_of_a_lock_are_clients() {
          \x20 - { id: holder, when: { event: lock-acquired, count: 2 }, pause: { target: lease-holder, for: 500ms } }\n\
          \x20 - { id: subject, when: { event: lock-acquired, count: 2 }, clock: { jump: { target: subject, by: -6s } } }\n",
     );
-    let (holder, subject) = (&effects(&history, "holder")[0].1, &effects(&history, "subject")[0].1);
-    assert!(matches!(holder.on[..], [Party::Client(_)]) && holder.on == subject.on, "{holder}; {subject}");
+    let (holder, subject) = (
+        &effects(&history, "holder")[0].1,
+        &effects(&history, "subject")[0].1,
+    );
+    assert!(
+        matches!(holder.on[..], [Party::Client(_)]) && holder.on == subject.on,
+        "{holder}; {subject}"
+    );
 }
 
 #[test]
 fn every_failpoint_is_somewhere_on_the_way() {
     let all = squall_run::Pack::failpoints(&squall_etcd::Etcd);
-    pass_failpoints([false, true].map(|only_moves| all.iter().find(|point| point.only_moves == only_moves).unwrap()));
+    pass_failpoints([false, true].map(|only_moves| {
+        all.iter()
+            .find(|point| point.only_moves == only_moves)
+            .unwrap()
+    }));
 }
 
 #[test]
@@ -375,7 +714,11 @@ fn full_every_failpoint_is_somewhere_on_the_way() {
 
 fn pass_failpoints<'a>(points: impl IntoIterator<Item = &'a squall_run::Failpoint>) {
     in_parallel(points, |point| {
-        let (shards, moves) = if point.only_moves { (2, "\x20 - { every: 500ms, move-shard: {} }\n") } else { (1, "") };
+        let (shards, moves) = if point.only_moves {
+            (2, "\x20 - { every: 500ms, move-shard: {} }\n")
+        } else {
+            (1, "")
+        };
         // A snapshot is installed by who was away for long enough.
         let history = run_valid(&format!(
             "format: 1\nname: x\ncluster: {{ nodes: 3, snapshot_every: 40, shards: {shards} }}\n\
@@ -385,7 +728,11 @@ fn pass_failpoints<'a>(points: impl IntoIterator<Item = &'a squall_run::Failpoin
              \x20 - {{ at: 4s, compact: {{ keep: 10 }} }}\n{moves}",
             point.name
         ));
-        assert!(!events(&history, Event::FailpointHit).is_empty(), "{} is never passed", point.name);
+        assert!(
+            !events(&history, Event::FailpointHit).is_empty(),
+            "{} is never passed",
+            point.name
+        );
     });
 }
 
@@ -406,8 +753,15 @@ fn who_dies_at_a_failpoint_dies_there_and_comes_back_when_it_is_said() {
             };
             history.iter().find_map(of).unwrap()
         };
-        assert_eq!(ms(at, saw(|s| matches!(s, Observation::Stopped))), 0, "{loses_power}");
-        assert_eq!(ms(at, saw(|s| matches!(s, Observation::Booted { .. }))), 700);
+        assert_eq!(
+            ms(at, saw(|s| matches!(s, Observation::Stopped))),
+            0,
+            "{loses_power}"
+        );
+        assert_eq!(
+            ms(at, saw(|s| matches!(s, Observation::Booted { .. }))),
+            700
+        );
     }
 }
 
@@ -427,14 +781,19 @@ fn a_full_disk_stops_writes_and_not_reads_and_recovers() {
         match &entry.what {
             EntryKind::Invoke { op, ask, .. } => _ = asks.insert(*op, ask.may_write()),
             EntryKind::Ok { op, .. } => match asks[op] {
-                false if refused[5].0 < entry.t && entry.t.0 < 5_000_000_000 => reads_while_full += 1,
+                false if refused[5].0 < entry.t && entry.t.0 < 5_000_000_000 => {
+                    reads_while_full += 1
+                }
                 true if entry.t.0 > 6_000_000_000 => writes_after += 1,
                 _ => {}
             },
             _ => {}
         }
     }
-    assert!(reads_while_full > 20 && writes_after > 20, "{reads_while_full} reads while full, {writes_after} writes after");
+    assert!(
+        reads_while_full > 20 && writes_after > 20,
+        "{reads_while_full} reads while full, {writes_after} writes after"
+    );
 }
 
 #[test]
@@ -445,9 +804,21 @@ fn a_member_that_was_wiped_refuses_to_vote_and_can_be_replaced() {
          \x20 - { at: 4s, replace: { target: n2 } }\n",
     );
     let refused = events(&history, Event::NodeRefused);
-    assert_eq!(refused.iter().map(|(_, node)| *node).collect::<Vec<_>>(), [Some(NodeId(2))]);
-    assert_eq!(events(&history, Event::MemberRemoved).last().map(|(_, node)| *node), Some(Some(NodeId(2))));
-    assert!(events(&history, Event::MemberAdded).iter().any(|(_, node)| *node == Some(NodeId(4))));
+    assert_eq!(
+        refused.iter().map(|(_, node)| *node).collect::<Vec<_>>(),
+        [Some(NodeId(2))]
+    );
+    assert_eq!(
+        events(&history, Event::MemberRemoved)
+            .last()
+            .map(|(_, node)| *node),
+        Some(Some(NodeId(2)))
+    );
+    assert!(
+        events(&history, Event::MemberAdded)
+            .iter()
+            .any(|(_, node)| *node == Some(NodeId(4)))
+    );
 }
 
 #[test]
@@ -461,10 +832,17 @@ fn no_more_than_a_minority_is_destroyed_unless_that_is_allowed() {
         )
     };
     let planned = plan(&parse("x", &source("")).unwrap(), 1);
-    assert_eq!(planned.dropped, ["b: a minority's disks are damaged at the most"]);
+    assert_eq!(
+        planned.dropped,
+        ["b: a minority's disks are damaged at the most"]
+    );
     assert!(planned.to_yaml_text().contains("dropped:"));
     let history = run_valid(&source(""));
-    assert_eq!(effects(&history, "c")[0].1.result, EffectResult::Spared, "whom only the run knows, the run spares");
+    assert_eq!(
+        effects(&history, "c")[0].1.result,
+        EffectResult::Spared,
+        "whom only the run knows, the run spares"
+    );
     let allowed = plan(&parse("x", &source("allow_data_loss: true\n")).unwrap(), 1);
     assert!(allowed.dropped.is_empty() && allowed.faults.len() == 3);
 }
@@ -478,11 +856,21 @@ fn hosts_of_another_zone_are_further_away() {
     let view = squall_history::View::new(&history);
     let fastest = |client: u32| {
         let of = |op: &&squall_history::CompletedOp| op.client == ClientId(client);
-        let took =
-            |op: &squall_history::CompletedOp| if let squall_history::OpEnd::Ok(at, _) = op.end { Some(ms(op.invoked, at)) } else { None };
+        let took = |op: &squall_history::CompletedOp| {
+            if let squall_history::OpEnd::Ok(at, _) = op.end {
+                Some(ms(op.invoked, at))
+            } else {
+                None
+            }
+        };
         view.ops().iter().filter(of).filter_map(took).min().unwrap()
     };
-    assert!(fastest(1) < 50 && fastest(2) >= 200, "{} ms, {} ms", fastest(1), fastest(2));
+    assert!(
+        fastest(1) < 50 && fastest(2) >= 200,
+        "{} ms, {} ms",
+        fastest(1),
+        fastest(2)
+    );
 }
 
 #[test]

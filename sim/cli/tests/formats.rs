@@ -12,9 +12,16 @@ use std::{
 fn prepared() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
-    fs::write(dir.path().join("plan.yaml"), squall(dir.path(), &["plan", "quick.yaml"]).stdout).unwrap();
+    fs::write(
+        dir.path().join("plan.yaml"),
+        squall(dir.path(), &["plan", "quick.yaml"]).stdout,
+    )
+    .unwrap();
     write_short_first(dir.path());
-    ends(&squall(dir.path(), &["run", "first.yaml", "--history", "h.jsonl"]), 0);
+    ends(
+        &squall(dir.path(), &["run", "first.yaml", "--history", "h.jsonl"]),
+        0,
+    );
     dir
 }
 
@@ -23,7 +30,10 @@ const COMMANDS: [(Kind, &[&str]); 5] = [
     (Kind::Run, &["run", "quick.yaml"]),
     (Kind::Runs, &["run", "quick.yaml", "--seeds", "0..3"]),
     (Kind::Run, &["replay", "plan.yaml"]),
-    (Kind::Sweep, &["sweep", "quick.yaml", "--count", "2", "--recheck", "0%"]),
+    (
+        Kind::Sweep,
+        &["sweep", "quick.yaml", "--count", "2", "--recheck", "0%"],
+    ),
     (Kind::Check, &["check", "h.jsonl"]),
 ];
 
@@ -46,9 +56,21 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                 continue;
             }
             let out = with_format(dir.path(), args, format.name);
-            if let Err(why) = format.can_write(offered(kind)).and_then(|()| format.can_write(kind)) {
-                assert!(ends(&out, 2).is_empty(), "{args:?} {}: nothing is run", format.name);
-                assert!(text(&out.stderr).contains(&why.to_string()), "{args:?} {}: {}", format.name, text(&out.stderr));
+            if let Err(why) = format
+                .can_write(offered(kind))
+                .and_then(|()| format.can_write(kind))
+            {
+                assert!(
+                    ends(&out, 2).is_empty(),
+                    "{args:?} {}: nothing is run",
+                    format.name
+                );
+                assert!(
+                    text(&out.stderr).contains(&why.to_string()),
+                    "{args:?} {}: {}",
+                    format.name,
+                    text(&out.stderr)
+                );
                 continue;
             }
             let shown = ends(&out, 0);
@@ -61,9 +83,17 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                 ("json", Kind::Sweep) => &["\"runs\":2"],
                 ("json", _) => &["\"verdict\":\"valid\""],
                 ("junit", Kind::Run) => &["<testsuite name=\"quick\" tests=\"1\"", "</testsuites>"],
-                ("junit", Kind::Runs) => &["<testsuite name=\"quick\" tests=\"3\"", "</testsuites>"],
-                ("junit", Kind::Sweep) => &["<testsuite name=\"quick\" tests=\"2\"", "</testsuites>"],
-                ("junit", Kind::Check) => &["<testsuite name=\"h.jsonl\"", "<testcase name=\"linearizable\"", "</testsuites>"],
+                ("junit", Kind::Runs) => {
+                    &["<testsuite name=\"quick\" tests=\"3\"", "</testsuites>"]
+                }
+                ("junit", Kind::Sweep) => {
+                    &["<testsuite name=\"quick\" tests=\"2\"", "</testsuites>"]
+                }
+                ("junit", Kind::Check) => &[
+                    "<testsuite name=\"h.jsonl\"",
+                    "<testcase name=\"linearizable\"",
+                    "</testsuites>",
+                ],
                 // Nothing is wrong.
                 ("github", _) => &[],
                 ("markdown", Kind::Check) => &["| linearizable | valid |"],
@@ -74,13 +104,28 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                 // A format that was added since: its own tests say more.
                 _ => &["\n"],
             };
-            assert!(!expect.is_empty() || shown.is_empty(), "{args:?} {}: {shown}", format.name);
-            expect.iter().for_each(|part| assert!(shown.contains(part), "{args:?} {}: missing {part:?}:\n{shown}", format.name));
+            assert!(
+                !expect.is_empty() || shown.is_empty(),
+                "{args:?} {}: {shown}",
+                format.name
+            );
+            expect.iter().for_each(|part| {
+                assert!(
+                    shown.contains(part),
+                    "{args:?} {}: missing {part:?}:\n{shown}",
+                    format.name
+                )
+            });
             // What programs read stands alone.
             match format.name {
-                "json" => shown.lines().for_each(|line| _ = serde_json::from_str::<serde_json::Value>(line).unwrap()),
+                "json" => shown
+                    .lines()
+                    .for_each(|line| _ = serde_json::from_str::<serde_json::Value>(line).unwrap()),
                 "verdicts" => _ = serde_json::from_str::<serde_json::Value>(&shown).unwrap(),
-                "junit" => assert!(shown.starts_with("<?xml") && shown.trim_end().ends_with("</testsuites>"), "{shown}"),
+                "junit" => assert!(
+                    shown.starts_with("<?xml") && shown.trim_end().ends_with("</testsuites>"),
+                    "{shown}"
+                ),
                 _ => {}
             }
         }
@@ -95,42 +140,89 @@ fn help_lists_the_formats_of_a_command_and_a_mistake_is_answered_with_the_neares
         for format in REGISTRY {
             let line = format!("- {}:", format.name);
             let there = help.lines().any(|l| l.trim_start().starts_with(&line));
-            assert_eq!(there, format.can_write(offered(kind)).is_ok(), "{} in the help of {}:\n{help}", format.name, args[0]);
+            assert_eq!(
+                there,
+                format.can_write(offered(kind)).is_ok(),
+                "{} in the help of {}:\n{help}",
+                format.name,
+                args[0]
+            );
         }
         let out = with_format(dir.path(), args, "jsno");
         ends(&out, 2);
         let said = text(&out.stderr);
-        assert!(said.contains("invalid value 'jsno'") && said.contains("a similar value exists: 'json'"), "{said}");
-        let both = squall(dir.path(), &[args, &["--json", "--format", "text"]].concat());
+        assert!(
+            said.contains("invalid value 'jsno'")
+                && said.contains("a similar value exists: 'json'"),
+            "{said}"
+        );
+        let both = squall(
+            dir.path(),
+            &[args, &["--json", "--format", "text"]].concat(),
+        );
         ends(&both, 2);
-        assert!(text(&both.stderr).contains("cannot be used with"), "{}", text(&both.stderr));
+        assert!(
+            text(&both.stderr).contains("cannot be used with"),
+            "{}",
+            text(&both.stderr)
+        );
     }
-    let out = squall(dir.path(), &["replay", "plan.yaml", "--until", "1s", "--format", "json"]);
+    let out = squall(
+        dir.path(),
+        &["replay", "plan.yaml", "--until", "1s", "--format", "json"],
+    );
     ends(&out, 2);
     let shown = ends(&squall(dir.path(), &["list", "formats"]), 0);
     for format in REGISTRY {
-        let row = shown.lines().find(|line| line.trim_start().starts_with(&format!("{} ", format.name)));
+        let row = shown
+            .lines()
+            .find(|line| line.trim_start().starts_with(&format!("{} ", format.name)));
         assert!(row.is_some(), "{} is not listed:\n{shown}", format.name);
     }
     let flat = shown.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(flat.contains("on a terminal. Writes a run, many runs, a sweep, a check; saved as report.txt"), "{flat}");
-    assert!(flat.contains("as text, with more columns. Writes a sweep json"), "{flat}");
+    assert!(
+        flat.contains(
+            "on a terminal. Writes a run, many runs, a sweep, a check; saved as report.txt"
+        ),
+        "{flat}"
+    );
+    assert!(
+        flat.contains("as text, with more columns. Writes a sweep json"),
+        "{flat}"
+    );
 }
 
 #[test]
 fn short_forms_are_the_same_formats() {
     let dir = prepared();
     let record = |args: &[&str]| {
-        let mut json: serde_json::Value = serde_json::from_str(&ends(&squall(dir.path(), args), 0)).unwrap();
+        let mut json: serde_json::Value =
+            serde_json::from_str(&ends(&squall(dir.path(), args), 0)).unwrap();
         // What the machine has to do with.
-        ["cpu_s", "rss_mb", "cpu_ms"].iter().for_each(|key| _ = json.as_object_mut().unwrap().remove(*key));
+        ["cpu_s", "rss_mb", "cpu_ms"]
+            .iter()
+            .for_each(|key| _ = json.as_object_mut().unwrap().remove(*key));
         json
     };
-    for args in [&["run", "quick.yaml"][..], &["replay", "plan.yaml"], &["check", "h.jsonl"]] {
-        assert_eq!(record(&[args, &["--json"]].concat()), record(&[args, &["--format", "json"]].concat()), "{args:?}");
+    for args in [
+        &["run", "quick.yaml"][..],
+        &["replay", "plan.yaml"],
+        &["check", "h.jsonl"],
+    ] {
+        assert_eq!(
+            record(&[args, &["--json"]].concat()),
+            record(&[args, &["--format", "json"]].concat()),
+            "{args:?}"
+        );
     }
     let head = |args: &[&str]| {
-        let shown = ends(&squall(dir.path(), &[&["sweep", "quick.yaml", "--count", "1"], args].concat()), 0);
+        let shown = ends(
+            &squall(
+                dir.path(),
+                &[&["sweep", "quick.yaml", "--count", "1"], args].concat(),
+            ),
+            0,
+        );
         shown.lines().next().unwrap().to_string()
     };
     assert_eq!(head(&["--wide"]), head(&["--format", "wide"]));
@@ -143,12 +235,32 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
     fs::write(dir.path().join("hopeful.yaml"), broken_store("hopeful", "")).unwrap();
     let out = with_format(dir.path(), &["run", "hopeful.yaml"], "junit");
     let xml = ends(&out, 1);
-    assert!(xml.starts_with("<?xml") && xml.contains("<failure") && xml.trim_end().ends_with("</testsuites>"), "{xml}");
-    assert!(text(&out.stderr).contains("replay      squall replay reports/"), "{}", text(&out.stderr));
-    let out = with_format(dir.path(), &["run", "hopeful.yaml", "--seeds", "0..9"], "junit");
+    assert!(
+        xml.starts_with("<?xml")
+            && xml.contains("<failure")
+            && xml.trim_end().ends_with("</testsuites>"),
+        "{xml}"
+    );
+    assert!(
+        text(&out.stderr).contains("replay      squall replay reports/"),
+        "{}",
+        text(&out.stderr)
+    );
+    let out = with_format(
+        dir.path(),
+        &["run", "hopeful.yaml", "--seeds", "0..9"],
+        "junit",
+    );
     let xml = ends(&out, 1);
-    assert!(xml.contains("tests=\"1\"") && xml.contains("squall replay reports/runs/"), "it ends at the first, which is kept: {xml}");
-    assert!(text(&out.stderr).starts_with("seed 0: invalid (tickets"), "{}", text(&out.stderr));
+    assert!(
+        xml.contains("tests=\"1\"") && xml.contains("squall replay reports/runs/"),
+        "it ends at the first, which is kept: {xml}"
+    );
+    assert!(
+        text(&out.stderr).starts_with("seed 0: invalid (tickets"),
+        "{}",
+        text(&out.stderr)
+    );
 
     // What is kept of a run is written by the same formats.
     let kept = dir.path().join("reports/latest/hopeful/0");
@@ -156,16 +268,31 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
     assert!(!page.contains("{{"), "{page}");
     let mut count = 0;
     for format in REGISTRY {
-        let Some((file, what)) = format.kept_as() else { continue };
+        let Some((file, what)) = format.kept_as() else {
+            continue;
+        };
         let written = fs::read_to_string(kept.join(file)).unwrap();
-        assert!(page.contains(&format!("| `{file}` | {what} |\n")), "{file} is not explained:\n{page}");
-        let shown = ends(&with_format(dir.path(), &["replay", "reports/latest/hopeful/0"], format.name), 1);
+        assert!(
+            page.contains(&format!("| `{file}` | {what} |\n")),
+            "{file} is not explained:\n{page}"
+        );
+        let shown = ends(
+            &with_format(
+                dir.path(),
+                &["replay", "reports/latest/hopeful/0"],
+                format.name,
+            ),
+            1,
+        );
         // Costs differ from run to run, and only the text tells them.
         let same = match format.name {
             "text" => shown.split("\ncost ").next() == written.split("\ncost ").next(),
             // One was kept there, the other is of what is there.
             "html" => {
-                assert!(written.contains("squall replay reports/runs/"), "a page says how to run it again");
+                assert!(
+                    written.contains("squall replay reports/runs/"),
+                    "a page says how to run it again"
+                );
                 shown.split("</header>").nth(1) == written.split("</header>").nth(1)
             }
             "nodes" => shown.starts_with(&format!("n1\n{written}")),
@@ -177,7 +304,10 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
     assert!(count >= 4);
     let history = kept.join("history.jsonl").display().to_string();
     let lines = ends(&with_format(dir.path(), &["check", &history], "github"), 1);
-    assert!(lines.starts_with("::error file=") && lines.contains("title=tickets/"), "{lines}");
+    assert!(
+        lines.starts_with("::error file=") && lines.contains("title=tickets/"),
+        "{lines}"
+    );
 }
 
 #[test]
@@ -186,13 +316,27 @@ fn on_a_runner_nothing_is_annotated_twice() {
     fs::write(dir.path().join("s.yaml"), broken_store("s", "")).unwrap();
     let annotated = |format: &str| {
         let mut command = Command::new(binary());
-        command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", dir.path().join("summary.md")).current_dir(dir.path());
-        let args = ["sweep", "s.yaml", "--count", "1", "--no-regressions", "--format", format];
+        command
+            .env("GITHUB_ACTIONS", "true")
+            .env("GITHUB_STEP_SUMMARY", dir.path().join("summary.md"))
+            .current_dir(dir.path());
+        let args = [
+            "sweep",
+            "s.yaml",
+            "--count",
+            "1",
+            "--no-regressions",
+            "--format",
+            format,
+        ];
         let out = command.args(args).output().unwrap();
         assert_eq!(out.status.code(), Some(1));
         [out.stdout, out.stderr].map(|bytes| text(&bytes).matches("::error ").count())
     };
-    assert_eq!((annotated("text"), annotated("json"), annotated("github")), ([1, 0], [0, 1], [1, 0]));
+    assert_eq!(
+        (annotated("text"), annotated("json"), annotated("github")),
+        ([1, 0], [0, 1], [1, 0])
+    );
     let summary = fs::read_to_string(dir.path().join("summary.md")).unwrap();
     assert_eq!(summary.matches("## squall: FAIL\n").count(), 3, "{summary}");
     assert!(summary.contains("| tickets/"), "{summary}");
@@ -203,11 +347,33 @@ fn a_check_exports_the_history_in_its_own_formats() {
     let dir = prepared();
     let out = with_format(dir.path(), &["check", "h.jsonl"], "edn");
     ends(&out, 0);
-    assert!(text(&out.stderr).contains("deprecated; use `check --export edn`"), "{}", text(&out.stderr));
-    assert!(ends(&squall(dir.path(), &["check", "h.jsonl", "--export", "edn"]), 0).contains(":type :invoke"));
-    for (more, value) in [("--model", "kv"), ("--format", "json"), ("--time-limit", "1s"), ("--memory-limit", "1GB")] {
-        let out = squall(dir.path(), &["check", "h.jsonl", "--export", "edn", more, value]);
+    assert!(
+        text(&out.stderr).contains("deprecated; use `check --export edn`"),
+        "{}",
+        text(&out.stderr)
+    );
+    assert!(
+        ends(
+            &squall(dir.path(), &["check", "h.jsonl", "--export", "edn"]),
+            0
+        )
+        .contains(":type :invoke")
+    );
+    for (more, value) in [
+        ("--model", "kv"),
+        ("--format", "json"),
+        ("--time-limit", "1s"),
+        ("--memory-limit", "1GB"),
+    ] {
+        let out = squall(
+            dir.path(),
+            &["check", "h.jsonl", "--export", "edn", more, value],
+        );
         ends(&out, 2);
-        assert!(text(&out.stderr).contains("cannot be used with"), "{more}: {}", text(&out.stderr));
+        assert!(
+            text(&out.stderr).contains("cannot be used with"),
+            "{more}: {}",
+            text(&out.stderr)
+        );
     }
 }

@@ -49,19 +49,26 @@ impl Client for Panics {
 
 #[test]
 fn a_clients_panic_is_the_harness_failure() {
-    let scenario =
-        parse("x", "format: 1\nname: x\ncluster: { nodes: 1 }\nworkloads: [ register: {} ]\nduration: 1s\nliveness: { within: 2s }\n");
+    let scenario = parse(
+        "x",
+        "format: 1\nname: x\ncluster: { nodes: 1 }\nworkloads: [ register: {} ]\nduration: 1s\nliveness: { within: 2s }\n",
+    );
     let ended = run(&plan(&scenario.unwrap(), 1), Arc::new(Panicky)).unwrap_err();
-    let RunError::Harness(why) = ended else { panic!("{ended:?}") };
+    let RunError::Harness(why) = ended else {
+        panic!("{ended:?}")
+    };
     assert!(why.contains("panicked: a reply without a value"), "{why}");
 }
 
 #[test]
 fn a_canary_has_no_more_seeds_than_it_says() {
     let dir = tempfile::tempdir().unwrap();
-    let canary = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/canary/forget-vote.yaml");
-    let healthy =
-        std::fs::read_to_string(canary).unwrap().replace("bugs: [forget-vote]\n", "").replace("within_seeds: 100", "within_seeds: 2");
+    let canary =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/canary/forget-vote.yaml");
+    let healthy = std::fs::read_to_string(canary)
+        .unwrap()
+        .replace("bugs: [forget-vote]\n", "")
+        .replace("within_seeds: 100", "within_seeds: 2");
     std::fs::write(dir.path().join("healthy.yaml"), healthy).unwrap();
     let out = Command::new(env!("CARGO_BIN_EXE_squall"))
         .args(["run", "healthy.yaml", "--seeds", "0..50"])
@@ -69,6 +76,12 @@ fn a_canary_has_no_more_seeds_than_it_says() {
         .output()
         .unwrap();
     assert_eq!(out.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&out.stdout).contains(": 2 runs"), "{out:?}");
-    assert!(String::from_utf8_lossy(&out.stderr).contains("a canary that did not fail within 2 seeds"), "{out:?}");
+    assert!(
+        String::from_utf8_lossy(&out.stdout).contains(": 2 runs"),
+        "{out:?}"
+    );
+    assert!(
+        String::from_utf8_lossy(&out.stderr).contains("a canary that did not fail within 2 seeds"),
+        "{out:?}"
+    );
 }

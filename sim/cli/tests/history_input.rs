@@ -23,26 +23,57 @@ const NATIVE: &str = r#"{"squall_history":6}
 /// Pipes `input` to `squall check`, and returns the exit code and all output.
 fn check(input: impl AsRef<[u8]>, args: &str) -> (i32, String) {
     let mut command = Command::new(binary());
-    command.arg("check").args(args.split(' ')).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+        .arg("check")
+        .args(args.split(' '))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
-    child.stdin.take().unwrap().write_all(input.as_ref()).unwrap();
+    child
+        .stdin
+        .take()
+        .unwrap()
+        .write_all(input.as_ref())
+        .unwrap();
     let output = child.wait_with_output().unwrap();
-    (output.status.code().unwrap(), text(&output.stdout) + &text(&output.stderr))
+    (
+        output.status.code().unwrap(),
+        text(&output.stdout) + &text(&output.stderr),
+    )
 }
 
 #[track_caller]
 fn assert_check(input: impl AsRef<[u8]>, args: &str, code: i32, expected: &str) -> String {
     let (found, output) = check(input, args);
-    assert!(found == code && output.contains(expected), "exit code {found}: {output}");
+    assert!(
+        found == code && output.contains(expected),
+        "exit code {found}: {output}"
+    );
     output
 }
 
 /// A gzip file with one uncompressed block.
 fn gzip(bytes: &[u8]) -> Vec<u8> {
-    let step = |crc: u32, byte: &u8| (0..8).fold(crc ^ u32::from(*byte), |crc, _| (crc >> 1) ^ ((crc & 1) * 0xEDB8_8320));
-    let (length, crc) = (u16::try_from(bytes.len()).unwrap(), !bytes.iter().fold(!0, step));
+    let step = |crc: u32, byte: &u8| {
+        (0..8).fold(crc ^ u32::from(*byte), |crc, _| {
+            (crc >> 1) ^ ((crc & 1) * 0xEDB8_8320)
+        })
+    };
+    let (length, crc) = (
+        u16::try_from(bytes.len()).unwrap(),
+        !bytes.iter().fold(!0, step),
+    );
     let header = b"\x1f\x8b\x08\0\0\0\0\0\0\x03\x01";
-    [header, &length.to_le_bytes()[..], &(!length).to_le_bytes(), bytes, &crc.to_le_bytes(), &u32::from(length).to_le_bytes()].concat()
+    [
+        header,
+        &length.to_le_bytes()[..],
+        &(!length).to_le_bytes(),
+        bytes,
+        &crc.to_le_bytes(),
+        &u32::from(length).to_le_bytes(),
+    ]
+    .concat()
 }
 
 #[test]
@@ -54,11 +85,21 @@ fn files_and_pipes_in_any_encoding_give_the_same_verdict() {
         }
         let windows = format!("\u{feff}{}", history.replace('\n', "\r\n"));
         let utf16: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in
-            [gzip(history.as_bytes()), windows.into(), utf16, history.replace('\n', "\r").into(), history.replace('\n', "\n\n").into()]
-        {
+        for bytes in [
+            gzip(history.as_bytes()),
+            windows.into(),
+            utf16,
+            history.replace('\n', "\r").into(),
+            history.replace('\n', "\n\n").into(),
+        ] {
             fs::write(dir.path().join("history"), bytes).unwrap();
-            assert!(ends(&squall(dir.path(), &["check", "history", "--model", "register"]), 1).contains("3 calls"));
+            assert!(
+                ends(
+                    &squall(dir.path(), &["check", "history", "--model", "register"]),
+                    1
+                )
+                .contains("3 calls")
+            );
         }
     }
     assert_check(NATIVE.replace('{', "{\n  "), "- --model kv", 1, "INVALID");
@@ -66,10 +107,30 @@ fn files_and_pipes_in_any_encoding_give_the_same_verdict() {
 
 #[test]
 fn unreadable_input_is_named() {
-    assert_check(b"JEPSEN\0\0\0\x01\xc0", "- --model register", 2, "standard input: this is Jepsen's binary");
-    assert_check(&gzip(STALE_READ.as_bytes())[..40], "- --model register", 2, "truncated");
-    assert_check([NATIVE.as_bytes(), b"\xe9"].concat(), "-", 2, "line 8 contains bytes that are not UTF-8");
-    assert_check(NATIVE, "- --model register --independent", 2, "do not apply to Squall's own histories");
+    assert_check(
+        b"JEPSEN\0\0\0\x01\xc0",
+        "- --model register",
+        2,
+        "standard input: this is Jepsen's binary",
+    );
+    assert_check(
+        &gzip(STALE_READ.as_bytes())[..40],
+        "- --model register",
+        2,
+        "truncated",
+    );
+    assert_check(
+        [NATIVE.as_bytes(), b"\xe9"].concat(),
+        "-",
+        2,
+        "line 8 contains bytes that are not UTF-8",
+    );
+    assert_check(
+        NATIVE,
+        "- --model register --independent",
+        2,
+        "do not apply to Squall's own histories",
+    );
     assert_check("", ". --model register", 2, "this is a directory");
 }
 
@@ -84,9 +145,24 @@ fn keyed_values_need_independent() {
 #[test]
 fn history_without_invocations_is_checked_only_without_real_time() {
     let serial = "{:process 0 :type :ok :value [[:r :x [1]]]}\n{:process 1 :type :ok :value [[:append :x 1]]}\n";
-    assert_check(serial, "- --model list-append --isolation serializable", 0, "no invocation");
-    assert_check(serial.replace("[1]", "[2]"), "- --model list-append --isolation serializable", 1, "INVALID");
-    assert_check(serial, "- --model list-append", 2, "--isolation serializable");
+    assert_check(
+        serial,
+        "- --model list-append --isolation serializable",
+        0,
+        "no invocation",
+    );
+    assert_check(
+        serial.replace("[1]", "[2]"),
+        "- --model list-append --isolation serializable",
+        1,
+        "INVALID",
+    );
+    assert_check(
+        serial,
+        "- --model list-append",
+        2,
+        "--isolation serializable",
+    );
     assert_check(serial, "- --model multi-register", 2, "no invocations");
 }
 
@@ -94,7 +170,14 @@ fn history_without_invocations_is_checked_only_without_real_time() {
 fn decimals_are_compared_but_not_ordered() {
     let decimals = STALE_READ.replace(":red", "1.5").replace(":green", "10.5");
     assert_check(&decimals, "- --model register", 1, "read: 1.5");
-    assert_check(decimals.replace("write", "enqueue").replace("read", "dequeue"), "- --model priority-queue", 2, "cannot order");
+    assert_check(
+        decimals
+            .replace("write", "enqueue")
+            .replace("read", "dequeue"),
+        "- --model priority-queue",
+        2,
+        "cannot order",
+    );
 }
 
 #[test]
@@ -104,7 +187,12 @@ fn etcd_robustness_records_are_checked_as_kv() {
         {"ClientId":1,"Input":{"Type":"txn","Txn":{"OperationsOnSuccess":[{"Type":"put-operation","Put":{"Key":"a","Value":{"Hash":9}}}]}},
          "Call":10,"Output":{"Txn":{"Results":[{}]},"Revision":2},"Return":20}"#;
     assert_check(records, "- --model kv", 1, "`get a: {}, revision 1` by 2");
-    assert_check(records.replace(":20}", ":35}"), "- --model kv", 0, "2 calls");
+    assert_check(
+        records.replace(":20}", ":35}"),
+        "- --model kv",
+        0,
+        "2 calls",
+    );
     assert_check(records, "- --model register", 2, "pass --model kv");
 }
 
@@ -113,9 +201,23 @@ fn export_is_escaped_and_keeps_the_verdict() {
     let edn = assert_check(NATIVE, "- --export edn", 0, r#":key "a\n\u001b[31m""#);
     let report = assert_check(&edn, "- --model register", 1, r"a\n\u001b[31m");
     assert!(!report.contains('\u{1b}'), "{report}");
-    assert_check(edn.replace("\"w\"", "\"v\""), "- --model register", 0, "3 calls");
+    assert_check(
+        edn.replace("\"w\"", "\"v\""),
+        "- --model register",
+        0,
+        "3 calls",
+    );
     assert_check(STALE_READ, "- --export edn", 0, ":value :green");
     // In a log, unlike in EDN, a read of nil observes an empty register.
-    let log: String = STALE_READ.replace(":read :red", ":read nil").lines().map(|line| format!("jepsen.util: {line}\n")).collect();
-    assert_check(assert_check(log, "- --export edn", 0, ":read"), "- --model register", 1, "read: nil");
+    let log: String = STALE_READ
+        .replace(":read :red", ":read nil")
+        .lines()
+        .map(|line| format!("jepsen.util: {line}\n"))
+        .collect();
+    assert_check(
+        assert_check(log, "- --export edn", 0, ":read"),
+        "- --model register",
+        1,
+        "read: nil",
+    );
 }

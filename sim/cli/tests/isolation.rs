@@ -6,7 +6,9 @@ use std::fs;
 /// Turns `PROCESS OUTCOME F VALUE` rows into a sequential EDN history. An invocation repeats the value of its completion.
 fn edn(rows: &[&str]) -> String {
     let call = |row: &&str| {
-        let [process, outcome, f, value] = row.splitn(4, ' ').collect::<Vec<_>>()[..] else { panic!("{row}") };
+        let [process, outcome, f, value] = row.splitn(4, ' ').collect::<Vec<_>>()[..] else {
+            panic!("{row}")
+        };
         let request = if f == "read" { "nil" } else { value };
         format!(
             "{{:process {process}, :type :invoke, :f :{f}, :value {request}}}\n{{:process {process}, :type :{outcome}, :f :{f}, :value {value}}}\n"
@@ -19,18 +21,47 @@ fn edn(rows: &[&str]) -> String {
 fn check(history: &str, args: &str, code: i32, expected: &str) {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("history"), history).unwrap();
-    let out = squall(dir.path(), &["check", "history"].into_iter().chain(args.split(' ')).collect::<Vec<_>>());
+    let out = squall(
+        dir.path(),
+        &["check", "history"]
+            .into_iter()
+            .chain(args.split(' '))
+            .collect::<Vec<_>>(),
+    );
     let shown = text(&out.stdout) + &text(&out.stderr);
-    assert!(out.status.code() == Some(code) && shown.contains(expected), "{args}: {:?}\n{shown}", out.status);
+    assert!(
+        out.status.code() == Some(code) && shown.contains(expected),
+        "{args}: {:?}\n{shown}",
+        out.status
+    );
 }
 
 #[test]
 fn the_level_decides_whether_a_stale_read_is_allowed() {
-    let stale = edn(&["7 ok txn [[:w :k 10]]", "7 ok txn [[:w :k 20]]", "7 ok txn [[:r :k 10]]"]);
+    let stale = edn(&[
+        "7 ok txn [[:w :k 10]]",
+        "7 ok txn [[:w :k 20]]",
+        "7 ok txn [[:r :k 10]]",
+    ]);
     check(&stale, "--model rw-register", 1, "G-single-realtime:");
-    check(&stale, "--model rw-register --isolation strong-session-snapshot-isolation", 1, "10 precedes 20 in key k");
-    check(&stale, "--model rw-register --isolation repeatable-read", 0, "not checked at this level: predicate reads");
-    check(&stale, "--model rw-register --isolation serializable --witness --json", 0, "\"order\":[1,3,2]");
+    check(
+        &stale,
+        "--model rw-register --isolation strong-session-snapshot-isolation",
+        1,
+        "10 precedes 20 in key k",
+    );
+    check(
+        &stale,
+        "--model rw-register --isolation repeatable-read",
+        0,
+        "not checked at this level: predicate reads",
+    );
+    check(
+        &stale,
+        "--model rw-register --isolation serializable --witness --json",
+        0,
+        "\"order\":[1,3,2]",
+    );
 }
 
 #[test]
@@ -46,9 +77,19 @@ fn every_format_states_what_a_weak_level_does_not_check() {
 fn a_history_without_a_successful_call_is_unknown() {
     for format in ["text", "json", "markdown", "junit", "github"] {
         let history = edn(&["0 fail txn [[:w :k 1]]", "0 info txn [[:w :k 2]]"]);
-        check(&history, &format!("--model rw-register --format {format}"), 4, "no call succeeded");
+        check(
+            &history,
+            &format!("--model rw-register --format {format}"),
+            4,
+            "no call succeeded",
+        );
     }
-    check(&edn(&["0 info enqueue 1"]), "--model queue", 4, "no call succeeded");
+    check(
+        &edn(&["0 info enqueue 1"]),
+        "--model queue",
+        4,
+        "no call succeeded",
+    );
     let dead = edn(&["0 fail write 1", "1 ok read nil"]);
     check(&dead, "--model register", 4, "only reads of nil succeeded");
     check(&dead, "--model register --nil-is-seen", 0, "VALID");
@@ -61,23 +102,61 @@ fn a_history_without_a_successful_call_is_unknown() {
 
 #[test]
 fn independent_transactions_have_separate_keys() {
-    let history = edn(&["0 ok txn [1 [[:append :k 1]]]", "0 ok txn [2 [[:r :k []] [:append :k 1]]]"]);
+    let history = edn(&[
+        "0 ok txn [1 [[:append :k 1]]]",
+        "0 ok txn [2 [[:r :k []] [:append :k 1]]]",
+    ]);
     check(&history, "--model list-append --independent", 0, "2 keys");
 }
 
 #[test]
 fn negative_balances_need_the_option() {
-    let history = edn(&["0 fail read nil", "0 ok read {1 3, 2 3}", "0 ok transfer {:from 2, :to 1, :amount 4}", "0 ok read {1 7, 2 -1}"]);
-    check(&history, "--model bank", 1, "account 2 has the negative balance -1");
-    check(&history, "--model bank --allow-negative-balances", 0, "VALID");
-    check(&history, "--model set --allow-negative-balances", 2, "only to the model bank");
-    check(&history, "--model bank --initial 6", 2, "an integer balance");
+    let history = edn(&[
+        "0 fail read nil",
+        "0 ok read {1 3, 2 3}",
+        "0 ok transfer {:from 2, :to 1, :amount 4}",
+        "0 ok read {1 7, 2 -1}",
+    ]);
+    check(
+        &history,
+        "--model bank",
+        1,
+        "account 2 has the negative balance -1",
+    );
+    check(
+        &history,
+        "--model bank --allow-negative-balances",
+        0,
+        "VALID",
+    );
+    check(
+        &history,
+        "--model set --allow-negative-balances",
+        2,
+        "only to the model bank",
+    );
+    check(
+        &history,
+        "--model bank --initial 6",
+        2,
+        "an integer balance",
+    );
 }
 
 #[test]
 fn a_wrong_total_is_found_without_the_initial_balances() {
     let transfers = ["0 ok transfer {:from 1, :to 2, :amount 1}"; 12];
     let history = |last| edn(&[&transfers[..], &["1 ok read {1 8, 2 12}", last]].concat());
-    check(&history("1 ok read {1 8, 2 11}"), "--model bank", 1, "the balances sum to 19");
-    check(&history("1 ok read {1 8, 2 12}"), "--model bank", 4, "--initial");
+    check(
+        &history("1 ok read {1 8, 2 11}"),
+        "--model bank",
+        1,
+        "the balances sum to 19",
+    );
+    check(
+        &history("1 ok read {1 8, 2 12}"),
+        "--model bank",
+        4,
+        "--initial",
+    );
 }

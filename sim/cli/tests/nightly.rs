@@ -26,49 +26,101 @@ enum Defect {
 /// The number of seeds in each night.
 const SEEDS: usize = 2;
 
-const STORE: &str =
-    "format: 1\nname: store\ncluster: { nodes: 1 }\nworkloads: [ txn: { clients: 1, keys: 3, think: 10ms } ]\nduration: 1s\n";
+const STORE: &str = "format: 1\nname: store\ncluster: { nodes: 1 }\nworkloads: [ txn: { clients: 1, keys: 3, think: 10ms } ]\nduration: 1s\n";
 
 /// Commits the scenarios of a good or a bad night.
 fn commit_scenarios(site: &Site, defect: Option<Defect>) {
     let canary = "expect: { violation: tickets, within_seeds: 1 }\n";
-    let bugs = if defect == Some(Defect::Violation) { "bugs: [txn-revision-per-op]\n" } else { "" };
+    let bugs = if defect == Some(Defect::Violation) {
+        "bugs: [txn-revision-per-op]\n"
+    } else {
+        ""
+    };
     site.write("scenarios/the store.yaml", &format!("{STORE}{bugs}"));
     // With its timing fixed, the broken store fails under every seed.
     let caught = broken_store("canary", &format!("world_seed: 1\n{canary}"));
-    site.write("scenarios/canary.yaml", &if defect == Some(Defect::MuteCanary) { quick("canary", canary) } else { caught });
+    site.write(
+        "scenarios/canary.yaml",
+        &if defect == Some(Defect::MuteCanary) {
+            quick("canary", canary)
+        } else {
+            caught
+        },
+    );
     site.commit();
 }
 
 /// Runs three nights. `night` runs the job for the site's last commit; its argument counts from 1.
 fn three_nights(site: &Site, defect: Defect, mut night: impl FnMut(u64) -> Outcome) {
-    let fingerprint = if defect == Defect::Violation { "linearizable/" } else { "canary/not-caught" };
+    let fingerprint = if defect == Defect::Violation {
+        "linearizable/"
+    } else {
+        "canary/not-caught"
+    };
     let mut all_seeds = BTreeSet::new();
     for number in 1..=3 {
         let is_red = number == 2;
         commit_scenarios(site, is_red.then_some(defect));
-        let Outcome { exit, junit, history } = night(number);
+        let Outcome {
+            exit,
+            junit,
+            history,
+        } = night(number);
         let log = site.take_log();
         assert_eq!(exit, i32::from(is_red), "night {number}:\n{log}");
 
-        let junit = fs::read_to_string(&junit).unwrap_or_else(|e| panic!("night {number}: {}: {e}\n{log}", junit.display()));
+        let junit = fs::read_to_string(&junit)
+            .unwrap_or_else(|e| panic!("night {number}: {}: {e}\n{log}", junit.display()));
         let report = roxmltree::Document::parse(&junit).unwrap();
-        let is_failure = |node: roxmltree::Node<'_, '_>| node.has_tag_name("failure") || node.has_tag_name("error");
-        assert_eq!(report.descendants().any(is_failure), is_red, "night {number}: {junit}");
-        let cases = report.descendants().filter(|node| node.attribute("classname") == Some("store"));
+        let is_failure = |node: roxmltree::Node<'_, '_>| {
+            node.has_tag_name("failure") || node.has_tag_name("error")
+        };
+        assert_eq!(
+            report.descendants().any(is_failure),
+            is_red,
+            "night {number}: {junit}"
+        );
+        let cases = report
+            .descendants()
+            .filter(|node| node.attribute("classname") == Some("store"));
         all_seeds.extend(cases.map(|case| case.attribute("name").unwrap().to_string()));
-        assert_eq!(all_seeds.len(), SEEDS * number as usize, "each night has new seeds: {junit}");
+        assert_eq!(
+            all_seeds.len(),
+            SEEDS * number as usize,
+            "each night has new seeds: {junit}"
+        );
 
         let lines = fs::read_to_string(history.join("nights.jsonl")).unwrap();
-        let found = |line: &str| serde_json::from_str::<Value>(line).unwrap()["night"]["found"].to_string().contains(fingerprint);
-        assert_eq!(lines.lines().map(found).collect::<Vec<_>>(), [false, true, false][..number as usize], "{lines}");
+        let found = |line: &str| {
+            serde_json::from_str::<Value>(line).unwrap()["night"]["found"]
+                .to_string()
+                .contains(fingerprint)
+        };
+        assert_eq!(
+            lines.lines().map(found).collect::<Vec<_>>(),
+            [false, true, false][..number as usize],
+            "{lines}"
+        );
         let page = fs::read_to_string(history.join("nights.html")).unwrap();
-        assert!(page.contains(["Findings: 0", ">new<", ">resolved<"][number as usize - 1]), "night {number}: {page}");
+        assert!(
+            page.contains(["Findings: 0", ">new<", ">resolved<"][number as usize - 1]),
+            "night {number}: {page}"
+        );
         if is_red {
-            let drafts: Vec<_> = fs::read_dir(history.join("issues")).unwrap().map(|entry| entry.unwrap().path()).collect();
+            let drafts: Vec<_> = fs::read_dir(history.join("issues"))
+                .unwrap()
+                .map(|entry| entry.unwrap().path())
+                .collect();
             let draft = fs::read_to_string(&drafts[0]).unwrap();
-            assert!(drafts.len() == 1 && draft.contains(fingerprint), "{drafts:?}: {draft}");
-            assert_eq!(draft.contains("# Shrunk from"), defect == Defect::Violation, "{draft}");
+            assert!(
+                drafts.len() == 1 && draft.contains(fingerprint),
+                "{drafts:?}: {draft}"
+            );
+            assert_eq!(
+                draft.contains("# Shrunk from"),
+                defect == Defect::Violation,
+                "{draft}"
+            );
         }
     }
 }
@@ -84,7 +136,9 @@ fn check(engine: &str, program: Program, defect: Defect) {
             let mut github = github::GitHub::new(&site, "squall-night.yml", "merged");
             three_nights(&site, defect, |number| github.run(number));
         }
-        "gitlab" => three_nights(&site, defect, |number| gitlab::pipeline(&site, number, "schedule").expect("a schedule starts the jobs")),
+        "gitlab" => three_nights(&site, defect, |number| {
+            gitlab::pipeline(&site, number, "schedule").expect("a schedule starts the jobs")
+        }),
         "kubernetes" => three_nights(&site, defect, |number| {
             if program == Program::Installed {
                 // The scenarios are in the manifest, which says to generate it again when they change.
@@ -111,19 +165,25 @@ fn three_nights_on_github() {
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_three_nights_with_an_installed_binary() {
-    ENGINES.iter().for_each(|engine| check(engine, Program::Installed, Defect::Violation));
+    ENGINES
+        .iter()
+        .for_each(|engine| check(engine, Program::Installed, Defect::Violation));
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_three_nights_in_a_checkout() {
-    ENGINES.iter().for_each(|engine| check(engine, Program::Checkout, Defect::MuteCanary));
+    ENGINES
+        .iter()
+        .for_each(|engine| check(engine, Program::Checkout, Defect::MuteCanary));
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_three_nights_in_a_project_with_a_harness() {
-    ENGINES.iter().for_each(|engine| check(engine, Program::Harness, Defect::MuteCanary));
+    ENGINES
+        .iter()
+        .for_each(|engine| check(engine, Program::Harness, Defect::MuteCanary));
 }
 
 #[test]
@@ -145,5 +205,11 @@ fn full_a_lost_runner_makes_the_night_red() {
     github.lost_shard = Some("2");
     let outcome = github.run(1);
     let junit = fs::read_to_string(outcome.junit).unwrap();
-    assert!(outcome.exit == 4 && junit.contains("<error") && junit.contains("no results from shard 2/2"), "{junit}\n{}", site.take_log());
+    assert!(
+        outcome.exit == 4
+            && junit.contains("<error")
+            && junit.contains("no results from shard 2/2"),
+        "{junit}\n{}",
+        site.take_log()
+    );
 }

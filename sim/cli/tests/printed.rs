@@ -1,6 +1,8 @@
 //! Every command that any output prints reproduces the failure when a shell runs it.
 
-use crate::support::{binary, broken_store, ends, files_below, misbehaving, quick, run, squall, text};
+use crate::support::{
+    binary, broken_store, ends, files_below, misbehaving, quick, run, squall, text,
+};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -10,8 +12,7 @@ use std::{
 };
 
 /// A scenario that passes, unless the planted bug [`BUG`] is enabled.
-const SCENARIO: &str =
-    "format: 1\nname: planted\ncluster: { nodes: 1 }\nworkloads: [ txn: { clients: 2, keys: 3, think: 10ms } ]\nduration: 1s\n";
+const SCENARIO: &str = "format: 1\nname: planted\ncluster: { nodes: 1 }\nworkloads: [ txn: { clients: 2, keys: 3, think: 10ms } ]\nduration: 1s\n";
 const BUG: &str = "txn-revision-per-op";
 
 /// Returns the text of a file or stream as its reader sees it, with each command at the end of a line.
@@ -28,12 +29,25 @@ fn decode(name: &str, raw: &str) -> String {
         "json" => strings(&serde_json::from_str(raw).unwrap()).join("\n"),
         "junit" => {
             let document = roxmltree::Document::parse(raw).unwrap();
-            document.descendants().filter(|node| node.is_text()).filter_map(|node| node.text()).collect::<Vec<_>>().join("\n")
+            document
+                .descendants()
+                .filter(|node| node.is_text())
+                .filter_map(|node| node.text())
+                .collect::<Vec<_>>()
+                .join("\n")
         }
         "github" => raw.replace("%0A", "\n").replace("%25", "%"),
         "html" => {
-            let code = raw.split("<code").skip(1).map(|rest| rest.split_once('>').unwrap().1.split('<').next().unwrap());
-            code.collect::<Vec<_>>().join("\n").replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+            let code = raw
+                .split("<code")
+                .skip(1)
+                .map(|rest| rest.split_once('>').unwrap().1.split('<').next().unwrap());
+            code.collect::<Vec<_>>()
+                .join("\n")
+                .replace("&quot;", "\"")
+                .replace("&lt;", "<")
+                .replace("&gt;", ">")
+                .replace("&amp;", "&")
         }
         "md" | "markdown" => {
             use pulldown_cmark::{Event, Options, Parser};
@@ -41,7 +55,9 @@ fn decode(name: &str, raw: &str) -> String {
                 Event::Text(text) | Event::Code(text) => text.to_string(),
                 _ => "\n".to_string(),
             };
-            Parser::new_ext(raw, Options::ENABLE_TABLES).map(piece).collect()
+            Parser::new_ext(raw, Options::ENABLE_TABLES)
+                .map(piece)
+                .collect()
         }
         _ => raw.to_string(),
     }
@@ -55,14 +71,25 @@ impl Printed {
     /// Adds the commands of one output, which must have at least one.
     fn add(&mut self, name: &str, raw: &str) {
         let decoded = decode(name, raw);
-        let start = |line: &str| ["run", "replay", "sweep", "shrink"].iter().filter_map(|verb| line.find(&format!("squall {verb} "))).min();
-        let found: Vec<String> = decoded.lines().filter_map(|line| Some(line[start(line)?..].to_string())).collect();
+        let start = |line: &str| {
+            ["run", "replay", "sweep", "shrink"]
+                .iter()
+                .filter_map(|verb| line.find(&format!("squall {verb} ")))
+                .min()
+        };
+        let found: Vec<String> = decoded
+            .lines()
+            .filter_map(|line| Some(line[start(line)?..].to_string()))
+            .collect();
         assert!(!found.is_empty(), "{name} has no command:\n{raw}");
         self.0.extend(found);
     }
 
     fn add_file(&mut self, path: &Path) {
-        self.add(path.to_str().unwrap(), &fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display())));
+        self.add(
+            path.to_str().unwrap(),
+            &fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display())),
+        );
     }
 
     /// Runs each command, and expects exit code 1 and `expected` in its output.
@@ -74,7 +101,11 @@ impl Printed {
             } else {
                 let output = shell(dir, command);
                 let shown = text(&output.stdout) + &text(&output.stderr);
-                assert!(output.status.code() == Some(1) && shown.contains(expected), "{command}\n{}\n{shown}", output.status);
+                assert!(
+                    output.status.code() == Some(1) && shown.contains(expected),
+                    "{command}\n{}\n{shown}",
+                    output.status
+                );
             }
         }
     }
@@ -82,7 +113,13 @@ impl Printed {
 
 fn shell(dir: &Path, command: &str) -> Output {
     let path = format!("{}:/usr/bin:/bin", binary().parent().unwrap().display());
-    Command::new("sh").args(["-c", command]).env_clear().env("PATH", path).current_dir(dir).output().unwrap()
+    Command::new("sh")
+        .args(["-c", command])
+        .env_clear()
+        .env("PATH", path)
+        .current_dir(dir)
+        .output()
+        .unwrap()
 }
 
 /// Sweeps with a planted bug, and runs what each format, page and draft prints.
@@ -91,13 +128,38 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
     let dir = temporary.path();
     fs::write(dir.join(file), SCENARIO).unwrap();
     let (mut printed, reports_option) = (Printed::default(), format!("--reports={reports}"));
-    let mut args = vec!["sweep", "--bug", BUG, "--seeds", "3..4", "--recheck", "0%", "--junit", "sweep.junit", &reports_option];
+    let mut args = vec![
+        "sweep",
+        "--bug",
+        BUG,
+        "--seeds",
+        "3..4",
+        "--recheck",
+        "0%",
+        "--junit",
+        "sweep.junit",
+        &reports_option,
+    ];
     args.extend(shrink.then_some("--shrink"));
-    printed.add("text", &ends(&squall(dir, &[&args[..], &["--", file]].concat()), 1));
+    printed.add(
+        "text",
+        &ends(&squall(dir, &[&args[..], &["--", file]].concat()), 1),
+    );
     printed.add_file(&dir.join("sweep.junit"));
-    assert!(printed.0.iter().any(|command| command.contains(&format!("--seed 3 --bug {BUG}"))), "{:?}", printed.0);
+    assert!(
+        printed
+            .0
+            .iter()
+            .any(|command| command.contains(&format!("--seed 3 --bug {BUG}"))),
+        "{:?}",
+        printed.0
+    );
     let pages = |printed: &mut Printed, latest: &Path| {
-        for file in ["report.html", "planted/3/report.html", "planted/3/report.txt"] {
+        for file in [
+            "report.html",
+            "planted/3/report.html",
+            "planted/3/report.txt",
+        ] {
             printed.add_file(&latest.join(file));
         }
     };
@@ -110,11 +172,24 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
     fs::rename(latest.canonicalize().unwrap(), &part).unwrap();
     let mut printed = Printed::default();
     for format in ["wide", "markdown", "junit", "github", "json", "html"] {
-        let output = squall(dir, &["merge", "part", "--format", format, "--reports", "merged 'x'"]);
+        let output = squall(
+            dir,
+            &[
+                "merge",
+                "part",
+                "--format",
+                format,
+                "--reports",
+                "merged 'x'",
+            ],
+        );
         printed.add(format, &ends(&output, 1));
     }
     pages(&mut printed, &dir.join("merged 'x'/latest"));
-    ends(&squall(dir, &["night", "add", "merged 'x'", "--issues", "issues"]), 1);
+    ends(
+        &squall(dir, &["night", "add", "merged 'x'", "--issues", "issues"]),
+        1,
+    );
     printed.add_file(&files_below(&dir.join("issues"))[0]);
     ends(&squall(dir, &["night", "page"]), 0);
     printed.add_file(&dir.join("nights.html"));
@@ -138,13 +213,47 @@ fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("a b.yaml"), SCENARIO).unwrap();
     let mut printed = Printed::default();
-    for (seeds, format) in [("--seed=3", "text"), ("--seeds=3..5", "text"), ("--seeds=3..5", "github"), ("--seeds=3..5", "junit")] {
-        let output = squall(dir.path(), &["run", "a b.yaml", seeds, "--bug", BUG, "--format", format, "--reports", "it's here"]);
+    for (seeds, format) in [
+        ("--seed=3", "text"),
+        ("--seeds=3..5", "text"),
+        ("--seeds=3..5", "github"),
+        ("--seeds=3..5", "junit"),
+    ] {
+        let output = squall(
+            dir.path(),
+            &[
+                "run",
+                "a b.yaml",
+                seeds,
+                "--bug",
+                BUG,
+                "--format",
+                format,
+                "--reports",
+                "it's here",
+            ],
+        );
         printed.add(format, &ends(&output, 1));
     }
-    let saved = dir.path().join("it's here/latest/planted/3").canonicalize().unwrap();
-    printed.add("text", &ends(&squall(dir.path(), &["replay", saved.to_str().unwrap()]), 1));
-    printed.add("text", &ends(&squall(dir.path(), &["export", saved.to_str().unwrap(), "--out", "a 'run'.zip"]), 0));
+    let saved = dir
+        .path()
+        .join("it's here/latest/planted/3")
+        .canonicalize()
+        .unwrap();
+    printed.add(
+        "text",
+        &ends(&squall(dir.path(), &["replay", saved.to_str().unwrap()]), 1),
+    );
+    printed.add(
+        "text",
+        &ends(
+            &squall(
+                dir.path(),
+                &["export", saved.to_str().unwrap(), "--out", "a 'run'.zip"],
+            ),
+            0,
+        ),
+    );
     printed.reproduce(dir.path(), "INVALID");
 }
 
@@ -152,17 +261,37 @@ fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
 fn plans_that_share_a_name_and_mute_canaries_get_their_own_commands() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
-    for (file, seed, source) in [("a.yaml", "0", quick("same", "")), ("b.yaml", "1", broken_store("same", ""))] {
+    for (file, seed, source) in [
+        ("a.yaml", "0", quick("same", "")),
+        ("b.yaml", "1", broken_store("same", "")),
+    ] {
         fs::write(dir.join(file), source).unwrap();
-        fs::write(dir.join(file), ends(&squall(dir, &["plan", file, "--seed", seed]), 0)).unwrap();
+        fs::write(
+            dir.join(file),
+            ends(&squall(dir, &["plan", file, "--seed", seed]), 0),
+        )
+        .unwrap();
     }
-    fs::write(dir.join("mute.yaml"), quick("mute", "expect: { violation: tickets, within_seeds: 1 }\n")).unwrap();
-    ends(&squall(dir, &["sweep", ".", "--seeds", "7..8", "--recheck", "0%"]), 1);
+    fs::write(
+        dir.join("mute.yaml"),
+        quick("mute", "expect: { violation: tickets, within_seeds: 1 }\n"),
+    )
+    .unwrap();
+    ends(
+        &squall(dir, &["sweep", ".", "--seeds", "7..8", "--recheck", "0%"]),
+        1,
+    );
     ends(&squall(dir, &["night", "add"]), 1);
     ends(&squall(dir, &["night", "page"]), 0);
     let mut printed = Printed::default();
     printed.add_file(&dir.join("nights.html"));
-    assert_eq!(Vec::from_iter(&printed.0), ["squall run ./b.yaml", "squall sweep ./mute.yaml --no-regressions --seeds 7..8"]);
+    assert_eq!(
+        Vec::from_iter(&printed.0),
+        [
+            "squall run ./b.yaml",
+            "squall sweep ./mute.yaml --no-regressions --seeds 7..8"
+        ]
+    );
     printed.reproduce(dir, "tickets");
 }
 
@@ -170,16 +299,43 @@ fn plans_that_share_a_name_and_mute_canaries_get_their_own_commands() {
 #[ignore = "exhaustive; CI runs it"]
 fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
     let dir = tempfile::tempdir().unwrap();
-    for (system, option, code) in [("hangs", "--timeout=300ms", 70), ("eats", "--memory-limit=100MiB", 70), ("tosses-coins", "--jobs=1", 5)]
-    {
-        fs::write(dir.path().join("s.yaml"), quick(system, "checkers: [no-panic]\n").replace("primary-backup", system)).unwrap();
-        let sweep = ["sweep", "s.yaml", "--seeds", "4..5", option, "--format", "junit"];
+    for (system, option, code) in [
+        ("hangs", "--timeout=300ms", 70),
+        ("eats", "--memory-limit=100MiB", 70),
+        ("tosses-coins", "--jobs=1", 5),
+    ] {
+        fs::write(
+            dir.path().join("s.yaml"),
+            quick(system, "checkers: [no-panic]\n").replace("primary-backup", system),
+        )
+        .unwrap();
+        let sweep = [
+            "sweep", "s.yaml", "--seeds", "4..5", option, "--format", "junit",
+        ];
         let junit = ends(&run(&misbehaving(), dir.path(), &sweep), code);
-        let kind = |junit: &str| junit.split(" type=\"").nth(1).unwrap().split('"').next().unwrap().to_string();
+        let kind = |junit: &str| {
+            junit
+                .split(" type=\"")
+                .nth(1)
+                .unwrap()
+                .split('"')
+                .next()
+                .unwrap()
+                .to_string()
+        };
         let decoded = decode("junit", &junit);
-        let commands: Vec<&str> = decoded.lines().filter(|line| line.contains("examples/misbehaving")).collect();
+        let commands: Vec<&str> = decoded
+            .lines()
+            .filter(|line| line.contains("examples/misbehaving"))
+            .collect();
         assert_eq!(commands.len(), 1, "{junit}");
-        assert_eq!(kind(&ends(&shell(dir.path(), &format!("{} --format junit", commands[0])), code)), kind(&junit));
+        assert_eq!(
+            kind(&ends(
+                &shell(dir.path(), &format!("{} --format junit", commands[0])),
+                code
+            )),
+            kind(&junit)
+        );
     }
 }
 
@@ -189,9 +345,14 @@ fn a_program_that_is_not_on_path_prints_its_own_path() {
     fs::write(dir.path().join("s.yaml"), SCENARIO).unwrap();
     fs::create_dir(dir.path().join("my bin")).unwrap();
     std::os::unix::fs::symlink(binary(), dir.path().join("my bin/squall")).unwrap();
-    let sweep = format!("PATH=/usr/bin; 'my bin/squall' sweep s.yaml --seeds 3..4 --bug {BUG} --recheck 0% --format junit");
+    let sweep = format!(
+        "PATH=/usr/bin; 'my bin/squall' sweep s.yaml --seeds 3..4 --bug {BUG} --recheck 0% --format junit"
+    );
     let junit = decode("junit", &ends(&shell(dir.path(), &sweep), 1));
-    let command = junit.lines().find(|line| line.starts_with("'my bin/squall' run ")).unwrap_or_else(|| panic!("{junit}"));
+    let command = junit
+        .lines()
+        .find(|line| line.starts_with("'my bin/squall' run "))
+        .unwrap_or_else(|| panic!("{junit}"));
     ends(&shell(dir.path(), &format!("PATH=/usr/bin; {command}")), 1);
 }
 
@@ -200,21 +361,52 @@ fn drafts_and_tables_escape_untrusted_text() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     fs::write(dir.join("s.yaml"), SCENARIO).unwrap();
-    ends(&squall(dir, &["sweep", "s.yaml", "--seeds", "3..4", "--bug", BUG, "--recheck", "0%"]), 1);
-    let (hostile, records) = ("x\n::error::y\r\x1b[2J```<img src=z>@team", dir.join("reports/latest/records.jsonl"));
+    ends(
+        &squall(
+            dir,
+            &[
+                "sweep",
+                "s.yaml",
+                "--seeds",
+                "3..4",
+                "--bug",
+                BUG,
+                "--recheck",
+                "0%",
+            ],
+        ),
+        1,
+    );
+    let (hostile, records) = (
+        "x\n::error::y\r\x1b[2J```<img src=z>@team",
+        dir.join("reports/latest/records.jsonl"),
+    );
     let mut record: Value = serde_json::from_str(&fs::read_to_string(&records).unwrap()).unwrap();
-    (record["fingerprint"], record["reasons"]) = (hostile.into(), serde_json::json!({ "revisions": hostile }));
+    (record["fingerprint"], record["reasons"]) =
+        (hostile.into(), serde_json::json!({ "revisions": hostile }));
     fs::write(&records, format!("{record}\n")).unwrap();
     fs::write(dir.join("reports/latest/planted/3/timeline.txt"), hostile).unwrap();
-    let table = ends(&squall(dir, &["night", "add", "--issues", "issues", "--commit", hostile]), 1);
+    let table = ends(
+        &squall(
+            dir,
+            &["night", "add", "--issues", "issues", "--commit", hostile],
+        ),
+        1,
+    );
     let draft = fs::read_to_string(&files_below(&dir.join("issues"))[0]).unwrap();
     for shown in [&table, &draft] {
         assert!(shown.contains(r"x\n::error::y\r\u{1b}[2J"), "{shown}");
         assert!(
-            !shown.contains(|c: char| c.is_control() && c != '\n') && !shown.lines().any(|line| line.trim().starts_with("::")),
+            !shown.contains(|c: char| c.is_control() && c != '\n')
+                && !shown.lines().any(|line| line.trim().starts_with("::")),
             "{shown}"
         );
     }
-    let is_html = |event| matches!(event, pulldown_cmark::Event::Html(_) | pulldown_cmark::Event::InlineHtml(_));
+    let is_html = |event| {
+        matches!(
+            event,
+            pulldown_cmark::Event::Html(_) | pulldown_cmark::Event::InlineHtml(_)
+        )
+    };
     assert!(!pulldown_cmark::Parser::new(&draft).any(is_html), "{draft}");
 }

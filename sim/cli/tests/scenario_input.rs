@@ -9,18 +9,30 @@ use std::{
 };
 
 fn utf16(text: &str) -> Vec<u8> {
-    format!("\u{feff}{}", text.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect()
+    format!("\u{feff}{}", text.replace('\n', "\r\n"))
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }
 
 fn piped(mut command: Command, input: &[u8]) -> Output {
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     child.stdin.take().unwrap().write_all(input).unwrap();
     child.wait_with_output().unwrap()
 }
 
 fn squall_piped(dir: &Path, args: &[&str], input: &[u8]) -> Output {
     let mut command = Command::new(binary());
-    command.args(args).current_dir(dir).env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
+    command
+        .args(args)
+        .current_dir(dir)
+        .env_remove("GITHUB_ACTIONS")
+        .env_remove("GITHUB_STEP_SUMMARY");
     piped(command, input)
 }
 
@@ -31,17 +43,34 @@ fn digest(output: &Output) -> String {
 
 #[test]
 fn encodings_and_pipes_give_the_same_plan() {
-    let (dir, source) = (tempfile::tempdir().unwrap(), quick("encoded", "about: \"Café\"\n"));
+    let (dir, source) = (
+        tempfile::tempdir().unwrap(),
+        quick("encoded", "about: \"Café\"\n"),
+    );
     let plan = |bytes: &[u8]| {
         fs::write(dir.path().join("s.yaml"), bytes).unwrap();
         ends(&squall(dir.path(), &["plan", "s.yaml"]), 0)
     };
     let expected = plan(source.as_bytes());
     let gzipped = piped(Command::new("gzip"), &utf16(&source)).stdout;
-    for bytes in [utf16(&source), format!("\u{feff}{source}").into_bytes(), source.replace('\n', "\r").into_bytes(), gzipped] {
+    for bytes in [
+        utf16(&source),
+        format!("\u{feff}{source}").into_bytes(),
+        source.replace('\n', "\r").into_bytes(),
+        gzipped,
+    ] {
         assert_eq!(plan(&bytes), expected);
-        assert_eq!(ends(&squall_piped(dir.path(), &["plan", "-"], &bytes), 0), expected);
-        assert_eq!(ends(&squall_piped(dir.path(), &["lint", "s.yaml", "/dev/stdin"], &bytes), 0), "2 files, 0 errors\n");
+        assert_eq!(
+            ends(&squall_piped(dir.path(), &["plan", "-"], &bytes), 0),
+            expected
+        );
+        assert_eq!(
+            ends(
+                &squall_piped(dir.path(), &["lint", "s.yaml", "/dev/stdin"], &bytes),
+                0
+            ),
+            "2 files, 0 errors\n"
+        );
     }
 }
 
@@ -51,19 +80,38 @@ fn run_and_replay_give_the_same_digest_for_a_piped_utf16_file() {
     fs::write(dir.path().join("s.yaml"), &source).unwrap();
     let expected = digest(&squall(dir.path(), &["run", "s.yaml", "--json"]));
     let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0);
-    assert_eq!(digest(&squall_piped(dir.path(), &["run", "-", "--json"], &utf16(&source))), expected);
-    assert_eq!(digest(&squall_piped(dir.path(), &["replay", "/dev/stdin", "--json"], &utf16(&plan))), expected);
+    assert_eq!(
+        digest(&squall_piped(
+            dir.path(),
+            &["run", "-", "--json"],
+            &utf16(&source)
+        )),
+        expected
+    );
+    assert_eq!(
+        digest(&squall_piped(
+            dir.path(),
+            &["replay", "/dev/stdin", "--json"],
+            &utf16(&plan)
+        )),
+        expected
+    );
 }
 
 #[test]
 fn every_command_reports_invalid_utf8_at_its_position() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("plan.yaml"), b"format: 1\nabout: caf\xe9\n").unwrap();
-    for command in ["lint", "plan", "run", "sweep", "replay", "shrink", "explain", "keep"] {
+    for command in [
+        "lint", "plan", "run", "sweep", "replay", "shrink", "explain", "keep",
+    ] {
         let output = squall(dir.path(), &[command, "plan.yaml"]);
         ends(&output, 65);
         let shown = text(&output.stderr);
-        assert!(shown.contains("save it as UTF-8") && shown.contains("plan.yaml:2:11"), "{command}: {shown}");
+        assert!(
+            shown.contains("save it as UTF-8") && shown.contains("plan.yaml:2:11"),
+            "{command}: {shown}"
+        );
     }
 }
 
@@ -79,13 +127,31 @@ fn faults_reach_nodes_that_joined_and_skip_those_that_have_not() {
                   - { id: leave, at: 2500ms, shrink: { target: n1 } }\n";
     fs::write(dir.path().join("s.yaml"), source).unwrap();
     // Only a plan can have a fault before its node joins.
-    let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0).replace("pause: { target: n1, for: 1ms }", "restart: { target: n2 }");
+    let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0)
+        .replace("pause: { target: n1, for: 1ms }", "restart: { target: n2 }");
     fs::write(dir.path().join("plan.yaml"), plan).unwrap();
-    ends(&squall(dir.path(), &["replay", "plan.yaml", "--history", "h.jsonl"]), 0);
+    ends(
+        &squall(dir.path(), &["replay", "plan.yaml", "--history", "h.jsonl"]),
+        0,
+    );
     let history = fs::read_to_string(dir.path().join("h.jsonl")).unwrap();
-    let effects = |id: &str| history.lines().filter(|line| line.contains(&format!("\"{id}\""))).collect::<Vec<_>>().join("\n");
-    assert!(effects("early-1").contains("no-target") && !effects("early-1").contains("boot"), "{}", effects("early-1"));
-    assert!(effects("late").contains("{\"node\":3}") && effects("late").contains("started"), "{}", effects("late"));
+    let effects = |id: &str| {
+        history
+            .lines()
+            .filter(|line| line.contains(&format!("\"{id}\"")))
+            .collect::<Vec<_>>()
+            .join("\n")
+    };
+    assert!(
+        effects("early-1").contains("no-target") && !effects("early-1").contains("boot"),
+        "{}",
+        effects("early-1")
+    );
+    assert!(
+        effects("late").contains("{\"node\":3}") && effects("late").contains("started"),
+        "{}",
+        effects("late")
+    );
     assert!(effects("leave").contains("applied"), "{}", effects("leave"));
 }
 
@@ -105,11 +171,25 @@ fn flags(command: &[String]) -> Vec<Flag> {
     let entry = |text: &str| {
         let (name, rest) = text.split_once(" <")?;
         let (value, help) = rest.split_once('>').filter(|_| !name.contains(' '))?;
-        Some(Flag { command: command.to_vec(), name: format!("--{name}"), value: value.to_string(), help: help.to_string() })
+        Some(Flag {
+            command: command.to_vec(),
+            name: format!("--{name}"),
+            value: value.to_string(),
+            help: help.to_string(),
+        })
     };
-    let mut all: Vec<Flag> = section("Options:").split("\n      --").filter_map(entry).collect();
-    let lines = section("Commands:\n").lines().take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
-    for name in lines.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help") {
+    let mut all: Vec<Flag> = section("Options:")
+        .split("\n      --")
+        .filter_map(entry)
+        .collect();
+    let lines = section("Commands:\n")
+        .lines()
+        .take_while(|line| !line.is_empty())
+        .filter(|line| !line.starts_with("   "));
+    for name in lines
+        .filter_map(|line| line.split_whitespace().next())
+        .filter(|name| *name != "help")
+    {
         all.extend(flags(&[command, &[name.to_string()]].concat()));
     }
     all
@@ -124,21 +204,47 @@ fn every_duration_and_size_flag_has_the_same_grammar() {
             "FROM..TO" => (&["0 .. 1.5 s", "1s..2min"], "5MB..6MB"),
             "SIZE" => (&["2GB", "2GiB", "1.5 g"], "5s"),
             _ => {
-                let by_name = ["seconds", "memory", "timeout", "budget"].iter().any(|word| flag.name.contains(word));
-                let by_help = ["seconds", "bytes", "memory"].iter().any(|word| flag.help.contains(word));
-                assert!(!by_name && !by_help, "{:?} {} must have the value name TIME or SIZE", flag.command, flag.name);
+                let by_name = ["seconds", "memory", "timeout", "budget"]
+                    .iter()
+                    .any(|word| flag.name.contains(word));
+                let by_help = ["seconds", "bytes", "memory"]
+                    .iter()
+                    .any(|word| flag.help.contains(word));
+                assert!(
+                    !by_name && !by_help,
+                    "{:?} {} must have the value name TIME or SIZE",
+                    flag.command,
+                    flag.name
+                );
                 continue;
             }
         };
         // Values are parsed before `--help` takes effect.
         let code = |value: &str| {
-            let args: Vec<&str> = flag.command.iter().map(String::as_str).chain([flag.name.as_str(), value, "--help"]).collect();
+            let args: Vec<&str> = flag
+                .command
+                .iter()
+                .map(String::as_str)
+                .chain([flag.name.as_str(), value, "--help"])
+                .collect();
             squall(Path::new("."), &args).status.code()
         };
         for value in accepted {
-            assert_eq!(code(value), Some(0), "{:?} {} {value}", flag.command, flag.name);
+            assert_eq!(
+                code(value),
+                Some(0),
+                "{:?} {} {value}",
+                flag.command,
+                flag.name
+            );
         }
-        assert_eq!(code(rejected), Some(2), "{:?} {} {rejected}", flag.command, flag.name);
+        assert_eq!(
+            code(rejected),
+            Some(2),
+            "{:?} {} {rejected}",
+            flag.command,
+            flag.name
+        );
         checked += 1;
     }
     assert!(checked >= 10, "only {checked} flags were found");
@@ -147,7 +253,19 @@ fn every_duration_and_size_flag_has_the_same_grammar() {
 #[test]
 fn sweep_takes_a_scenario_from_standard_input() {
     let dir = tempfile::tempdir().unwrap();
-    let args = ["sweep", "-", "--count", "1", "--jobs", "1", "--recheck", "0%"];
-    let shown = ends(&squall_piped(dir.path(), &args, &utf16(&quick("from-a-pipe", ""))), 0);
+    let args = [
+        "sweep",
+        "-",
+        "--count",
+        "1",
+        "--jobs",
+        "1",
+        "--recheck",
+        "0%",
+    ];
+    let shown = ends(
+        &squall_piped(dir.path(), &args, &utf16(&quick("from-a-pipe", ""))),
+        0,
+    );
     assert!(shown.contains("from-a-pipe"), "{shown}");
 }

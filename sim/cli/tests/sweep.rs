@@ -1,6 +1,8 @@
 //! Sweeps: whatever happens to one seed, or to the sweep, what is done is kept.
 
-use crate::support::{binary, broken_store, ends, in_parallel, misbehaving, quick, run, scenario, squall, text};
+use crate::support::{
+    binary, broken_store, ends, in_parallel, misbehaving, quick, run, scenario, squall, text,
+};
 use rustix::process::{Pid, Signal, kill_process};
 use std::{
     collections::BTreeSet,
@@ -13,16 +15,40 @@ use std::{
 
 fn records(dir: &Path) -> Vec<serde_json::Value> {
     // Each process writes a file of its own; a kill tears the last line.
-    let mut files: Vec<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.retain(|path| path.file_name().unwrap().to_str().unwrap().starts_with("records"));
+    let mut files: Vec<_> = fs::read_dir(dir)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
+    files.retain(|path| {
+        path.file_name()
+            .unwrap()
+            .to_str()
+            .unwrap()
+            .starts_with("records")
+    });
     files.sort();
-    let texts = files.iter().map(|path| fs::read_to_string(path).unwrap()).collect::<Vec<_>>();
-    texts.iter().flat_map(|text| text.lines()).filter_map(|line| serde_json::from_str(line).ok()).collect()
+    let texts = files
+        .iter()
+        .map(|path| fs::read_to_string(path).unwrap())
+        .collect::<Vec<_>>();
+    texts
+        .iter()
+        .flat_map(|text| text.lines())
+        .filter_map(|line| serde_json::from_str(line).ok())
+        .collect()
 }
 
 /// What of a record is the run's, and not the machine's.
 fn runs(dir: &Path) -> BTreeSet<String> {
-    records(dir).iter().map(|r| format!("{} {} {} {}", r["scenario"], r["seed"], r["verdict"], r["digest"])).collect()
+    records(dir)
+        .iter()
+        .map(|r| {
+            format!(
+                "{} {} {} {}",
+                r["scenario"], r["seed"], r["verdict"], r["digest"]
+            )
+        })
+        .collect()
 }
 
 fn write(dir: &Path, name: &str, text: &str) {
@@ -34,43 +60,117 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let broken = scenario("tutorial/00-broken-store.yaml");
-    let out = squall(dir.path(), &["sweep", "quick.yaml", &broken, "--count", "4", "--junit", "junit.xml", "--github"]);
+    let out = squall(
+        dir.path(),
+        &[
+            "sweep",
+            "quick.yaml",
+            &broken,
+            "--count",
+            "4",
+            "--junit",
+            "junit.xml",
+            "--github",
+        ],
+    );
     let shown = ends(&out, 0);
-    for expect in ["4/4", "00-broken-store (canary)", "canary caught by `tickets` at seed 0", "PASS  5 passed, 0 failed"] {
+    for expect in [
+        "4/4",
+        "00-broken-store (canary)",
+        "canary caught by `tickets` at seed 0",
+        "PASS  5 passed, 0 failed",
+    ] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
     assert!(shown.lines().all(|l| l.chars().count() <= 100), "{shown}");
     let latest = dir.path().join("reports/latest");
-    assert_eq!(records(&latest).len(), 5, "a canary's second seed is not run once its first has failed");
-    for file in
-        ["README.md", "sweep.json", "00-broken-store/0/plan.yaml", "00-broken-store/0/nodes/n1.log", "00-broken-store/0/timeline.txt"]
-    {
+    assert_eq!(
+        records(&latest).len(),
+        5,
+        "a canary's second seed is not run once its first has failed"
+    );
+    for file in [
+        "README.md",
+        "sweep.json",
+        "00-broken-store/0/plan.yaml",
+        "00-broken-store/0/nodes/n1.log",
+        "00-broken-store/0/timeline.txt",
+    ] {
         assert!(latest.join(file).exists(), "{file} is missing");
     }
     assert!(!latest.join("quick").exists(), "what is valid is not kept");
     let page = fs::read_to_string(latest.join("report.html")).unwrap();
-    let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect("the page of the sweep has a link");
-    assert!(link == "00-broken-store/0/report.html" && latest.join(link).exists(), "{link}");
+    let link = page
+        .split("href=\"")
+        .nth(1)
+        .and_then(|rest| rest.split('"').next())
+        .expect("the page of the sweep has a link");
+    assert!(
+        link == "00-broken-store/0/report.html" && latest.join(link).exists(),
+        "{link}"
+    );
     let junit = fs::read_to_string(dir.path().join("junit.xml")).unwrap();
-    assert!(junit.contains("<testsuite name=\"quick\" tests=\"4\"") && junit.contains("failures=\"0\""), "{junit}");
+    assert!(
+        junit.contains("<testsuite name=\"quick\" tests=\"4\"") && junit.contains("failures=\"0\""),
+        "{junit}"
+    );
 
-    let out = squall(dir.path(), &["sweep", "quick.yaml", "--seeds", "5..7", "--json", "--recheck", "100%"]);
+    let out = squall(
+        dir.path(),
+        &[
+            "sweep",
+            "quick.yaml",
+            "--seeds",
+            "5..7",
+            "--json",
+            "--recheck",
+            "100%",
+        ],
+    );
     let json: serde_json::Value = serde_json::from_str(&ends(&out, 0)).unwrap();
-    assert_eq!((&json["runs"], &json["rechecked"], &json["failures"]), (&2.into(), &2.into(), &serde_json::json!([])));
+    assert_eq!(
+        (&json["runs"], &json["rechecked"], &json["failures"]),
+        (&2.into(), &2.into(), &serde_json::json!([]))
+    );
 }
 
 #[test]
 fn failures_are_grouped_kept_and_counted_and_the_exit_code_says_so() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "hopeful.yaml", &broken_store("hopeful", ""));
-    let out =
-        squall(dir.path(), &["sweep", "hopeful.yaml", "--count", "6", "--max-fail", "2", "--jobs", "1", "--github", "--junit", "j.xml"]);
+    let out = squall(
+        dir.path(),
+        &[
+            "sweep",
+            "hopeful.yaml",
+            "--count",
+            "6",
+            "--max-fail",
+            "2",
+            "--jobs",
+            "1",
+            "--github",
+            "--junit",
+            "j.xml",
+        ],
+    );
     let shown = ends(&out, 1);
     assert!(shown.contains("cut short: reached --max-fail"), "{shown}");
-    let replay = shown.lines().find(|l| l.trim().starts_with("squall replay ")).unwrap_or_else(|| panic!("{shown}"));
+    let replay = shown
+        .lines()
+        .find(|l| l.trim().starts_with("squall replay "))
+        .unwrap_or_else(|| panic!("{shown}"));
     let kept = replay.trim().strip_prefix("squall replay ").unwrap();
-    assert!(shown.contains("::error file=hopeful.yaml,line=1,title=") && text(&out.stderr).contains("hopeful seed "), "{shown}");
-    assert!(fs::read_to_string(dir.path().join("j.xml")).unwrap().contains("<failure"));
+    assert!(
+        shown.contains("::error file=hopeful.yaml,line=1,title=")
+            && text(&out.stderr).contains("hopeful seed "),
+        "{shown}"
+    );
+    assert!(
+        fs::read_to_string(dir.path().join("j.xml"))
+            .unwrap()
+            .contains("<failure")
+    );
     ends(&squall(dir.path(), &["replay", kept]), 1);
 }
 
@@ -79,22 +179,45 @@ fn a_crash_a_hang_and_a_memory_hog_are_that_seeds_result() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     for system in ["crashes", "hangs", "eats"] {
-        write(dir.path(), &format!("{system}.yaml"), &quick(system, "").replace("primary-backup", system));
+        write(
+            dir.path(),
+            &format!("{system}.yaml"),
+            &quick(system, "").replace("primary-backup", system),
+        );
     }
     // The short timeout applies only to the runs that hang, so that a slow machine cannot trigger it for the others.
     let (mut shown, mut all) = (String::new(), vec![]);
-    for args in ["quick.yaml crashes.yaml eats.yaml --timeout 120s --memory-limit 300MiB", "hangs.yaml --timeout 1s"] {
-        let args: Vec<&str> = ["sweep", "--count", "2", "--recheck", "0%"].into_iter().chain(args.split(' ')).collect();
+    for args in [
+        "quick.yaml crashes.yaml eats.yaml --timeout 120s --memory-limit 300MiB",
+        "hangs.yaml --timeout 1s",
+    ] {
+        let args: Vec<&str> = ["sweep", "--count", "2", "--recheck", "0%"]
+            .into_iter()
+            .chain(args.split(' '))
+            .collect();
         shown += &ends(&run(&misbehaving(), dir.path(), &args), 70);
         all.extend(records(&dir.path().join("reports/latest")));
     }
-    let verdicts =
-        |scenario: &str| all.iter().filter(|r| r["scenario"] == scenario).map(|r| r["verdict"].as_str().unwrap()).collect::<Vec<_>>();
+    let verdicts = |scenario: &str| {
+        all.iter()
+            .filter(|r| r["scenario"] == scenario)
+            .map(|r| r["verdict"].as_str().unwrap())
+            .collect::<Vec<_>>()
+    };
     assert_eq!(verdicts("quick"), ["valid", "valid"], "{shown}");
     assert_eq!(verdicts("crashes"), ["crashed", "crashed"], "{shown}");
     assert_eq!(verdicts("hangs"), ["timed-out", "timed-out"], "{shown}");
-    assert_eq!(verdicts("eats"), ["out-of-memory", "out-of-memory"], "{shown}");
-    for expect in ["FAIL  harness/crashed/", "harness/timed-out: 2 runs", "it took longer than 1s", "it took more than 300 MiB"] {
+    assert_eq!(
+        verdicts("eats"),
+        ["out-of-memory", "out-of-memory"],
+        "{shown}"
+    );
+    for expect in [
+        "FAIL  harness/crashed/",
+        "harness/timed-out: 2 runs",
+        "it took longer than 1s",
+        "it took more than 300 MiB",
+    ] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
 }
@@ -106,21 +229,67 @@ fn runs_are_forked_from_a_process_that_has_set_up_what_all_need() {
     let sweep = |reports: &str, extra: &[(&str, &str)]| {
         let prepared = dir.path().join(format!("{reports}.prepared"));
         let mut command = Command::new(misbehaving());
-        command.args(["sweep", "quick.yaml", "--count", "6", "--jobs", "1", "--recheck", "0%", "--reports", reports]);
-        command.env("TELLS_WHO_PREPARES", &prepared).envs(extra.iter().copied()).current_dir(dir.path());
+        command.args([
+            "sweep",
+            "quick.yaml",
+            "--count",
+            "6",
+            "--jobs",
+            "1",
+            "--recheck",
+            "0%",
+            "--reports",
+            reports,
+        ]);
+        command
+            .env("TELLS_WHO_PREPARES", &prepared)
+            .envs(extra.iter().copied())
+            .current_dir(dir.path());
         ends(&command.output().unwrap(), 0);
-        (runs(&dir.path().join(reports).join("latest")), fs::read_to_string(prepared).unwrap().lines().count())
+        (
+            runs(&dir.path().join(reports).join("latest")),
+            fs::read_to_string(prepared).unwrap().lines().count(),
+        )
     };
     let (parted, times) = sweep("parted", &[]);
     assert_eq!((parted.len(), times), (6, 1), "one process for six runs");
     // A service that has threads before anything runs would miss them: each of its runs begins from nothing.
-    assert_eq!(sweep("threads", &[("HAS_A_THREAD", "1")]), (parted.clone(), 1));
+    assert_eq!(
+        sweep("threads", &[("HAS_A_THREAD", "1")]),
+        (parted.clone(), 1)
+    );
     // So do all when nothing gets ready: nobody reads what this one writes.
     let never = dir.path().join("never");
-    assert!(Command::new("mkfifo").arg(&never).status().unwrap().success());
+    assert!(
+        Command::new("mkfifo")
+            .arg(&never)
+            .status()
+            .unwrap()
+            .success()
+    );
     let mut command = Command::new(misbehaving());
-    command.args(["sweep", "quick.yaml", "--count", "6", "--jobs", "1", "--timeout", "2s", "--recheck", "0%", "--reports", "stuck"]);
-    ends(&command.env("TELLS_WHO_PREPARES", never).current_dir(dir.path()).output().unwrap(), 0);
+    command.args([
+        "sweep",
+        "quick.yaml",
+        "--count",
+        "6",
+        "--jobs",
+        "1",
+        "--timeout",
+        "2s",
+        "--recheck",
+        "0%",
+        "--reports",
+        "stuck",
+    ]);
+    ends(
+        &command
+            .env("TELLS_WHO_PREPARES", never)
+            .current_dir(dir.path())
+            .output()
+            .unwrap(),
+        0,
+    );
     assert_eq!(runs(&dir.path().join("stuck/latest")), parted);
 }
 
@@ -128,23 +297,50 @@ fn runs_are_forked_from_a_process_that_has_set_up_what_all_need() {
 fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found() {
     let dir = tempfile::tempdir().unwrap();
     for system in ["remembers", "tosses-coins"] {
-        let text = quick(system, "checkers: [no-panic]").replace("primary-backup", system).replace("nodes: 3", "nodes: 1");
+        let text = quick(system, "checkers: [no-panic]")
+            .replace("primary-backup", system)
+            .replace("nodes: 3", "nodes: 1");
         write(dir.path(), &format!("{system}.yaml"), &text);
     }
     // For each run, how many its process has made before.
     let sweep = |args: &str, exit: i32| {
         write(dir.path(), "boots", "");
         let mut command = Command::new(misbehaving());
-        command.args(["sweep", "--jobs", "1"]).args(args.split(' ')).env("TELLS_BOOTS_BEFORE", "boots");
+        command
+            .args(["sweep", "--jobs", "1"])
+            .args(args.split(' '))
+            .env("TELLS_BOOTS_BEFORE", "boots");
         ends(&command.current_dir(dir.path()).output().unwrap(), exit);
         fs::read_to_string(dir.path().join("boots")).unwrap()
     };
     assert_eq!(sweep("remembers.yaml --count 6 --recheck 0%", 70), "012301");
-    let verdicts: Vec<_> = records(&dir.path().join("reports/latest")).iter().map(|record| record["verdict"].clone()).collect();
-    assert_eq!(verdicts, ["valid", "valid", "valid", "crashed", "valid", "valid"], "a crash is the result of one seed");
-    assert!(records(&dir.path().join("reports/latest"))[3].to_string().contains("it was run 4 of that process"));
-    assert_eq!(sweep("remembers.yaml tosses-coins.yaml --count 2 --recheck 0%", 0), "0000", "they take turns");
-    assert_eq!(sweep("remembers.yaml --count 3 --recheck 0% --memory-limit 100MiB", 0), "000", "too near to its limit");
+    let verdicts: Vec<_> = records(&dir.path().join("reports/latest"))
+        .iter()
+        .map(|record| record["verdict"].clone())
+        .collect();
+    assert_eq!(
+        verdicts,
+        ["valid", "valid", "valid", "crashed", "valid", "valid"],
+        "a crash is the result of one seed"
+    );
+    assert!(
+        records(&dir.path().join("reports/latest"))[3]
+            .to_string()
+            .contains("it was run 4 of that process")
+    );
+    assert_eq!(
+        sweep("remembers.yaml tosses-coins.yaml --count 2 --recheck 0%", 0),
+        "0000",
+        "they take turns"
+    );
+    assert_eq!(
+        sweep(
+            "remembers.yaml --count 3 --recheck 0% --memory-limit 100MiB",
+            0
+        ),
+        "000",
+        "too near to its limit"
+    );
     assert_eq!(sweep("remembers.yaml --count 2 --recheck 100%", 5), "0010");
 }
 
@@ -164,22 +360,48 @@ fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
     write(dir.path(), "build", build);
     let tune = || {
         let mut command = Command::new(binary());
-        command.args(["tune", "quick.yaml", "--count", "2", "--build", "sh build"]).env("SQUALL", binary()).current_dir(dir.path());
+        command
+            .args(["tune", "quick.yaml", "--count", "2", "--build", "sh build"])
+            .env("SQUALL", binary())
+            .current_dir(dir.path());
         command.output().unwrap()
     };
     let shown = ends(&tune(), 0);
     let mistaken = squall(dir.path(), &["tune", "build", "--build", "touch built"]);
-    assert!(text(&mistaken.stderr).contains("build:1:"), "{}", text(&mistaken.stderr));
-    assert!(!dir.path().join("built").exists(), "a mistake is told before anything is built");
-    assert!(shown.contains("target/tuned/release/squall\nthe same runs in "), "{shown}");
+    assert!(
+        text(&mistaken.stderr).contains("build:1:"),
+        "{}",
+        text(&mistaken.stderr)
+    );
+    assert!(
+        !dir.path().join("built").exists(),
+        "a mistake is told before anything is built"
+    );
+    assert!(
+        shown.contains("target/tuned/release/squall\nthe same runs in "),
+        "{shown}"
+    );
     let flags = fs::read_to_string(dir.path().join("flags")).unwrap();
     let (first, second) = flags.trim().split_once('\n').unwrap();
-    assert!(first.starts_with("-Cprofile-generate=/") && second.starts_with("-Cprofile-use=/"), "{flags}");
+    assert!(
+        first.starts_with("-Cprofile-generate=/") && second.starts_with("-Cprofile-use=/"),
+        "{flags}"
+    );
     // With the profile it does something else: nobody is told to use that.
-    let other = format!("#!/bin/sh\nexec {} \"$@\" --seeds-from elsewhere\n", binary().display());
+    let other = format!(
+        "#!/bin/sh\nexec {} \"$@\" --seeds-from elsewhere\n",
+        binary().display()
+    );
     write(dir.path(), "other", &other);
-    write(dir.path(), "build", &format!("{build} && case $flag in *use=*) cat other >\"$4/release/squall\" ;; esac"));
-    assert!(text(&tune().stderr).contains("gives other runs than a program that was built from the same sources"));
+    write(
+        dir.path(),
+        "build",
+        &format!("{build} && case $flag in *use=*) cat other >\"$4/release/squall\" ;; esac"),
+    );
+    assert!(
+        text(&tune().stderr)
+            .contains("gives other runs than a program that was built from the same sources")
+    );
 }
 
 #[test]
@@ -187,19 +409,42 @@ fn two_runs_of_one_plan_that_differ_are_shown_where_they_part() {
     let dir = tempfile::tempdir().unwrap();
     let source = quick("coins", "checkers: [no-panic]\n").replace("primary-backup", "tosses-coins");
     write(dir.path(), "coins.yaml", &source);
-    let shown = ends(&run(&misbehaving(), dir.path(), &["sweep", "coins.yaml", "--count", "1"]), 5);
-    assert!(shown.contains("the same plan gave two runs") && shown.contains("harness/non-deterministic"), "{shown}");
+    let shown = ends(
+        &run(
+            &misbehaving(),
+            dir.path(),
+            &["sweep", "coins.yaml", "--count", "1"],
+        ),
+        5,
+    );
+    assert!(
+        shown.contains("the same plan gave two runs")
+            && shown.contains("harness/non-deterministic"),
+        "{shown}"
+    );
     let record = &records(&dir.path().join("reports/latest"))[0];
     let why = record["reasons"]["harness"].as_str().unwrap();
-    assert!(why.contains("they part at entry") && why.matches("\"hash\":").count() == 2, "{why}");
+    assert!(
+        why.contains("they part at entry") && why.matches("\"hash\":").count() == 2,
+        "{why}"
+    );
     let twice = dir.path().join("reports/latest/coins/0-twice");
-    assert_ne!(fs::read(twice.join("a.jsonl")).unwrap(), fs::read(twice.join("b.jsonl")).unwrap());
-    assert!(fs::read_to_string(twice.join("plan.yaml")).unwrap().contains("world_seed"));
+    assert_ne!(
+        fs::read(twice.join("a.jsonl")).unwrap(),
+        fs::read(twice.join("b.jsonl")).unwrap()
+    );
+    assert!(
+        fs::read_to_string(twice.join("plan.yaml"))
+            .unwrap()
+            .contains("world_seed")
+    );
 }
 
 /// Waits until the sweep in `dir` has begun and has recorded `count` runs, or until `child` has exited.
 fn wait_for_records(dir: &Path, count: usize, child: &mut Child) {
-    while !(dir.join("sweep.json").exists() && records(dir).len() >= count) && child.try_wait().unwrap().is_none() {
+    while !(dir.join("sweep.json").exists() && records(dir).len() >= count)
+        && child.try_wait().unwrap().is_none()
+    {
         std::thread::park_timeout(Duration::from_millis(2));
     }
 }
@@ -209,8 +454,18 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
     const RUNS: usize = 16;
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    let args = ["sweep", "quick.yaml", "--count", &RUNS.to_string(), "--jobs", "2"];
-    ends(&squall(dir.path(), &[&args[..], &["--reports", "whole"]].concat()), 0);
+    let args = [
+        "sweep",
+        "quick.yaml",
+        "--count",
+        &RUNS.to_string(),
+        "--jobs",
+        "2",
+    ];
+    ends(
+        &squall(dir.path(), &[&args[..], &["--reports", "whole"]].concat()),
+        0,
+    );
     let whole = runs(&dir.path().join("whole/latest"));
     assert_eq!(whole.len(), RUNS);
     for (signal, after) in [(Signal::KILL, 0), (Signal::KILL, 8), (Signal::INT, 4)] {
@@ -219,7 +474,12 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
             let reports = format!("part-{after}-{attempt}");
             let latest = dir.path().join(&reports).join("latest");
             let mut command = Command::new(binary());
-            command.args(args).args(["--reports", &reports]).current_dir(dir.path()).stdout(Stdio::null()).stderr(Stdio::null());
+            command
+                .args(args)
+                .args(["--reports", &reports])
+                .current_dir(dir.path())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null());
             let mut child = command.spawn().unwrap();
             wait_for_records(&latest, after, &mut child);
             if child.try_wait().unwrap().is_none() {
@@ -230,25 +490,49 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
             if done == RUNS {
                 return None;
             }
-            let expected = if signal == Signal::INT { (Some(130), None) } else { (None, Some(9)) };
-            assert_eq!((status.code(), status.signal()), expected, "{signal:?} after {done} runs");
-            assert!(done >= after, "{signal:?} lost records: {done} are left of at least {after}");
+            let expected = if signal == Signal::INT {
+                (Some(130), None)
+            } else {
+                (None, Some(9))
+            };
+            assert_eq!(
+                (status.code(), status.signal()),
+                expected,
+                "{signal:?} after {done} runs"
+            );
+            assert!(
+                done >= after,
+                "{signal:?} lost records: {done} are left of at least {after}"
+            );
             Some((reports, latest, done))
         };
-        let (reports, latest, done) = (0..20).find_map(interrupt).expect("the sweep always finished before the signal arrived");
+        let (reports, latest, done) = (0..20)
+            .find_map(interrupt)
+            .expect("the sweep always finished before the signal arrived");
         // Simulate a write that the kill cut short.
         let mut torn = fs::read(latest.join("records.jsonl")).unwrap_or_default();
         torn.extend_from_slice(b"{\"format\":1,\"scen");
         fs::write(latest.join("records.jsonl"), torn).unwrap();
-        ends(&squall(dir.path(), &["sweep", "--resume", "--reports", &reports]), 0);
-        assert_eq!(runs(&latest), whole, "after {signal:?} with {done} runs done");
+        ends(
+            &squall(dir.path(), &["sweep", "--resume", "--reports", &reports]),
+            0,
+        );
+        assert_eq!(
+            runs(&latest),
+            whole,
+            "after {signal:?} with {done} runs done"
+        );
         assert_eq!(records(&latest).len(), RUNS, "no run is recorded twice");
     }
     // Another scenario, or another code, is another sweep.
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));
     let out = squall(dir.path(), &["sweep", "--resume", "whole/latest"]);
     ends(&out, 2);
-    assert!(text(&out.stderr).contains("quick.yaml has changed since the sweep began"), "{}", text(&out.stderr));
+    assert!(
+        text(&out.stderr).contains("quick.yaml has changed since the sweep began"),
+        "{}",
+        text(&out.stderr)
+    );
 }
 
 #[test]
@@ -268,15 +552,45 @@ fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let digest = |out: &std::process::Output| {
         let json: serde_json::Value = serde_json::from_str(&ends(out, 0)).unwrap();
-        (json["records_digest"].to_string(), json["runs"].as_u64().unwrap())
+        (
+            json["records_digest"].to_string(),
+            json["runs"].as_u64().unwrap(),
+        )
     };
-    let whole = digest(&squall(dir.path(), &["sweep", "quick.yaml", "--count", "30", "--json", "--reports", "whole"]));
+    let whole = digest(&squall(
+        dir.path(),
+        &[
+            "sweep",
+            "quick.yaml",
+            "--count",
+            "30",
+            "--json",
+            "--reports",
+            "whole",
+        ],
+    ));
     let start = |args: &[&str]| {
-        Command::new(binary()).args(args).current_dir(dir.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+        Command::new(binary())
+            .args(args)
+            .current_dir(dir.path())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap()
     };
     in_parallel(rounds, |nth| {
         let reports = format!("two-{nth}");
-        let mut first = start(&["sweep", "quick.yaml", "--count", "30", "--jobs", "1", "--json", "--reports", &reports]);
+        let mut first = start(&[
+            "sweep",
+            "quick.yaml",
+            "--count",
+            "30",
+            "--jobs",
+            "1",
+            "--json",
+            "--reports",
+            &reports,
+        ]);
         let latest = dir.path().join(&reports).join("latest");
         wait_for_records(&latest, 0, &mut first);
         let latest = latest.to_str().unwrap();
@@ -285,11 +599,31 @@ fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
         let killed_after = 3 * nth;
         wait_for_records(Path::new(latest), killed_after, &mut first);
         // Either of them, at any moment.
-        let (mut dies, lives) = if nth % 2 == 0 { (first, second) } else { (second, first) };
+        let (mut dies, lives) = if nth % 2 == 0 {
+            (first, second)
+        } else {
+            (second, first)
+        };
         dies.kill().unwrap();
         dies.wait().unwrap();
-        assert_eq!(digest(&lives.wait_with_output().unwrap()), whole, "killed after {killed_after} runs");
-        assert_eq!(digest(&squall(dir.path(), &["merge", latest, "--json", "--reports", &format!("merged-{nth}")])), whole);
+        assert_eq!(
+            digest(&lives.wait_with_output().unwrap()),
+            whole,
+            "killed after {killed_after} runs"
+        );
+        assert_eq!(
+            digest(&squall(
+                dir.path(),
+                &[
+                    "merge",
+                    latest,
+                    "--json",
+                    "--reports",
+                    &format!("merged-{nth}")
+                ]
+            )),
+            whole
+        );
     });
 }
 
@@ -297,15 +631,27 @@ fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
 #[cfg(target_os = "linux")]
 fn signals(process: &str, set: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix(set)?.strip_prefix(':'));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or(0)
+    let mask = status
+        .lines()
+        .find_map(|line| line.strip_prefix(set)?.strip_prefix(':'));
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .unwrap_or(0)
 }
 
 /// Starts a command, and sends it a signal once it handles that it is to end (SIGTERM); how it ended, and what it said.
 #[cfg(target_os = "linux")]
-fn signalled(dir: &std::path::Path, command: &[&str], signal: &str) -> (std::process::ExitStatus, String) {
-    let mut child =
-        Command::new(command[0]).args(&command[1..]).current_dir(dir).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+fn signalled(
+    dir: &std::path::Path,
+    command: &[&str],
+    signal: &str,
+) -> (std::process::ExitStatus, String) {
+    let mut child = Command::new(command[0])
+        .args(&command[1..])
+        .current_dir(dir)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     let id = child.id().to_string();
     while signals(&id, "SigCgt") >> 14 & 1 == 0 && child.try_wait().unwrap().is_none() {
         std::thread::park_timeout(Duration::from_millis(5));
@@ -322,19 +668,50 @@ fn signalled(dir: &std::path::Path, command: &[&str], signal: &str) -> (std::pro
 fn an_interrupted_run_of_many_seeds_tells_what_it_did() {
     let dir = tempfile::tempdir().unwrap();
     // Only the interrupt is to end it.
-    write(dir.path(), "quick.yaml", &quick("quick", "checkers: [no-panic]\n"));
+    write(
+        dir.path(),
+        "quick.yaml",
+        &quick("quick", "checkers: [no-panic]\n"),
+    );
     let binary = binary();
-    let many = [binary.to_str().unwrap(), "run", "quick.yaml", "--seeds", "0..100000", "--jobs", "1"];
+    let many = [
+        binary.to_str().unwrap(),
+        "run",
+        "quick.yaml",
+        "--seeds",
+        "0..100000",
+        "--jobs",
+        "1",
+    ];
     // Whoever started this test may have had it ignored, which is inherited.
     let hangs_up = signals("self", "SigIgn") & 1 == 0;
-    for signal in ["-INT", "-TERM", "-HUP"].into_iter().filter(|signal| *signal != "-HUP" || hangs_up) {
+    for signal in ["-INT", "-TERM", "-HUP"]
+        .into_iter()
+        .filter(|signal| *signal != "-HUP" || hangs_up)
+    {
         let (status, shown) = signalled(dir.path(), &many, signal);
         assert_eq!(status.code(), Some(130), "{signal}: {shown}");
-        assert!(shown.contains("of 100000 runs") && shown.contains("quick: "), "{signal}: {shown}");
+        assert!(
+            shown.contains("of 100000 runs") && shown.contains("quick: "),
+            "{signal}: {shown}"
+        );
     }
     // Whoever starts it with nohup does not want it to end with the terminal.
-    write(dir.path(), "few.yaml", &quick("few", "checkers: [no-panic]\n"));
-    let nohup = ["nohup", binary.to_str().unwrap(), "sweep", "few.yaml", "--count", "12", "--jobs", "1"];
+    write(
+        dir.path(),
+        "few.yaml",
+        &quick("few", "checkers: [no-panic]\n"),
+    );
+    let nohup = [
+        "nohup",
+        binary.to_str().unwrap(),
+        "sweep",
+        "few.yaml",
+        "--count",
+        "12",
+        "--jobs",
+        "1",
+    ];
     let (status, shown) = signalled(dir.path(), &nohup, "-HUP");
     assert!(status.success() && shown.contains("12 runs"), "{shown}");
 }
@@ -343,14 +720,30 @@ fn an_interrupted_run_of_many_seeds_tells_what_it_did() {
 #[cfg(target_os = "linux")]
 fn an_interrupted_shrink_writes_what_it_found() {
     let dir = tempfile::tempdir().unwrap();
-    squall(dir.path(), &["run", &scenario("canary/txn-revision-per-op.yaml"), "--seed", "0", "--keep"]);
+    squall(
+        dir.path(),
+        &[
+            "run",
+            &scenario("canary/txn-revision-per-op.yaml"),
+            "--seed",
+            "0",
+            "--keep",
+        ],
+    );
     let kept = "reports/latest/txn-revision-per-op/0";
     let binary = binary();
     let shrink = [binary.to_str().unwrap(), "shrink", kept, "--budget", "1000"];
     let (status, shown) = signalled(dir.path(), &shrink, "-INT");
     assert_eq!(status.code(), Some(130), "{shown}");
-    assert!(shown.contains("interrupted: this is what was found so far"), "{shown}");
-    assert!(fs::read_to_string(dir.path().join(kept).join("plan.min.yaml")).unwrap().contains("world_seed"));
+    assert!(
+        shown.contains("interrupted: this is what was found so far"),
+        "{shown}"
+    );
+    assert!(
+        fs::read_to_string(dir.path().join(kept).join("plan.min.yaml"))
+            .unwrap()
+            .contains("world_seed")
+    );
 }
 
 #[test]
@@ -359,9 +752,20 @@ fn an_interrupted_check_tells_what_is_known() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "queue.jsonl", &crate::check::hard_queue());
     let binary = binary();
-    let check = [binary.to_str().unwrap(), "check", "queue.jsonl", "--model", "queue", "--explain", "full"];
+    let check = [
+        binary.to_str().unwrap(),
+        "check",
+        "queue.jsonl",
+        "--model",
+        "queue",
+        "--explain",
+        "full",
+    ];
     let (status, shown) = signalled(dir.path(), &check, "-INT");
-    assert!(status.code() == Some(130) && shown.starts_with("UNKNOWN"), "{status} {shown}");
+    assert!(
+        status.code() == Some(130) && shown.starts_with("UNKNOWN"),
+        "{status} {shown}"
+    );
 }
 
 #[test]
@@ -371,7 +775,21 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     let mut parts = BTreeSet::new();
     for part in ["1/3", "2/3", "3/3"] {
         ends(
-            &squall(dir.path(), &["sweep", "quick.yaml", "--seeds-from", "2026-11-23", "--count", "7", "--shard", part, "--reports", part]),
+            &squall(
+                dir.path(),
+                &[
+                    "sweep",
+                    "quick.yaml",
+                    "--seeds-from",
+                    "2026-11-23",
+                    "--count",
+                    "7",
+                    "--shard",
+                    part,
+                    "--reports",
+                    part,
+                ],
+            ),
             0,
         );
         let some = runs(&dir.path().join(part).join("latest"));
@@ -383,28 +801,102 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     fs::create_dir(dir.path().join("empty")).unwrap();
     let cases: [(&[&str], i32, &str); 9] = [
         (&["sweep", "empty"], 3, "nothing is selected"),
-        (&["sweep", "quick.yaml", "--seeds", "0..4", "--shard", "auto"], 2, "cannot detect the shard"),
-        (&["sweep", "quick.yaml", "twin.yaml"], 2, "are both named `quick`"),
-        (&["sweep", "quick.yaml", "--shard", "3/2"], 2, "`3/2` is not a shard such as 1/4"),
-        (&["sweep", "quick.yaml", "--recheck", "5"], 2, "`5` is not a whole percentage"),
-        (&["sweep", "quick.yaml", "--memory-limit", "1MiB"], 2, "at least 16MiB"),
+        (
+            &["sweep", "quick.yaml", "--seeds", "0..4", "--shard", "auto"],
+            2,
+            "cannot detect the shard",
+        ),
+        (
+            &["sweep", "quick.yaml", "twin.yaml"],
+            2,
+            "are both named `quick`",
+        ),
+        (
+            &["sweep", "quick.yaml", "--shard", "3/2"],
+            2,
+            "`3/2` is not a shard such as 1/4",
+        ),
+        (
+            &["sweep", "quick.yaml", "--recheck", "5"],
+            2,
+            "`5` is not a whole percentage",
+        ),
+        (
+            &["sweep", "quick.yaml", "--memory-limit", "1MiB"],
+            2,
+            "at least 16MiB",
+        ),
         (&["sweep", "quick.yaml", "--timeout", "soon"], 2, "soon"),
-        (&["sweep", "quick.yaml", "--resume"], 2, "remove those arguments"),
+        (
+            &["sweep", "quick.yaml", "--resume"],
+            2,
+            "remove those arguments",
+        ),
         (&["sweep", "nowhere.yaml"], 2, "nowhere.yaml: No such file"),
     ];
     for (args, code, expect) in cases {
         let out = squall(dir.path(), args);
         ends(&out, code);
-        assert!(text(&out.stderr).contains(expect), "{args:?}: {}", text(&out.stderr));
+        assert!(
+            text(&out.stderr).contains(expect),
+            "{args:?}: {}",
+            text(&out.stderr)
+        );
     }
-    let idle = ends(&squall(dir.path(), &["sweep", "quick.yaml", "--count", "1", "--shard", "2/2"]), 0);
-    assert!(idle.contains("shard 2 of 2 has nothing to do"), "others have it all: {idle}");
-    write(dir.path(), "quiet.yaml", &quick("quiet", "sometimes: [outcome-unknown]\n"));
-    let shown = ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--strict"]), 4);
-    assert!(shown.contains("quiet: `outcome-unknown` is listed under `sometimes` but never happened"), "{shown}");
-    ends(&squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20", "--recheck", "0%"]), 0);
-    let shown = ends(&squall(dir.path(), &["sweep", "quick.yaml", "--seeds", "3..10000", "--jobs", "1", "--time-budget", "300ms"]), 0);
-    assert!(shown.contains("cut short: the time budget is spent"), "{shown}");
+    let idle = ends(
+        &squall(
+            dir.path(),
+            &["sweep", "quick.yaml", "--count", "1", "--shard", "2/2"],
+        ),
+        0,
+    );
+    assert!(
+        idle.contains("shard 2 of 2 has nothing to do"),
+        "others have it all: {idle}"
+    );
+    write(
+        dir.path(),
+        "quiet.yaml",
+        &quick("quiet", "sometimes: [outcome-unknown]\n"),
+    );
+    let shown = ends(
+        &squall(
+            dir.path(),
+            &["sweep", "quiet.yaml", "--count", "20", "--strict"],
+        ),
+        4,
+    );
+    assert!(
+        shown.contains("quiet: `outcome-unknown` is listed under `sometimes` but never happened"),
+        "{shown}"
+    );
+    ends(
+        &squall(
+            dir.path(),
+            &["sweep", "quiet.yaml", "--count", "20", "--recheck", "0%"],
+        ),
+        0,
+    );
+    let shown = ends(
+        &squall(
+            dir.path(),
+            &[
+                "sweep",
+                "quick.yaml",
+                "--seeds",
+                "3..10000",
+                "--jobs",
+                "1",
+                "--time-budget",
+                "300ms",
+            ],
+        ),
+        0,
+    );
+    assert!(
+        shown.contains("cut short: the time budget is spent"),
+        "{shown}"
+    );
 }
 
 #[test]
@@ -412,71 +904,176 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     write(dir.path(), "hopeful.yaml", &broken_store("hopeful", ""));
-    write(dir.path(), "canary.yaml", &broken_store("canary", "expect: { violation: tickets, within_seeds: 1 }\n"));
+    write(
+        dir.path(),
+        "canary.yaml",
+        &broken_store(
+            "canary",
+            "expect: { violation: tickets, within_seeds: 1 }\n",
+        ),
+    );
     let sweep = |more: &[&str]| {
-        squall(dir.path(), &[&["sweep", "quick.yaml", "hopeful.yaml", "canary.yaml", "--count", "6", "--json"], more].concat())
+        squall(
+            dir.path(),
+            &[
+                &[
+                    "sweep",
+                    "quick.yaml",
+                    "hopeful.yaml",
+                    "canary.yaml",
+                    "--count",
+                    "6",
+                    "--json",
+                ],
+                more,
+            ]
+            .concat(),
+        )
     };
-    let json = |out: &std::process::Output, code: i32| -> serde_json::Value { serde_json::from_str(&ends(out, code)).unwrap() };
+    let json = |out: &std::process::Output, code: i32| -> serde_json::Value {
+        serde_json::from_str(&ends(out, code)).unwrap()
+    };
     let whole = json(&sweep(&["--reports", "whole"]), 1);
     for part in ["1/3", "2/3", "3/3"] {
         // A part may have no failure.
         let out = sweep(&["--shard", part, "--reports", &format!("parts/{part}")]);
-        assert!(matches!(out.status.code(), Some(0 | 1)), "{}", text(&out.stderr));
+        assert!(
+            matches!(out.status.code(), Some(0 | 1)),
+            "{}",
+            text(&out.stderr)
+        );
     }
-    let merge = |given: &[&str]| squall(dir.path(), &[&["merge", "--json", "--reports", "merged"], given].concat());
+    let merge = |given: &[&str]| {
+        squall(
+            dir.path(),
+            &[&["merge", "--json", "--reports", "merged"], given].concat(),
+        )
+    };
     // What a machine took is its own affair.
     let said = |json: &serde_json::Value| {
         let mut json = json.clone();
-        json["scenarios"].as_array_mut().unwrap().iter_mut().for_each(|s| s["cpu_s"] = 0.into());
-        json["failures"].as_array_mut().unwrap().iter_mut().for_each(|f| {
-            ["cpu_s", "rss_mb", "made", "kept"].iter().for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));
-        });
-        ["rechecked", "fingerprints"].iter().for_each(|field| _ = json.as_object_mut().unwrap().remove(*field));
+        json["scenarios"]
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .for_each(|s| s["cpu_s"] = 0.into());
+        json["failures"]
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .for_each(|f| {
+                ["cpu_s", "rss_mb", "made", "kept"]
+                    .iter()
+                    .for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));
+            });
+        ["rechecked", "fingerprints"]
+            .iter()
+            .for_each(|field| _ = json.as_object_mut().unwrap().remove(*field));
         json
     };
     let merged = json(&merge(&["parts"]), 1);
     assert_eq!(said(&merged), said(&whole));
     // In whichever order, twice, and with the whole itself.
-    let twice = json(&merge(&["parts/3/3", "parts/1", "merged/latest", "parts/2/3", "parts/1"]), 1);
-    assert_eq!((&twice["records_digest"], &twice["runs"]), (&whole["records_digest"], &whole["runs"]));
+    let twice = json(
+        &merge(&[
+            "parts/3/3",
+            "parts/1",
+            "merged/latest",
+            "parts/2/3",
+            "parts/1",
+        ]),
+        1,
+    );
+    assert_eq!(
+        (&twice["records_digest"], &twice["runs"]),
+        (&whole["records_digest"], &whole["runs"])
+    );
     // What failed is there, and runs again.
     let kept = merged["failures"][0]["kept"].as_str().unwrap();
     assert!(kept.starts_with("merged/runs/"), "{kept}");
     ends(&squall(dir.path(), &["replay", kept]), 1);
     // What was shrunk is told on the page of whoever merges it, and leads to the run where it is now.
-    let cheapest = |json: &serde_json::Value| json["fingerprints"][0]["seed"].as_str().unwrap().to_string();
+    let cheapest = |json: &serde_json::Value| {
+        json["fingerprints"][0]["seed"]
+            .as_str()
+            .unwrap()
+            .to_string()
+    };
     let kept = format!("merged/latest/hopeful/{}", cheapest(&merged));
     ends(&squall(dir.path(), &["shrink", &kept, "--budget", "3"]), 0);
-    let again = json(&squall(dir.path(), &["merge", "merged/latest", "--json", "--reports", "again"]), 1);
+    let again = json(
+        &squall(
+            dir.path(),
+            &["merge", "merged/latest", "--json", "--reports", "again"],
+        ),
+        1,
+    );
     let page = fs::read_to_string(dir.path().join("again/latest/report.html")).unwrap();
-    let same = again["failures"].as_array().unwrap().iter().find(|failure| failure["seed"] == cheapest(&again).as_str()).unwrap();
+    let same = again["failures"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|failure| failure["seed"] == cheapest(&again).as_str())
+        .unwrap();
     let kept = same["kept"].as_str().unwrap();
-    assert!(page.contains("<dt>Shrunk plan") && page.contains("world_seed: "), "{page}");
-    let small = page.split('"').find(|link| link.ends_with("small/report.html")).unwrap();
-    assert!(fs::read_to_string(dir.path().join("again/latest").join(small)).unwrap().contains("Messages"));
+    assert!(
+        page.contains("<dt>Shrunk plan") && page.contains("world_seed: "),
+        "{page}"
+    );
+    let small = page
+        .split('"')
+        .find(|link| link.ends_with("small/report.html"))
+        .unwrap();
+    assert!(
+        fs::read_to_string(dir.path().join("again/latest").join(small))
+            .unwrap()
+            .contains("Messages")
+    );
     let run = fs::read_to_string(dir.path().join(kept).join("report.txt")).unwrap();
-    assert!(run.contains(&format!("replay {kept}")) && !run.contains("merged/runs"), "{run}");
+    assert!(
+        run.contains(&format!("replay {kept}")) && !run.contains("merged/runs"),
+        "{run}"
+    );
     // A scenario's name from elsewhere leads to no other directory.
     fs::create_dir_all(dir.path().join("strange/outside/1")).unwrap();
     fs::create_dir_all(dir.path().join("strange/part")).unwrap();
     let latest = dir.path().join("parts/1/3/latest");
-    fs::copy(latest.join("sweep.json"), dir.path().join("strange/part/sweep.json")).unwrap();
+    fs::copy(
+        latest.join("sweep.json"),
+        dir.path().join("strange/part/sweep.json"),
+    )
+    .unwrap();
     let mut record = merged["failures"][0].clone();
-    (record["scenario"], record["seed"], record["kept"]) = ("../outside".into(), "1".into(), "x/1".into());
-    write(dir.path(), "strange/part/records.jsonl", &format!("{record}\n"));
+    (record["scenario"], record["seed"], record["kept"]) =
+        ("../outside".into(), "1".into(), "x/1".into());
+    write(
+        dir.path(),
+        "strange/part/records.jsonl",
+        &format!("{record}\n"),
+    );
     merge(&["strange/part"]);
-    assert!(!dir.path().join("merged/runs/outside").exists(), "nothing is written beside the directory of the merge");
+    assert!(
+        !dir.path().join("merged/runs/outside").exists(),
+        "nothing is written beside the directory of the merge"
+    );
     // A part that is not there, and a last line that was torn.
     let torn = dir.path().join("parts/1/3/latest/records.jsonl");
     let whole_text = fs::read_to_string(&torn).unwrap();
     fs::write(&torn, &whole_text[..whole_text.len() - 40]).unwrap();
     let said = ends(&squall(dir.path(), &["merge", "parts/1", "parts/2"]), 1);
-    assert!(said.contains("runs are missing: ") && said.contains("no results from shard 3/3"), "{said}");
+    assert!(
+        said.contains("runs are missing: ") && said.contains("no results from shard 3/3"),
+        "{said}"
+    );
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));
     json(&sweep(&["--reports", "other"]), 1);
     let out = merge(&["parts", "other"]);
     ends(&out, 2);
-    assert!(text(&out.stderr).contains("are not shards of one sweep: they ran different scenarios"), "{}", text(&out.stderr));
+    assert!(
+        text(&out.stderr).contains("are not shards of one sweep: they ran different scenarios"),
+        "{}",
+        text(&out.stderr)
+    );
 }
 
 /// Runs `squall` with space-separated arguments.
@@ -498,11 +1095,21 @@ fn canaries_run_before_a_budget_can_stop_the_sweep() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     write(dir, "quick.yaml", &quick("quick", ""));
-    write(dir, "z.yaml", &broken_store("canary", "expect: { violation: tickets, within_seeds: 20 }\n"));
+    write(
+        dir,
+        "z.yaml",
+        &broken_store(
+            "canary",
+            "expect: { violation: tickets, within_seeds: 20 }\n",
+        ),
+    );
     let sweep = "sweep quick.yaml z.yaml --count 100000 --jobs 1 --recheck 0% --junit junit.xml";
     // The first run starts whatever the budget is.
     let swept = json(dir, &format!("{sweep} --time-budget 1ms"), 0);
-    assert_eq!((&swept["scenarios"][0]["scenario"], &swept["runs"]), (&"canary".into(), &1.into()));
+    assert_eq!(
+        (&swept["scenarios"][0]["scenario"], &swept["runs"]),
+        (&"canary".into(), &1.into())
+    );
     assert!(!junit_is_red(dir));
     // `quick` never ran, which a strict sweep does not accept.
     json(dir, &format!("{sweep} --time-budget 1ms --strict"), 4);
@@ -510,9 +1117,23 @@ fn canaries_run_before_a_budget_can_stop_the_sweep() {
     json(dir, "merge reports/latest --strict", 4);
 
     // The runs of a canary do not count as quiet.
-    write(dir, "z.yaml", &quick("canary", "expect: { violation: tickets, within_seeds: 3 }\n"));
+    write(
+        dir,
+        "z.yaml",
+        &quick(
+            "canary",
+            "expect: { violation: tickets, within_seeds: 3 }\n",
+        ),
+    );
     let swept = json(dir, &format!("{sweep} --until-quiet 1"), 1);
-    assert!(swept["mute_canaries"][0] == "canary" && swept["cut_short"].as_str().unwrap().starts_with("nothing new in 1 runs"), "{swept}");
+    assert!(
+        swept["mute_canaries"][0] == "canary"
+            && swept["cut_short"]
+                .as_str()
+                .unwrap()
+                .starts_with("nothing new in 1 runs"),
+        "{swept}"
+    );
 }
 
 #[test]
@@ -521,7 +1142,12 @@ fn an_error_replaces_an_earlier_green_junit_report() {
     let dir = temporary.path();
     write(dir, "invalid.yaml", "format: 1\n");
     fs::create_dir(dir.join("empty")).unwrap();
-    for (args, code) in [("sweep invalid.yaml", 65), ("sweep nowhere.yaml", 2), ("sweep empty", 3), ("merge empty", 2)] {
+    for (args, code) in [
+        ("sweep invalid.yaml", 65),
+        ("sweep nowhere.yaml", 2),
+        ("sweep empty", 3),
+        ("merge empty", 2),
+    ] {
         write(dir, "junit.xml", "<testsuites/>");
         ends(&words(dir, &format!("{args} --junit junit.xml")), code);
         assert!(junit_is_red(dir), "{args}");
@@ -533,18 +1159,36 @@ fn resuming_keeps_the_budget_and_the_options() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     write(dir, "quick.yaml", &quick("quick", ""));
-    assert_eq!(json(dir, "sweep quick.yaml --count 3 --jobs 1 --time-budget 1ms --recheck 0%", 0)["runs"], 1);
+    assert_eq!(
+        json(
+            dir,
+            "sweep quick.yaml --count 3 --jobs 1 --time-budget 1ms --recheck 0%",
+            0
+        )["runs"],
+        1
+    );
     // A killed sweep has not recorded why it ended. Its records still show how much of the budget it used.
     let state = dir.join("reports/latest/sweep.json");
-    let mut stored: serde_json::Value = serde_json::from_str(&fs::read_to_string(&state).unwrap()).unwrap();
+    let mut stored: serde_json::Value =
+        serde_json::from_str(&fs::read_to_string(&state).unwrap()).unwrap();
     stored.as_object_mut().unwrap().remove("ended").unwrap();
     fs::write(&state, stored.to_string()).unwrap();
     // These also save the state at the same time.
     for resumed in in_parallel(0..6, |_| json(dir, "sweep --resume", 0)) {
-        assert_eq!((&resumed["runs"], &resumed["cut_short"]), (&1.into(), &"the time budget is spent".into()));
+        assert_eq!(
+            (&resumed["runs"], &resumed["cut_short"]),
+            (&1.into(), &"the time budget is spent".into())
+        );
     }
     let extended = json(dir, "sweep --resume --time-budget 1h", 0);
-    assert_eq!((&extended["runs"], &extended["rechecked"], extended["cut_short"].is_null()), (&3.into(), &0.into(), true));
+    assert_eq!(
+        (
+            &extended["runs"],
+            &extended["rechecked"],
+            extended["cut_short"].is_null()
+        ),
+        (&3.into(), &0.into(), true)
+    );
 }
 
 #[test]
@@ -553,12 +1197,29 @@ fn a_lost_shard_stays_lost_however_often_it_is_merged() {
     let dir = temporary.path();
     write(dir, "quick.yaml", &quick("quick", ""));
     let shard = |i: u32| {
-        json(dir, &format!("sweep quick.yaml --count 9 --jobs 1 --recheck 0% --time-budget 1ms --shard {i}/2 --reports parts/{i}"), 0)
+        json(
+            dir,
+            &format!(
+                "sweep quick.yaml --count 9 --jobs 1 --recheck 0% --time-budget 1ms --shard {i}/2 --reports parts/{i}"
+            ),
+            0,
+        )
     };
     shard(1);
     for input in ["parts", "parts", "parts/merged/latest"] {
-        let merged = json(dir, &format!("merge {input} --reports parts/merged --junit junit.xml"), 4);
-        assert!(merged["cut_short"].as_str().unwrap().contains("no results from shard 2/2") && junit_is_red(dir), "{merged}");
+        let merged = json(
+            dir,
+            &format!("merge {input} --reports parts/merged --junit junit.xml"),
+            4,
+        );
+        assert!(
+            merged["cut_short"]
+                .as_str()
+                .unwrap()
+                .contains("no results from shard 2/2")
+                && junit_is_red(dir),
+            "{merged}"
+        );
     }
     shard(2);
     json(dir, "merge parts --reports whole", 0);
@@ -574,12 +1235,17 @@ fn different_builds_of_one_commit_are_not_merged() {
     let dir = temporary.path();
     write(dir, "quick.yaml", &quick("quick", ""));
     for i in 1..=2 {
-        json(dir, &format!("sweep quick.yaml --count 2 --recheck 0% --shard {i}/2 --reports parts/{i}"), 0);
+        json(
+            dir,
+            &format!("sweep quick.yaml --count 2 --recheck 0% --shard {i}/2 --reports parts/{i}"),
+            0,
+        );
     }
     // A custom harness records the commit that is checked out, and the hash of its binary.
     let set = |i: u32, commit: &str, build: &str| {
         let path = dir.join(format!("parts/{i}/latest/sweep.json"));
-        let mut stored: serde_json::Value = serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
+        let mut stored: serde_json::Value =
+            serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
         (stored["commit"], stored["source_sha256"]) = (commit.into(), build.into());
         fs::write(path, stored.to_string()).unwrap();
     };
@@ -587,7 +1253,11 @@ fn different_builds_of_one_commit_are_not_merged() {
     set(2, "c1", "edited");
     let rejected = words(dir, "merge parts");
     ends(&rejected, 2);
-    assert!(text(&rejected.stderr).contains("different builds of one commit"), "{}", text(&rejected.stderr));
+    assert!(
+        text(&rejected.stderr).contains("different builds of one commit"),
+        "{}",
+        text(&rejected.stderr)
+    );
     json(dir, "merge parts --trust-commit", 0);
     set(2, "c2", "edited");
     ends(&words(dir, "merge parts --trust-commit"), 2);
@@ -597,18 +1267,35 @@ fn different_builds_of_one_commit_are_not_merged() {
 fn directories_are_searched_for_every_spelling_of_the_extension() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
-    for (file, name) in [("a.yml", "a"), ("B.YAML", "b"), ("c.Yml", "c"), ("d.txt", "d")] {
+    for (file, name) in [
+        ("a.yml", "a"),
+        ("B.YAML", "b"),
+        ("c.Yml", "c"),
+        ("d.txt", "d"),
+    ] {
         write(dir, file, &quick(name, ""));
     }
     std::os::unix::fs::symlink(".", dir.join("loop")).unwrap();
-    assert_eq!(ends(&words(dir, "sweep . --count 5 --dry-run"), 0), "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\n");
+    assert_eq!(
+        ends(&words(dir, "sweep . --count 5 --dry-run"), 0),
+        "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\n"
+    );
     assert!(ends(&words(dir, "lint ."), 0).contains("3 files"));
     assert!(!dir.join("reports").exists());
-    assert!(Command::new("gzip").arg(dir.join("a.yml")).status().unwrap().success());
+    assert!(
+        Command::new("gzip")
+            .arg(dir.join("a.yml"))
+            .status()
+            .unwrap()
+            .success()
+    );
     assert!(ends(&words(dir, "sweep . --dry-run"), 0).contains("a\t20\t./a.yml.gz"));
     // Child processes cannot read the sweep's standard input, so it is saved first.
     let mut piped = Command::new(binary());
-    piped.args(["sweep", "-", "--count", "1"]).stdin(fs::File::open(dir.join("d.txt")).unwrap()).current_dir(dir);
+    piped
+        .args(["sweep", "-", "--count", "1"])
+        .stdin(fs::File::open(dir.join("d.txt")).unwrap())
+        .current_dir(dir);
     ends(&piped.output().unwrap(), 0);
     assert_eq!(records(&dir.join("reports/latest"))[0]["scenario"], "d");
 }
@@ -620,12 +1307,24 @@ fn bites_keeps_scenarios_that_share_a_file_name() {
     let classic = fs::read_to_string(scenario("classics/a-leader-that-never-left.yaml")).unwrap();
     for name in ["one", "two"] {
         fs::create_dir(dir.join(name)).unwrap();
-        let renamed: Vec<String> =
-            classic.lines().map(|line| if line.starts_with("name:") { format!("name: {name}") } else { line.into() }).collect();
+        let renamed: Vec<String> = classic
+            .lines()
+            .map(|line| {
+                if line.starts_with("name:") {
+                    format!("name: {name}")
+                } else {
+                    line.into()
+                }
+            })
+            .collect();
         write(dir, &format!("{name}/same.yaml"), &renamed.join("\n"));
     }
     let listed = ends(&words(dir, "sweep one two --bites --dry-run"), 0);
-    assert_eq!(listed.lines().map(|line| &line[..3]).collect::<Vec<_>>(), ["one", "two"], "{listed}");
+    assert_eq!(
+        listed.lines().map(|line| &line[..3]).collect::<Vec<_>>(),
+        ["one", "two"],
+        "{listed}"
+    );
 }
 
 #[test]
@@ -634,35 +1333,93 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
     let bad = broken_store("store", "");
     let night = |text: &str, commit: &str, expect: i32| {
         write(dir.path(), "store.yaml", text);
-        squall(dir.path(), &["sweep", "store.yaml", "--count", "4", "--seeds-from", commit, "--recheck", "0%"]);
-        ends(&squall(dir.path(), &["night", "add", "--commit", commit, "--issues", "issues"]), expect)
+        squall(
+            dir.path(),
+            &[
+                "sweep",
+                "store.yaml",
+                "--count",
+                "4",
+                "--seeds-from",
+                commit,
+                "--recheck",
+                "0%",
+            ],
+        );
+        ends(
+            &squall(
+                dir.path(),
+                &["night", "add", "--commit", commit, "--issues", "issues"],
+            ),
+            expect,
+        )
     };
     let good = quick("store", "");
     assert!(night(&good, "one", 0).contains("no findings so far"));
     let said = night(&bad, "two", 1);
-    assert!(said.contains("new") && said.contains("issues/store-tickets-"), "{said}");
+    assert!(
+        said.contains("new") && said.contains("issues/store-tickets-"),
+        "{said}"
+    );
     let issue = fs::read_to_string(dir.path().join(said.lines().last().unwrap())).unwrap();
     assert!(
-        issue.contains("In 4 of 4 runs at commit two") && issue.contains("run store.yaml --seed ") && issue.contains("world_seed"),
+        issue.contains("In 4 of 4 runs at commit two")
+            && issue.contains("run store.yaml --seed ")
+            && issue.contains("world_seed"),
         "{issue}"
     );
     assert!(night(&bad, "three", 1).contains("ongoing"));
     // A crash while appending leaves a torn line, which later nights must survive.
     let history = fs::read_to_string(dir.path().join("nights.jsonl")).unwrap();
-    write(dir.path(), "nights.jsonl", &format!("{history}{}", &history[..40]));
+    write(
+        dir.path(),
+        "nights.jsonl",
+        &format!("{history}{}", &history[..40]),
+    );
     // Every run failed: none of four is proof.
     assert!(night(&good, "four", 0).contains("resolved"));
     assert!(night(&bad, "five", 1).contains("regressed"));
     // What somebody knows of is no news, and the same night counts once.
-    let finding = said.lines().find(|line| line.contains("tickets/")).unwrap().split_whitespace().next().unwrap();
-    let know = ["night", "know", finding, "--link", "https://example.org/7", "--until"];
-    assert!(text(&squall(dir.path(), &[&know[..], &["soon"]].concat()).stderr).contains("is not a date such as"));
-    ends(&squall(dir.path(), &[&know[..], &["2999-01-01"]].concat()), 0);
+    let finding = said
+        .lines()
+        .find(|line| line.contains("tickets/"))
+        .unwrap()
+        .split_whitespace()
+        .next()
+        .unwrap();
+    let know = [
+        "night",
+        "know",
+        finding,
+        "--link",
+        "https://example.org/7",
+        "--until",
+    ];
+    assert!(
+        text(&squall(dir.path(), &[&know[..], &["soon"]].concat()).stderr)
+            .contains("is not a date such as")
+    );
+    ends(
+        &squall(dir.path(), &[&know[..], &["2999-01-01"]].concat()),
+        0,
+    );
     let again = squall(dir.path(), &["night", "add", "--commit", "five"]);
-    assert!(ends(&again, 0).contains("https://example.org/7") && text(&again.stderr).contains("already"));
-    let page = ends(&squall(dir.path(), &["night", "page", "nights.jsonl", "nights.jsonl"]), 0);
+    assert!(
+        ends(&again, 0).contains("https://example.org/7")
+            && text(&again.stderr).contains("already")
+    );
+    let page = ends(
+        &squall(
+            dir.path(),
+            &["night", "page", "nights.jsonl", "nights.jsonl"],
+        ),
+        0,
+    );
     let page = fs::read_to_string(dir.path().join(page.trim())).unwrap();
-    assert!(page.contains("Nights: 5. Findings: 1, of which 1 were seen") && page.contains("regressed"), "{page}");
+    assert!(
+        page.contains("Nights: 5. Findings: 1, of which 1 were seen") && page.contains("regressed"),
+        "{page}"
+    );
 }
 
 #[test]
@@ -672,95 +1429,258 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
     let dir = tempfile::tempdir().unwrap();
     let git = |args: &[&str]| {
         let as_somebody = ["-c", "user.name=x", "-c", "user.email=x@example.org"];
-        let out = Command::new("git").args([&as_somebody, args].concat()).current_dir(dir.path()).output().unwrap();
+        let out = Command::new("git")
+            .args([&as_somebody, args].concat())
+            .current_dir(dir.path())
+            .output()
+            .unwrap();
         assert!(out.status.success(), "{args:?}: {}", text(&out.stderr));
         text(&out.stdout)
     };
     git(&["init", "-q"]);
     // A service that is good at first, cannot be built for a while, and then is bad. Its program is this one, with its own plan.
-    for (nth, store) in ["good", "good", "broken build", "good", "bad", "bad", "bad"].into_iter().enumerate() {
+    for (nth, store) in ["good", "good", "broken build", "good", "bad", "bad", "bad"]
+        .into_iter()
+        .enumerate()
+    {
         let planned = if store == "bad" { "" } else { "--bug nothing" };
-        let program = format!("#!/bin/sh\n# {nth}\n[ -z '{planned}' ] || exit 0\nexec {} \"$@\"\n", binary().display());
+        let program = format!(
+            "#!/bin/sh\n# {nth}\n[ -z '{planned}' ] || exit 0\nexec {} \"$@\"\n",
+            binary().display()
+        );
         write(dir.path(), "program", &program);
-        fs::set_permissions(dir.path().join("program"), fs::Permissions::from_mode(0o755)).unwrap();
-        write(dir.path(), "build", if store == "broken build" { "exit 1" } else { "exit 0" });
+        fs::set_permissions(
+            dir.path().join("program"),
+            fs::Permissions::from_mode(0o755),
+        )
+        .unwrap();
+        write(
+            dir.path(),
+            "build",
+            if store == "broken build" {
+                "exit 1"
+            } else {
+                "exit 0"
+            },
+        );
         git(&["add", "."]);
         git(&["commit", "-qm", &format!("{nth}: {store}")]);
     }
-    write(dir.path(), "store.yaml", &broken_store("store", "expect: { violation: tickets, within_seeds: 1 }\n"));
-    write(dir.path(), "plan.yaml", &ends(&squall(dir.path(), &["plan", "store.yaml", "--seed", "0"]), 0));
+    write(
+        dir.path(),
+        "store.yaml",
+        &broken_store("store", "expect: { violation: tickets, within_seeds: 1 }\n"),
+    );
+    write(
+        dir.path(),
+        "plan.yaml",
+        &ends(
+            &squall(dir.path(), &["plan", "store.yaml", "--seed", "0"]),
+            0,
+        ),
+    );
     let find = |good: &str| {
-        let range = ["bisect", "plan.yaml", "--good", good, "--build", "sh build", "--binary", "program"];
+        let range = [
+            "bisect",
+            "plan.yaml",
+            "--good",
+            good,
+            "--build",
+            "sh build",
+            "--binary",
+            "program",
+        ];
         squall(dir.path(), &range)
     };
-    assert!(ends(&find("HEAD~6"), 0).contains(" 4: bad"), "{}", text(&find("HEAD~6").stderr));
+    assert!(
+        ends(&find("HEAD~6"), 0).contains(" 4: bad"),
+        "{}",
+        text(&find("HEAD~6").stderr)
+    );
     assert!(text(&find("nowhere").stderr).contains("`nowhere` is not a commit"));
     assert!(text(&find("HEAD").stderr).contains("are the same commit"));
     let between = |good: &str, bad: &str| {
-        squall(dir.path(), &["bisect", "plan.yaml", "--good", good, "--bad", bad, "--build", "sh build", "--binary", "program"])
+        squall(
+            dir.path(),
+            &[
+                "bisect",
+                "plan.yaml",
+                "--good",
+                good,
+                "--bad",
+                bad,
+                "--build",
+                "sh build",
+                "--binary",
+                "program",
+            ],
+        )
     };
     // Both revisions are relative to the user's HEAD, not to that of the worktree.
     assert!(ends(&between("HEAD~3", "HEAD~2"), 0).contains(" 4: bad"));
     for (good, bad, expected) in [
         ("HEAD~6", "HEAD~3", "--bad HEAD~3: the plan passes there"),
-        ("HEAD~2", "HEAD", "--good HEAD~2: the plan already fails there"),
+        (
+            "HEAD~2",
+            "HEAD",
+            "--good HEAD~2: the plan already fails there",
+        ),
         ("HEAD~6", "HEAD~4", "--bad HEAD~4: the build failed"),
         ("HEAD", "HEAD~1", "swap them"),
     ] {
         let output = between(good, bad);
-        assert!(ends(&output, 2).is_empty() && text(&output.stderr).contains(expected), "{}", text(&output.stderr));
+        assert!(
+            ends(&output, 2).is_empty() && text(&output.stderr).contains(expected),
+            "{}",
+            text(&output.stderr)
+        );
     }
-    assert_eq!(git(&["worktree", "list"]).lines().count(), 1, "nothing is left");
+    assert_eq!(
+        git(&["worktree", "list"]).lines().count(),
+        1,
+        "nothing is left"
+    );
 }
 
 #[test]
 fn what_is_kept_is_run_first_by_every_sweep() {
     let dir = tempfile::tempdir().unwrap();
-    write(dir.path(), "store.yaml", &broken_store("00-broken-store", "expect: { violation: tickets, within_seeds: 1 }\n"));
+    write(
+        dir.path(),
+        "store.yaml",
+        &broken_store(
+            "00-broken-store",
+            "expect: { violation: tickets, within_seeds: 1 }\n",
+        ),
+    );
     ends(&squall(dir.path(), &["run", "store.yaml", "--keep"]), 0);
     let failing = "reports/latest/00-broken-store/0";
-    let shown = ends(&squall(dir.path(), &["shrink", failing, "--budget", "20"]), 0);
-    assert!(shown.contains("tickets/") && shown.contains("fresh world seeds fail too"), "{shown}");
+    let shown = ends(
+        &squall(dir.path(), &["shrink", failing, "--budget", "20"]),
+        0,
+    );
+    assert!(
+        shown.contains("tickets/") && shown.contains("fresh world seeds fail too"),
+        "{shown}"
+    );
     let small = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
-    assert!(small.starts_with("# Shrunk from `00-broken-store`, seed 0: it fails by tickets/"), "{small}");
+    assert!(
+        small.starts_with("# Shrunk from `00-broken-store`, seed 0: it fails by tickets/"),
+        "{small}"
+    );
     assert!(small.lines().count() < 60, "{small}");
     let out = squall(dir.path(), &["replay", &format!("{failing}/plan.min.yaml")]);
-    assert!(ends(&out, 1).starts_with("INVALID"), "the small plan fails in the same way");
-    ends(&squall(dir.path(), &["keep", failing, "--name", "two-primaries"]), 0);
-    let kept = fs::read_to_string(dir.path().join("scenarios/regressions/two-primaries.yaml")).unwrap();
-    assert!(kept.contains("# Kept from `00-broken-store`, seed 0"), "{kept}");
-    assert!(text(&squall(dir.path(), &["keep", failing, "--name", "two-primaries"]).stderr).contains("exists: give another --name"));
+    assert!(
+        ends(&out, 1).starts_with("INVALID"),
+        "the small plan fails in the same way"
+    );
+    ends(
+        &squall(dir.path(), &["keep", failing, "--name", "two-primaries"]),
+        0,
+    );
+    let kept =
+        fs::read_to_string(dir.path().join("scenarios/regressions/two-primaries.yaml")).unwrap();
+    assert!(
+        kept.contains("# Kept from `00-broken-store`, seed 0"),
+        "{kept}"
+    );
+    assert!(
+        text(&squall(dir.path(), &["keep", failing, "--name", "two-primaries"]).stderr)
+            .contains("exists: give another --name")
+    );
     // It has no planted bug: that it fails is what must not be.
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    let shown = ends(&squall(dir.path(), &["sweep", "quick.yaml", "--count", "2", "--jobs", "1"]), 1);
+    let shown = ends(
+        &squall(
+            dir.path(),
+            &["sweep", "quick.yaml", "--count", "2", "--jobs", "1"],
+        ),
+        1,
+    );
     let first = &records(&dir.path().join("reports/latest"))[0];
-    assert_eq!((first["scenario"].as_str(), first["verdict"].as_str()), (Some("two-primaries"), Some("invalid")), "{shown}");
-    ends(&squall(dir.path(), &["sweep", "quick.yaml", "--count", "2", "--no-regressions"]), 0);
+    assert_eq!(
+        (first["scenario"].as_str(), first["verdict"].as_str()),
+        (Some("two-primaries"), Some("invalid")),
+        "{shown}"
+    );
+    ends(
+        &squall(
+            dir.path(),
+            &["sweep", "quick.yaml", "--count", "2", "--no-regressions"],
+        ),
+        0,
+    );
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["run", &scenario("tutorial/06-a-bug.yaml"), "--seed", "13", "--keep"]), 0);
+    ends(
+        &squall(
+            dir.path(),
+            &[
+                "run",
+                &scenario("tutorial/06-a-bug.yaml"),
+                "--seed",
+                "13",
+                "--keep",
+            ],
+        ),
+        0,
+    );
     let failing = "reports/latest/06-a-bug/13";
     let shown = ends(&squall(dir.path(), &["shrink", failing]), 0);
     assert!(!shown.contains("the budget is spent"), "{shown}");
     let small = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
-    assert!(small.contains("clients: 1,") || small.contains("clients: 1\n") || small.contains("clients: 2"), "{small}");
+    assert!(
+        small.contains("clients: 1,")
+            || small.contains("clients: 1\n")
+            || small.contains("clients: 2"),
+        "{small}"
+    );
     assert_eq!(small.matches("partition:").count(), 1, "{small}");
 }
 
 #[test]
 fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
     let dir = tempfile::tempdir().unwrap();
-    write(dir.path(), "mute.yaml", &quick("mute", "expect: { violation: no-panic, within_seeds: 3 }\n"));
-    let shown = ends(&squall(dir.path(), &["sweep", "mute.yaml", "--count", "1"]), 1);
-    assert!(shown.contains("mute: canary not caught: `no-panic`"), "{shown}");
+    write(
+        dir.path(),
+        "mute.yaml",
+        &quick("mute", "expect: { violation: no-panic, within_seeds: 3 }\n"),
+    );
+    let shown = ends(
+        &squall(dir.path(), &["sweep", "mute.yaml", "--count", "1"]),
+        1,
+    );
+    assert!(
+        shown.contains("mute: canary not caught: `no-panic`"),
+        "{shown}"
+    );
     // It belongs to one part, whole.
-    assert!(ends(&squall(dir.path(), &["sweep", "mute.yaml", "--shard", "2/2"]), 0).contains("nothing to do"));
-    write(dir.path(), "long.yaml", &quick("long", "expect: { violation: no-panic, within_seeds: 10000 }\n"));
-    let shown = ends(&squall(dir.path(), &["sweep", "long.yaml", "--jobs", "1", "--time-budget", "1s"]), 4);
+    assert!(
+        ends(
+            &squall(dir.path(), &["sweep", "mute.yaml", "--shard", "2/2"]),
+            0
+        )
+        .contains("nothing to do")
+    );
+    write(
+        dir.path(),
+        "long.yaml",
+        &quick(
+            "long",
+            "expect: { violation: no-panic, within_seeds: 10000 }\n",
+        ),
+    );
+    let shown = ends(
+        &squall(
+            dir.path(),
+            &["sweep", "long.yaml", "--jobs", "1", "--time-budget", "1s"],
+        ),
+        4,
+    );
     assert!(shown.contains("of its 10000 seeds ran"), "{shown}");
 }
 
@@ -768,23 +1688,52 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
 fn what_cannot_be_told_apart_or_done_is_refused_before_anything_runs() {
     let dir = tempfile::tempdir().unwrap();
     // Two plans of one name, of which different things are expected.
-    for (file, seed, extra) in [("a.yaml", 0, "expect: { violation: tickets }\n"), ("b.yaml", 1, "")] {
+    for (file, seed, extra) in [
+        ("a.yaml", 0, "expect: { violation: tickets }\n"),
+        ("b.yaml", 1, ""),
+    ] {
         write(dir.path(), "source.yaml", &quick("same", extra));
-        let plan = ends(&squall(dir.path(), &["plan", "source.yaml", "--seed", &seed.to_string()]), 0);
+        let plan = ends(
+            &squall(
+                dir.path(),
+                &["plan", "source.yaml", "--seed", &seed.to_string()],
+            ),
+            0,
+        );
         write(dir.path(), file, &plan);
     }
     let out = squall(dir.path(), &["sweep", "a.yaml", "b.yaml"]);
     ends(&out, 2);
-    assert!(text(&out.stderr).contains("are both named `same`"), "{}", text(&out.stderr));
-    write(dir.path(), "asks.yaml", &quick("asks", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"));
+    assert!(
+        text(&out.stderr).contains("are both named `same`"),
+        "{}",
+        text(&out.stderr)
+    );
+    write(
+        dir.path(),
+        "asks.yaml",
+        &quick("asks", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"),
+    );
     ends(&squall(dir.path(), &["sweep", "asks.yaml"]), 65);
     // A fixed world seed leaves the rest to the seed: each run has a name of its own.
     write(dir.path(), "fixed.yaml", &quick("fixed", "world_seed: 5\n"));
-    ends(&squall(dir.path(), &["sweep", "fixed.yaml", "--count", "3"]), 0);
-    let seeds: Vec<String> = records(&dir.path().join("reports/latest")).iter().map(|r| r["seed"].to_string()).collect();
+    ends(
+        &squall(dir.path(), &["sweep", "fixed.yaml", "--count", "3"]),
+        0,
+    );
+    let seeds: Vec<String> = records(&dir.path().join("reports/latest"))
+        .iter()
+        .map(|r| r["seed"].to_string())
+        .collect();
     assert_eq!(seeds.iter().collect::<BTreeSet<_>>().len(), 3, "{seeds:?}");
     ends(&squall(dir.path(), &["shrink", "a.yaml"]), 2);
-    ends(&squall(dir.path(), &["run", "source.yaml", "--seeds", "0..2", "--keep"]), 2);
+    ends(
+        &squall(
+            dir.path(),
+            &["run", "source.yaml", "--seeds", "0..2", "--keep"],
+        ),
+        2,
+    );
 }
 
 #[test]
@@ -793,11 +1742,40 @@ fn a_planted_bug_that_is_kept_must_go_on_failing() {
     let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\nworkloads: [ register: { clients: 5, keys: 1, think: 10ms } ]\nduration: 3s\n\
                   faults: [ { at: 1s, partition: { isolate: leader, for: 2s } } ]\n";
     write(dir.path(), "planted.yaml", source);
-    ends(&squall(dir.path(), &["run", "planted.yaml", "--bug", "stale-read", "--seeds", "0..60", "--jobs", "1"]), 1);
-    let failed = fs::read_dir(dir.path().join("reports/latest/planted")).unwrap().next().unwrap().unwrap().path();
-    ends(&squall(dir.path(), &["keep", failed.to_str().unwrap(), "--name", "stale"]), 0);
+    ends(
+        &squall(
+            dir.path(),
+            &[
+                "run",
+                "planted.yaml",
+                "--bug",
+                "stale-read",
+                "--seeds",
+                "0..60",
+                "--jobs",
+                "1",
+            ],
+        ),
+        1,
+    );
+    let failed = fs::read_dir(dir.path().join("reports/latest/planted"))
+        .unwrap()
+        .next()
+        .unwrap()
+        .unwrap()
+        .path();
+    ends(
+        &squall(
+            dir.path(),
+            &["keep", failed.to_str().unwrap(), "--name", "stale"],
+        ),
+        0,
+    );
     let shown = ends(&squall(dir.path(), &["sweep", "scenarios/regressions"]), 0);
-    assert!(shown.contains("stale: canary caught by `linearizable`"), "{shown}");
+    assert!(
+        shown.contains("stale: canary caught by `linearizable`"),
+        "{shown}"
+    );
     // What does not fail is nothing to keep.
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     ends(&squall(dir.path(), &["run", "quick.yaml", "--keep"]), 0);

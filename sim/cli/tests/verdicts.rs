@@ -13,18 +13,35 @@ fn source(body: &str) -> String {
 
 /// Runs a scenario of the etcd system and applies every checker.
 fn simulate(body: &str, seed: u64) -> (History, Judged) {
-    let plan = plan(&parse("x", &source(body)).unwrap_or_else(|e| panic!("{e}")), seed);
+    let plan = plan(
+        &parse("x", &source(body)).unwrap_or_else(|e| panic!("{e}")),
+        seed,
+    );
     let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let judged = judge(&history, &[], squall_etcd_model::checks::ALL);
     (history, judged)
 }
 
 fn assert_valid(judged: &Judged) {
-    assert!(judged.verdicts.iter().all(|(_, verdict)| *verdict == Verdict::Valid), "{:?}", judged.verdicts);
+    assert!(
+        judged
+            .verdicts
+            .iter()
+            .all(|(_, verdict)| *verdict == Verdict::Valid),
+        "{:?}",
+        judged.verdicts
+    );
 }
 
 fn lint_error(cluster: &str, workload: &str) -> Option<String> {
-    parse("x", &source(&format!("cluster: {{ {cluster} }}\nworkloads: [ {workload} ]\nduration: 1s"))).err().map(|e| e.to_string())
+    parse(
+        "x",
+        &source(&format!(
+            "cluster: {{ {cluster} }}\nworkloads: [ {workload} ]\nduration: 1s"
+        )),
+    )
+    .err()
+    .map(|e| e.to_string())
 }
 
 #[test]
@@ -36,12 +53,28 @@ fn a_run_that_wrote_does_not_end_before_a_write_succeeds_after_the_heal() {
         "script: { ops: [ { at: 500ms, put: { key: a, value: v } } ] }",
     ] {
         let fault = "faults: [ { at: 450ms, kill: { target: n1 } } ]\nclients: { timeout: 200ms }";
-        let (history, judged) = simulate(&format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 1s\n{fault}"), 1);
+        let (history, judged) = simulate(
+            &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 1s\n{fault}"),
+            1,
+        );
         assert_valid(&judged);
         let view = squall_history::View::new(&history);
-        let healed = history.iter().position(|entry| matches!(entry.what, EntryKind::Healed { .. })).unwrap();
-        assert!(view.ops().iter().any(|op| op.invoked_at < healed && op.ask.may_write()), "{workloads}");
-        assert!(view.ops().iter().any(|op| op.invoked_at > healed && op.ask.is_plain_write() && op.output().is_some()), "{workloads}");
+        let healed = history
+            .iter()
+            .position(|entry| matches!(entry.what, EntryKind::Healed { .. }))
+            .unwrap();
+        assert!(
+            view.ops()
+                .iter()
+                .any(|op| op.invoked_at < healed && op.ask.may_write()),
+            "{workloads}"
+        );
+        assert!(
+            view.ops().iter().any(|op| op.invoked_at > healed
+                && op.ask.is_plain_write()
+                && op.output().is_some()),
+            "{workloads}"
+        );
     }
 }
 
@@ -53,8 +86,12 @@ fn waiting_for_a_lock_is_no_outage() {
 }
 
 fn assert_outage_is_found(workloads: &str) {
-    let faults = "faults: [ { at: 1s, pause: { target: n1, for: 9s } } ]\navailable: { max_gap: 3s }";
-    let (_, judged) = simulate(&format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 11s\n{faults}"), 1);
+    let faults =
+        "faults: [ { at: 1s, pause: { target: n1, for: 9s } } ]\navailable: { max_gap: 3s }";
+    let (_, judged) = simulate(
+        &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 11s\n{faults}"),
+        1,
+    );
     assert_eq!(judged.violated(), ["available"], "{workloads}");
 }
 
@@ -65,9 +102,14 @@ fn an_outage_is_found_by_clients_that_only_block() {
 }
 
 fn assert_slow_links_work(latency_ms: u64, workload: &str) -> Judged {
-    let cluster = format!("nodes: 3, heartbeat: 1s, election_timeout: 4s..6s, network: {{ latency: {latency_ms}ms }}");
+    let cluster = format!(
+        "nodes: 3, heartbeat: 1s, election_timeout: 4s..6s, network: {{ latency: {latency_ms}ms }}"
+    );
     let rest = "clients: { timeout: 8s }\nduration: 15s\nliveness: { within: 60s }";
-    let (_, judged) = simulate(&format!("cluster: {{ {cluster} }}\nworkloads: [ {workload}: {{ clients: 2 }} ]\n{rest}"), 1);
+    let (_, judged) = simulate(
+        &format!("cluster: {{ {cluster} }}\nworkloads: [ {workload}: {{ clients: 2 }} ]\n{rest}"),
+        1,
+    );
     assert_valid(&judged);
     judged
 }
@@ -81,7 +123,16 @@ fn session_attempts_follow_the_client_timeout() {
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_slow_links_raise_no_false_alarm() {
-    for workload in ["register", "kv", "session", "lease", "lock", "election", "watch", "membership"] {
+    for workload in [
+        "register",
+        "kv",
+        "session",
+        "lease",
+        "lock",
+        "election",
+        "watch",
+        "membership",
+    ] {
         for latency_ms in [150, 300] {
             assert_slow_links_work(latency_ms, workload);
         }
@@ -90,7 +141,9 @@ fn full_slow_links_raise_no_false_alarm() {
 
 #[test]
 fn lint_rejects_only_timeouts_that_cannot_elect_a_leader() {
-    let zones = |groups: &str| format!("nodes: 3, network: {{ zones: {{ groups: {groups}, between: 200ms }} }}");
+    let zones = |groups: &str| {
+        format!("nodes: 3, network: {{ zones: {{ groups: {groups}, between: 200ms }} }}")
+    };
     for (cluster, rejected) in [
         ("network: { latency: 160ms }", true),
         ("network: { latency: 100ms }, disk: { sync: 100ms }", true),
@@ -105,7 +158,11 @@ fn lint_rejects_only_timeouts_that_cannot_elect_a_leader() {
     ] {
         let error = lint_error(cluster, "register: {}");
         assert_eq!(error.is_some(), rejected, "{cluster}: {error:?}");
-        assert!(error.is_none_or(|error| error.contains("no leader can be elected") && error.contains("election_timeout")), "{cluster}");
+        assert!(
+            error.is_none_or(|error| error.contains("no leader can be elected")
+                && error.contains("election_timeout")),
+            "{cluster}"
+        );
     }
 }
 
@@ -113,7 +170,9 @@ fn lint_rejects_only_timeouts_that_cannot_elect_a_leader() {
 fn a_scenario_that_expects_a_violation_may_have_impossible_timeouts() {
     let source = "format: 1\nname: x\ncluster: { network: { latency: 200ms } }\nworkloads: [ register: {} ]\nduration: 1s\n";
     assert!(crate::support::parse("x", source).is_err());
-    assert!(crate::support::parse("x", &format!("{source}expect: {{ violation: liveness }}\n")).is_ok());
+    assert!(
+        crate::support::parse("x", &format!("{source}expect: {{ violation: liveness }}\n")).is_ok()
+    );
 }
 
 #[test]
@@ -122,29 +181,68 @@ fn the_verdict_says_that_there_never_was_a_leader() {
     let body = "cluster: { nodes: 2, network: { latency: 140ms..5s } }\nworkloads: [ register: { clients: 1 } ]\nduration: 1s\n\
                 liveness: { within: 2s }";
     let (_, judged) = simulate(body, 1);
-    let summary = judged.verdicts.iter().find_map(|(_, verdict)| if let Verdict::Invalid(w) = verdict { Some(&w.summary) } else { None });
-    assert!(summary.is_some_and(|summary| summary.contains("never elected a leader")), "{:?}", judged.verdicts);
+    let summary = judged.verdicts.iter().find_map(|(_, verdict)| {
+        if let Verdict::Invalid(w) = verdict {
+            Some(&w.summary)
+        } else {
+            None
+        }
+    });
+    assert!(
+        summary.is_some_and(|summary| summary.contains("never elected a leader")),
+        "{:?}",
+        judged.verdicts
+    );
 }
 
 #[test]
 fn lint_rejects_a_scenario_in_which_no_time_can_pass() {
     for (cluster, workload, rejected) in [
-        ("network: { latency: 0s }, disk: { sync: 0s }", "lock: { think: 0s }", true),
-        ("network: { latency: 0s }", "register: { think: 0s, mix: { get: 1 } }", true),
+        (
+            "network: { latency: 0s }, disk: { sync: 0s }",
+            "lock: { think: 0s }",
+            true,
+        ),
+        (
+            "network: { latency: 0s }",
+            "register: { think: 0s, mix: { get: 1 } }",
+            true,
+        ),
         ("network: { latency: 0s }", "register: { think: 0s }", false),
-        ("network: { latency: 0s }, disk: { sync: 0s }", "register: { rate: 100/s }", false),
-        ("network: { latency: 0s..1ms }, disk: { sync: 0s }", "register: { think: 0s }", false),
+        (
+            "network: { latency: 0s }, disk: { sync: 0s }",
+            "register: { rate: 100/s }",
+            false,
+        ),
+        (
+            "network: { latency: 0s..1ms }, disk: { sync: 0s }",
+            "register: { think: 0s }",
+            false,
+        ),
     ] {
         let error = lint_error(cluster, workload);
-        assert_eq!(error.is_some(), rejected, "{cluster}, {workload}: {error:?}");
-        assert!(error.is_none_or(|error| error.contains("no simulated time can pass")), "{cluster}, {workload}");
+        assert_eq!(
+            error.is_some(),
+            rejected,
+            "{cluster}, {workload}: {error:?}"
+        );
+        assert!(
+            error.is_none_or(|error| error.contains("no simulated time can pass")),
+            "{cluster}, {workload}"
+        );
     }
 }
 
 #[test]
 fn a_single_election_timeout_is_the_start_of_a_range() {
     let body = "cluster: { nodes: 3, election_timeout: 250ms }\nworkloads: [ register: { clients: 1, think: 200ms } ]\nduration: 1s";
-    let timeouts = parse("x", &source(body)).unwrap().cluster.election_timeouts();
-    assert_eq!((timeouts.min.as_millis(), timeouts.max.as_millis()), (250, 500));
+    let timeouts = parse("x", &source(body))
+        .unwrap()
+        .cluster
+        .election_timeouts();
+    assert_eq!(
+        (timeouts.min.as_millis(), timeouts.max.as_millis()),
+        (250, 500)
+    );
     assert_valid(&simulate(body, 1).1);
 }

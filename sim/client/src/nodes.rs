@@ -20,7 +20,11 @@ pub struct Nodes<E: Env> {
 
 impl<E: Env> Clone for Nodes<E> {
     fn clone(&self) -> Nodes<E> {
-        Nodes { channels: self.channels.clone(), current: self.current, sent: self.sent.clone() }
+        Nodes {
+            channels: self.channels.clone(),
+            current: self.current,
+            sent: self.sent.clone(),
+        }
     }
 }
 
@@ -29,10 +33,22 @@ impl<E: Env> Nodes<E> {
     ///
     /// # Panics
     /// Where there are none.
-    pub fn new(net: &E::Net, nodes: impl IntoIterator<Item = SocketAddr>, ordinal: u32, options: &ChannelOptions) -> Nodes<E> {
-        let channels: Vec<_> = nodes.into_iter().map(|addr| Channel::new(net.clone(), addr, options.clone())).collect();
+    pub fn new(
+        net: &E::Net,
+        nodes: impl IntoIterator<Item = SocketAddr>,
+        ordinal: u32,
+        options: &ChannelOptions,
+    ) -> Nodes<E> {
+        let channels: Vec<_> = nodes
+            .into_iter()
+            .map(|addr| Channel::new(net.clone(), addr, options.clone()))
+            .collect();
         assert!(!channels.is_empty(), "a client of no node");
-        Nodes { current: ordinal as usize % channels.len(), channels, sent: Arc::default() }
+        Nodes {
+            current: ordinal as usize % channels.len(),
+            channels,
+            sent: Arc::default(),
+        }
     }
 
     /// The way to the node that is preferred.

@@ -6,7 +6,10 @@ use tonic::{Code, Request, Status};
 
 /// The failure that a status is: its code is gRPC's.
 pub fn failure(status: &Status) -> Failure {
-    Failure { code: word(status.code()), why: words(status) }
+    Failure {
+        code: word(status.code()),
+        why: words(status),
+    }
 }
 
 /// A status in words: its code and its message.

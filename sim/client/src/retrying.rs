@@ -64,23 +64,64 @@ pub struct Retrying<E: Env, S> {
 
 impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
     /// A client in the simulation.
-    pub fn simulated(context: &ClientContext, options: &ChannelOptions, stub: S) -> Box<dyn Client> {
+    pub fn simulated(
+        context: &ClientContext,
+        options: &ChannelOptions,
+        stub: S,
+    ) -> Box<dyn Client> {
         // The operation timeout is scaled to the links, so a quarter of it always covers a round trip.
         let round_trip = context.op_timeout / 4;
-        let (dial_timeout, ping_timeout) = (options.dial_timeout.max(round_trip), options.ping_timeout.max(round_trip));
-        let options = ChannelOptions { dial_timeout, ping_timeout, ..options.clone() };
-        let nodes = Nodes::new(&context.net, context.members.values().copied(), context.ordinal, &options);
+        let (dial_timeout, ping_timeout) = (
+            options.dial_timeout.max(round_trip),
+            options.ping_timeout.max(round_trip),
+        );
+        let options = ChannelOptions {
+            dial_timeout,
+            ping_timeout,
+            ..options.clone()
+        };
+        let nodes = Nodes::new(
+            &context.net,
+            context.members.values().copied(),
+            context.ordinal,
+            &options,
+        );
         let whom = Whom::new(context.members.keys().copied(), context.sink.clone());
-        Box::new(Retrying { nodes, stub, op_timeout: context.op_timeout, retries: context.retries, whom })
+        Box::new(Retrying {
+            nodes,
+            stub,
+            op_timeout: context.op_timeout,
+            retries: context.retries,
+            whom,
+        })
     }
 }
 
 impl<E: Env, S: Stub<E>> Retrying<E, S> {
     /// A client of a cluster that really runs.
-    pub fn real(net: &E::Net, context: &RealContext, options: &ChannelOptions, stub: S) -> Box<dyn Client> {
-        let nodes = Nodes::new(net, context.endpoints.iter().copied(), context.ordinal, options);
-        let whom = Whom::new((1..=context.endpoints.len() as u32).map(NodeId), context.sink.clone());
-        Box::new(Retrying { nodes, stub, op_timeout: context.op_timeout, retries: context.retries, whom })
+    pub fn real(
+        net: &E::Net,
+        context: &RealContext,
+        options: &ChannelOptions,
+        stub: S,
+    ) -> Box<dyn Client> {
+        let nodes = Nodes::new(
+            net,
+            context.endpoints.iter().copied(),
+            context.ordinal,
+            options,
+        );
+        let whom = Whom::new(
+            (1..=context.endpoints.len() as u32).map(NodeId),
+            context.sink.clone(),
+        );
+        Box::new(Retrying {
+            nodes,
+            stub,
+            op_timeout: context.op_timeout,
+            retries: context.retries,
+            whom,
+        })
     }
 
     /// Asks until it is certain how the operation ended, or time is up.
@@ -100,8 +141,14 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
             };
             let refusals = self.stub.refusals();
             // A failed connection proves only that the last request was not sent. An earlier one of this attempt may have taken effect.
-            let partly_sent = self.nodes.has_sent() && std::error::Error::source(&status).is_some_and(|source| source.is::<NeverSent>());
-            let certainty = if partly_sent { Certainty::Unknown } else { classify(&status, refusals) };
+            let partly_sent = self.nodes.has_sent()
+                && std::error::Error::source(&status)
+                    .is_some_and(|source| source.is::<NeverSent>());
+            let certainty = if partly_sent {
+                Certainty::Unknown
+            } else {
+                classify(&status, refusals)
+            };
             if !partly_sent && refusals.is_for_good(&status) {
                 return Err(Unanswered::Failed(status));
             }
@@ -125,7 +172,9 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
 
 impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
-        let ask: &S::Ask = op.get().expect("clients of a service are asked what its workloads ask");
+        let ask: &S::Ask = op
+            .get()
+            .expect("clients of a service are asked what its workloads ask");
         Box::pin(async move {
             match self.persist(ask).await {
                 Ok(answer) => Outcome::Ok(answer).untyped(),
@@ -149,7 +198,10 @@ mod tests {
     use std::fmt;
 
     const OURS: Refusals = Refusals {
-        before_proposing: &[(Code::FailedPrecondition, "ours: not leader"), (Code::Unavailable, "ours: unhealthy")],
+        before_proposing: &[
+            (Code::FailedPrecondition, "ours: not leader"),
+            (Code::Unavailable, "ours: unhealthy"),
+        ],
         for_good: &[],
         own: "ours:",
         everywhere: |status| status.message() == "ours: unhealthy",
@@ -191,20 +243,47 @@ mod tests {
             &OURS
         }
 
-        async fn attempt(&mut self, nodes: &Nodes<TokioEnv>, _ask: &Question, left: Duration) -> Result<Answer<u8>, Status> {
+        async fn attempt(
+            &mut self,
+            nodes: &Nodes<TokioEnv>,
+            _ask: &Question,
+            left: Duration,
+        ) -> Result<Answer<u8>, Status> {
             self.asked.push(nodes.position());
             TokioEnv::sleep(left.mul_f64(self.takes)).await;
-            let output = if self.answers.len() > 1 { self.answers.remove(0) } else { self.answers[0].clone() }?;
-            Ok(Answer { output, position: None })
+            let output = if self.answers.len() > 1 {
+                self.answers.remove(0)
+            } else {
+                self.answers[0].clone()
+            }?;
+            Ok(Answer {
+                output,
+                position: None,
+            })
         }
     }
 
     /// A client of three nodes that are never dialled.
-    fn client(ordinal: u32, op_timeout: Duration, takes: f64, answers: Vec<Result<u8, Status>>) -> Retrying<TokioEnv, Told> {
+    fn client(
+        ordinal: u32,
+        op_timeout: Duration,
+        takes: f64,
+        answers: Vec<Result<u8, Status>>,
+    ) -> Retrying<TokioEnv, Told> {
         let nodes = (1..=3).map(|port| ([127, 0, 0, 1], port).into());
         let nodes = Nodes::new(&RealNet, nodes, ordinal, &ChannelOptions::default());
         let whom = Whom::new((1..=3).map(NodeId), StreamSink::new(|_| {}));
-        Retrying { nodes, stub: Told { answers, asked: vec![], takes }, op_timeout, retries: None, whom }
+        Retrying {
+            nodes,
+            stub: Told {
+                answers,
+                asked: vec![],
+                takes,
+            },
+            op_timeout,
+            retries: None,
+            whom,
+        }
     }
 
     #[tokio::test]
@@ -223,7 +302,13 @@ mod tests {
             (true, long, vec![of_the_past(), Ok(1)], "failed", vec![0]),
             (true, long, vec![unhealthy(), Ok(1)], "ok", vec![0, 0]),
             // It goes through all nodes, and starts over.
-            (false, long, vec![reset(), reset(), reset(), Ok(1)], "ok", vec![0, 1, 2, 0]),
+            (
+                false,
+                long,
+                vec![reset(), reset(), reset(), Ok(1)],
+                "ok",
+                vec![0, 1, 2, 0],
+            ),
             // No time is left for the pause before a retry.
             (false, RETRY, vec![reset(), Ok(1)], "failed", vec![0]),
         ] {
@@ -233,16 +318,32 @@ mod tests {
                 Err(Unanswered::Failed(_)) => "failed",
                 Err(Unanswered::Unknown(_)) => "unknown",
             };
-            assert_eq!((ended, client.stub.asked), (word, asked), "writes: {may_write}");
+            assert_eq!(
+                (ended, client.stub.asked),
+                (word, asked),
+                "writes: {may_write}"
+            );
         }
     }
 
     #[tokio::test]
     async fn retries_stop_at_the_deadline() {
-        let mut client = client(0, 3 * RETRY, 0.0, vec![Err(Status::unavailable("connection reset"))]);
-        assert!(matches!(client.persist(&Question(false)).await, Err(Unanswered::Failed(_))));
+        let mut client = client(
+            0,
+            3 * RETRY,
+            0.0,
+            vec![Err(Status::unavailable("connection reset"))],
+        );
+        assert!(matches!(
+            client.persist(&Question(false)).await,
+            Err(Unanswered::Failed(_))
+        ));
         // Only two pauses fit. A slow machine makes fewer attempts, never more.
-        assert!([0, 1, 2].starts_with(&client.stub.asked), "{:?}", client.stub.asked);
+        assert!(
+            [0, 1, 2].starts_with(&client.stub.asked),
+            "{:?}",
+            client.stub.asked
+        );
     }
 
     #[tokio::test]
@@ -251,7 +352,10 @@ mod tests {
         for (retries, asked) in [(0, vec![0]), (2, vec![0, 1, 2])] {
             let mut client = client(0, Duration::from_secs(3600), 0.0, vec![refused.clone()]);
             client.retries = Some(retries);
-            assert!(matches!(client.persist(&Question(true)).await, Err(Unanswered::Failed(_))));
+            assert!(matches!(
+                client.persist(&Question(true)).await,
+                Err(Unanswered::Failed(_))
+            ));
             assert_eq!(client.stub.asked, asked);
         }
     }
@@ -259,8 +363,16 @@ mod tests {
     #[tokio::test]
     async fn who_had_too_little_time_is_asked_first_the_next_time() {
         // The first node takes most of the time. If the machine is slow it takes all of it, with the same result.
-        let mut client = client(1, Duration::from_millis(500), 0.7, vec![Err(Status::deadline_exceeded("no answer"))]);
-        assert!(matches!(client.persist(&Question(false)).await, Err(Unanswered::Failed(_))));
+        let mut client = client(
+            1,
+            Duration::from_millis(500),
+            0.7,
+            vec![Err(Status::deadline_exceeded("no answer"))],
+        );
+        assert!(matches!(
+            client.persist(&Question(false)).await,
+            Err(Unanswered::Failed(_))
+        ));
         // The first one had all of it, and the second one too little.
         assert_eq!(client.nodes.position(), 2);
     }
@@ -278,13 +390,24 @@ mod tests {
             &OURS
         }
 
-        async fn attempt(&mut self, nodes: &Nodes<TokioEnv>, _ask: &Question, _left: Duration) -> Result<Answer<u8>, Status> {
+        async fn attempt(
+            &mut self,
+            nodes: &Nodes<TokioEnv>,
+            _ask: &Question,
+            _left: Duration,
+        ) -> Result<Answer<u8>, Status> {
             for _ in 0..self.requests {
                 let request = tonic::codegen::http::Request::new(tonic::body::Body::empty());
                 let sent = tonic::codegen::Service::call(&mut nodes.current(), request).await;
-                assert!(sent.is_err_and(|status| classify(&status, &OURS) == Certainty::Unknown), "the request must reach the server");
+                assert!(
+                    sent.is_err_and(|status| classify(&status, &OURS) == Certainty::Unknown),
+                    "the request must reach the server"
+                );
             }
-            Err(squall_rpc::outcome::never_sent(Code::Unavailable, "connection refused".to_string()))
+            Err(squall_rpc::outcome::never_sent(
+                Code::Unavailable,
+                "connection refused".to_string(),
+            ))
         }
     }
 
@@ -293,15 +416,40 @@ mod tests {
         use tokio::io::AsyncReadExt as _;
         for (requests, definite) in [(0, true), (1, false)] {
             let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let nodes = Nodes::new(&RealNet, [listener.local_addr().unwrap()], 0, &ChannelOptions::default());
+            let nodes = Nodes::new(
+                &RealNet,
+                [listener.local_addr().unwrap()],
+                0,
+                &ChannelOptions::default(),
+            );
             drop(TokioEnv::spawn(async move {
                 // The connection preface and the start of the first frame.
-                listener.accept().await.unwrap().0.read_exact(&mut [0; 25]).await.unwrap();
+                listener
+                    .accept()
+                    .await
+                    .unwrap()
+                    .0
+                    .read_exact(&mut [0; 25])
+                    .await
+                    .unwrap();
             }));
-            let (stub, whom) = (Resending { requests }, Whom::new([NodeId(1)], StreamSink::new(|_| {})));
-            let mut client = Retrying { nodes, stub, op_timeout: Duration::from_secs(3600), retries: Some(0), whom };
+            let (stub, whom) = (
+                Resending { requests },
+                Whom::new([NodeId(1)], StreamSink::new(|_| {})),
+            );
+            let mut client = Retrying {
+                nodes,
+                stub,
+                op_timeout: Duration::from_secs(3600),
+                retries: Some(0),
+                whom,
+            };
             let ended = client.persist(&Question(true)).await.map(drop).unwrap_err();
-            assert_eq!(matches!(ended, Unanswered::Failed(_)), definite, "{ended:?}");
+            assert_eq!(
+                matches!(ended, Unanswered::Failed(_)),
+                definite,
+                "{ended:?}"
+            );
         }
     }
 }

@@ -120,7 +120,8 @@ impl<T: Hash + Eq> LookupSet<T> {
 
 impl<T: Hash + Eq> Extend<T> for LookupSet<T> {
     fn extend<I: IntoIterator<Item = T>>(&mut self, members: I) {
-        self.0.extend(members.into_iter().map(|member| (member, ())));
+        self.0
+            .extend(members.into_iter().map(|member| (member, ())));
     }
 }
 

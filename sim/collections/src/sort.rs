@@ -41,7 +41,9 @@ mod tests {
         for len in 0..8 {
             for digits in 0..3_u32.pow(len) {
                 // Three keys, so most lists have ties. The place tells them apart.
-                let mut list: Vec<(u32, u32)> = (0..len).map(|place| (digits / 3_u32.pow(place) % 3, place)).collect();
+                let mut list: Vec<(u32, u32)> = (0..len)
+                    .map(|place| (digits / 3_u32.pow(place) % 3, place))
+                    .collect();
                 let mut expected = list.clone();
                 expected.sort_by_key(|(key, _)| *key);
                 list.tiny_sort_by_key(|(key, _)| *key);

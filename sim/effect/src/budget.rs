@@ -38,22 +38,37 @@ impl Configurations {
     /// A node tells something.
     pub fn observe(&mut self, node: NodeId, saw: &Observation) {
         match saw {
-            Observation::Group { group, saw } => self.0.entry(*group).or_default().observe(node, saw),
+            Observation::Group { group, saw } => {
+                self.0.entry(*group).or_default().observe(node, saw)
+            }
             // That befalls every group of it.
             Observation::Booted { .. } => {
                 self.0.entry(0).or_default();
-                self.0.values_mut().for_each(|group| group.observe(node, saw));
+                self.0
+                    .values_mut()
+                    .for_each(|group| group.observe(node, saw));
             }
             // Most of a history.
-            Observation::Append { .. } | Observation::Synced { .. } | Observation::Commit { .. } | Observation::Apply { .. } => {}
+            Observation::Append { .. }
+            | Observation::Synced { .. }
+            | Observation::Commit { .. }
+            | Observation::Apply { .. } => {}
             _ => self.0.entry(0).or_default().observe(node, saw),
         }
     }
 
     /// Those that are in force, or may come to be. Without any: the founders alone.
     pub fn now(&self, founders: &Voters) -> BTreeSet<Configuration> {
-        let all: BTreeSet<Configuration> = self.0.values().flat_map(|group| group.now(founders)).collect_tree();
-        if all.is_empty() { [vec![founders.clone()]].into() } else { all }
+        let all: BTreeSet<Configuration> = self
+            .0
+            .values()
+            .flat_map(|group| group.now(founders))
+            .collect_tree();
+        if all.is_empty() {
+            [vec![founders.clone()]].into()
+        } else {
+            all
+        }
     }
 }
 
@@ -61,21 +76,41 @@ impl OfGroup {
     fn observe(&mut self, node: NodeId, saw: &Observation) {
         match saw {
             Observation::Membership { index, voters, .. } => {
-                let sets = voters.iter().map(|set| set.iter().copied().collect_tree()).collect();
+                let sets = voters
+                    .iter()
+                    .map(|set| set.iter().copied().collect_tree())
+                    .collect();
                 self.logs.entry(node).or_default().insert(*index, sets);
             }
             Observation::Truncate { after } => {
                 let gone = |index: &u64| after.is_none_or(|after| *index > after);
-                self.logs.entry(node).or_default().retain(|index, _| !gone(index));
+                self.logs
+                    .entry(node)
+                    .or_default()
+                    .retain(|index, _| !gone(index));
             }
             // What it recovers it tells anew; what was applied it cannot have lost.
-            Observation::Booted { data: BootData::Empty, .. } => _ = self.logs.remove(&node),
-            Observation::Booted { data: BootData::Kept, .. } => {
+            Observation::Booted {
+                data: BootData::Empty,
+                ..
+            } => _ = self.logs.remove(&node),
+            Observation::Booted {
+                data: BootData::Kept,
+                ..
+            } => {
                 let applied = self.applied.as_ref().map_or(0, |(index, _)| *index);
-                self.logs.entry(node).or_default().retain(|index, _| *index <= applied);
+                self.logs
+                    .entry(node)
+                    .or_default()
+                    .retain(|index, _| *index <= applied);
             }
-            Observation::Members { index, voters, .. } if self.applied.as_ref().is_none_or(|(known, _)| index > known) => {
-                self.applied = Some((*index, voters.iter().map(|id| u64::from(id.0)).collect_tree()));
+            Observation::Members { index, voters, .. }
+                if self.applied.as_ref().is_none_or(|(known, _)| index > known) =>
+            {
+                self.applied = Some((
+                    *index,
+                    voters.iter().map(|id| u64::from(id.0)).collect_tree(),
+                ));
                 for log in self.logs.values_mut() {
                     log.retain(|i, _| i >= index);
                 }
@@ -92,13 +127,26 @@ impl OfGroup {
                 0
             }
             Some((index, voters)) => {
-                let known = self.logs.values().filter_map(|log| log.get(index)).cloned().collect_tree::<BTreeSet<_>>();
+                let known = self
+                    .logs
+                    .values()
+                    .filter_map(|log| log.get(index))
+                    .cloned()
+                    .collect_tree::<BTreeSet<_>>();
                 // A log that begins behind it tells no more than who votes in any of its sets.
-                all.extend(if known.is_empty() { BTreeSet::from([vec![voters.clone()]]) } else { known });
+                all.extend(if known.is_empty() {
+                    BTreeSet::from([vec![voters.clone()]])
+                } else {
+                    known
+                });
                 index + 1
             }
         };
-        all.extend(self.logs.values().flat_map(|log| log.range(from..).map(|(_, sets)| sets.clone())));
+        all.extend(
+            self.logs
+                .values()
+                .flat_map(|log| log.range(from..).map(|(_, sets)| sets.clone())),
+        );
         all
     }
 }
@@ -133,14 +181,21 @@ impl Budget<'_> {
         self.damaged.contains(&node)
             || self.sets().all(|set| {
                 let damaged = set.intersection(self.damaged).count();
-                let well = set.iter().filter(|id| **id != node && !self.leaving.contains(id) && !self.damaged.contains(id)).count();
+                let well = set
+                    .iter()
+                    .filter(|id| {
+                        **id != node && !self.leaving.contains(id) && !self.damaged.contains(id)
+                    })
+                    .count();
                 damaged == 0 || damaged < well
             })
     }
 
     /// How many voters may stay dead in the end: fewer than would cost any set its quorum, beside the damaged ones.
     pub fn may_stay_dead(&self) -> usize {
-        let of = |set: &Voters| ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count());
+        let of = |set: &Voters| {
+            ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count())
+        };
         self.sets().map(of).min().unwrap_or(0)
     }
 }
@@ -155,39 +210,87 @@ mod tests {
 
     fn told(all: &[(u32, Observation)]) -> BTreeSet<Configuration> {
         let mut configurations = Configurations::default();
-        all.iter().for_each(|(node, saw)| configurations.observe(NodeId(*node), saw));
+        all.iter()
+            .for_each(|(node, saw)| configurations.observe(NodeId(*node), saw));
         configurations.now(&set(1..=3))
     }
 
     fn entry(index: u64, sets: &[&[u64]]) -> Observation {
-        Observation::Membership { index, voters: sets.iter().map(|s| s.to_vec()).collect(), learners: [].into() }
+        Observation::Membership {
+            index,
+            voters: sets.iter().map(|s| s.to_vec()).collect(),
+            learners: [].into(),
+        }
     }
 
     fn applied(index: u64, voters: &[u32]) -> Observation {
-        Observation::Members { index, voters: voters.iter().map(|id| NodeId(*id)).collect(), learners: [].into() }
+        Observation::Members {
+            index,
+            voters: voters.iter().map(|id| NodeId(*id)).collect(),
+            learners: [].into(),
+        }
     }
 
     #[test]
     fn the_configurations_that_count_are_the_applied_one_and_those_behind_it_in_any_log() {
         let joint: &[&[u64]] = &[&[1, 2, 3], &[1, 2, 3, 4]];
-        let (old, both, new) = (vec![set(1..=3)], vec![set(1..=3), set(1..=4)], vec![set(1..=4)]);
+        let (old, both, new) = (
+            vec![set(1..=3)],
+            vec![set(1..=3), set(1..=4)],
+            vec![set(1..=4)],
+        );
         assert_eq!(told(&[]), BTreeSet::from([old.clone()]), "the founders");
         let begun = vec![(1, entry(0, &[&[1, 2, 3]])), (1, applied(0, &[1, 2, 3]))];
         assert_eq!(told(&begun), BTreeSet::from([old.clone()]));
         let with = |more: &[(u32, Observation)]| told(&[&begun[..], more].concat());
         let appended = (2, entry(5, joint));
-        assert_eq!(with(std::slice::from_ref(&appended)), BTreeSet::from([old.clone(), both.clone()]), "it may come");
-        assert_eq!(with(&[appended.clone(), (2, Observation::Truncate { after: Some(4) })]), BTreeSet::from([old.clone()]), "it will not");
-        let boot = |data| (2, Observation::Booted { incarnation: 2, data });
-        assert_eq!(with(&[appended.clone(), boot(BootData::Kept)]), BTreeSet::from([old]), "a power loss took it, or it is told anew");
-        assert_eq!(with(&[appended.clone(), (3, applied(5, &[1, 2, 3, 4]))]), BTreeSet::from([both]), "it is in force, both sets of it");
-        let done = [appended, (3, applied(5, &[1, 2, 3, 4])), (3, entry(6, &[&[1, 2, 3, 4]])), (3, applied(6, &[1, 2, 3, 4]))];
+        assert_eq!(
+            with(std::slice::from_ref(&appended)),
+            BTreeSet::from([old.clone(), both.clone()]),
+            "it may come"
+        );
+        assert_eq!(
+            with(&[
+                appended.clone(),
+                (2, Observation::Truncate { after: Some(4) })
+            ]),
+            BTreeSet::from([old.clone()]),
+            "it will not"
+        );
+        let boot = |data| {
+            (
+                2,
+                Observation::Booted {
+                    incarnation: 2,
+                    data,
+                },
+            )
+        };
+        assert_eq!(
+            with(&[appended.clone(), boot(BootData::Kept)]),
+            BTreeSet::from([old]),
+            "a power loss took it, or it is told anew"
+        );
+        assert_eq!(
+            with(&[appended.clone(), (3, applied(5, &[1, 2, 3, 4]))]),
+            BTreeSet::from([both]),
+            "it is in force, both sets of it"
+        );
+        let done = [
+            appended,
+            (3, applied(5, &[1, 2, 3, 4])),
+            (3, entry(6, &[&[1, 2, 3, 4]])),
+            (3, applied(6, &[1, 2, 3, 4])),
+        ];
         assert_eq!(with(&done), BTreeSet::from([new]), "it is over");
     }
 
     #[test]
     fn each_group_of_replicas_counts() {
-        let of_group = |group, saw| Observation::Group { group, saw: Box::new(saw) };
+        let of_group = |group, saw| Observation::Group {
+            group,
+            saw: Box::new(saw),
+        };
         let all = [
             (1, entry(0, &[&[1, 2, 3]])),
             (1, applied(0, &[1, 2, 3])),
@@ -196,7 +299,11 @@ mod tests {
             (1, entry(5, &[&[1, 2]])),
             (1, applied(5, &[1, 2])),
         ];
-        assert_eq!(told(&all), BTreeSet::from([vec![set(1..=2)], vec![set(1..=3)]]), "the third one votes in the other group still");
+        assert_eq!(
+            told(&all),
+            BTreeSet::from([vec![set(1..=2)], vec![set(1..=3)]]),
+            "the third one votes in the other group still"
+        );
     }
 
     /// Configurations, damaged, leaving; who is asked about, whether it may be destroyed, whether it may leave.
@@ -223,9 +330,17 @@ mod tests {
         ];
         for (configurations, damaged, leaving, node, destroyed, leaves) in rows {
             let (damaged, leaving) = (set(damaged.iter().copied()), set(leaving.iter().copied()));
-            let budget = Budget { configurations: configurations.iter().cloned().collect(), damaged: &damaged, leaving: &leaving };
+            let budget = Budget {
+                configurations: configurations.iter().cloned().collect(),
+                damaged: &damaged,
+                leaving: &leaving,
+            };
             let got = (budget.may_destroy(*node), budget.may_shrink(*node));
-            assert_eq!(got, (*destroyed, *leaves), "{configurations:?}, damaged {damaged:?}, leaving {leaving:?}: {node}");
+            assert_eq!(
+                got,
+                (*destroyed, *leaves),
+                "{configurations:?}, damaged {damaged:?}, leaving {leaving:?}: {node}"
+            );
         }
     }
 
@@ -233,11 +348,20 @@ mod tests {
     fn who_may_stay_dead_is_counted_in_the_smallest_set() {
         let dead = |configurations: &[Configuration], damaged: &[u64]| {
             let damaged = set(damaged.iter().copied());
-            Budget { configurations: configurations.iter().cloned().collect(), damaged: &damaged, leaving: &set([]) }.may_stay_dead()
+            Budget {
+                configurations: configurations.iter().cloned().collect(),
+                damaged: &damaged,
+                leaving: &set([]),
+            }
+            .may_stay_dead()
         };
         assert_eq!(dead(&[vec![set(1..=7)]], &[]), 3);
         assert_eq!(dead(&[vec![set(1..=6), set(1..=7)]], &[]), 2);
-        assert_eq!(dead(&[vec![set(1..=6), set(1..=7)]], &[7]), 2, "it is in the larger one only");
+        assert_eq!(
+            dead(&[vec![set(1..=6), set(1..=7)]], &[7]),
+            2,
+            "it is in the larger one only"
+        );
         assert_eq!(dead(&[vec![set(1..=3)]], &[2]), 0);
     }
 }

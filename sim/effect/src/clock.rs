@@ -19,7 +19,12 @@ impl fmt::Display for ClockChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ClockChange::Wall(nanos) => {
-                write!(f, "wall clock {} {:?}", if *nanos < 0 { "back" } else { "ahead" }, Duration::from_nanos(nanos.unsigned_abs()))
+                write!(
+                    f,
+                    "wall clock {} {:?}",
+                    if *nanos < 0 { "back" } else { "ahead" },
+                    Duration::from_nanos(nanos.unsigned_abs())
+                )
             }
             ClockChange::Rate(0) => f.write_str("monotonic clock runs exactly"),
             ClockChange::Rate(ppm) => write!(f, "monotonic clock runs {ppm} ppm too fast"),

@@ -16,12 +16,19 @@ pub enum DiskAccess {
 
 impl DiskAccess {
     /// All, by the names that people write.
-    pub const WORDS: &'static [(&'static str, DiskAccess)] =
-        &[("read", DiskAccess::Read), ("write", DiskAccess::Write), ("sync", DiskAccess::Sync)];
+    pub const WORDS: &'static [(&'static str, DiskAccess)] = &[
+        ("read", DiskAccess::Read),
+        ("write", DiskAccess::Write),
+        ("sync", DiskAccess::Sync),
+    ];
 
     /// That name.
     pub fn name(self) -> &'static str {
-        DiskAccess::WORDS.iter().find(|(_, a)| *a == self).expect("every access has a name").0
+        DiskAccess::WORDS
+            .iter()
+            .find(|(_, a)| *a == self)
+            .expect("every access has a name")
+            .0
     }
 }
 
@@ -38,11 +45,19 @@ pub enum Errno {
 
 impl Errno {
     /// All, by the names that people write.
-    pub const WORDS: &'static [(&'static str, Errno)] = &[("EIO", Errno::Eio), ("ENOSPC", Errno::Enospc), ("EROFS", Errno::Erofs)];
+    pub const WORDS: &'static [(&'static str, Errno)] = &[
+        ("EIO", Errno::Eio),
+        ("ENOSPC", Errno::Enospc),
+        ("EROFS", Errno::Erofs),
+    ];
 
     /// That name.
     pub fn name(self) -> &'static str {
-        Errno::WORDS.iter().find(|(_, e)| *e == self).expect("every error has a name").0
+        Errno::WORDS
+            .iter()
+            .find(|(_, e)| *e == self)
+            .expect("every error has a name")
+            .0
     }
 
     /// Linux's number of it.
@@ -88,9 +103,19 @@ impl fmt::Display for DiskChange {
             DiskChange::Full { leaves } => write!(f, "the disk is full but for {leaves} bytes"),
             DiskChange::Errors { on, errno, rate } => {
                 let on: Vec<&str> = on.iter().map(|access| access.name()).collect();
-                write!(f, "{} of {} fails with {}", rate.to_text(), on.join(", "), errno.name())
+                write!(
+                    f,
+                    "{} of {} fails with {}",
+                    rate.to_text(),
+                    on.join(", "),
+                    errno.name()
+                )
             }
-            DiskChange::Misdirect { rate } => write!(f, "{} of what is written lands somewhere else", rate.to_text()),
+            DiskChange::Misdirect { rate } => write!(
+                f,
+                "{} of what is written lands somewhere else",
+                rate.to_text()
+            ),
         }
     }
 }

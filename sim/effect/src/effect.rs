@@ -52,8 +52,14 @@ impl fmt::Display for Admin {
             Admin::AddMember { node } => write!(f, "take {node} in"),
             Admin::RemoveMember { node } => write!(f, "let {node} go"),
             Admin::MoveShard { key, to, .. } => {
-                let which = key.as_ref().map_or("a shard".to_string(), |key| format!("the shard of {key}"));
-                write!(f, "move {which} to {}", to.map_or("another group".to_string(), |to| format!("group {to}")))
+                let which = key
+                    .as_ref()
+                    .map_or("a shard".to_string(), |key| format!("the shard of {key}"));
+                write!(
+                    f,
+                    "move {which} to {}",
+                    to.map_or("another group".to_string(), |to| format!("group {to}"))
+                )
             }
         }
     }

@@ -31,8 +31,13 @@ pub enum Http2Change {
 impl fmt::Display for Http2Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Http2Change::Drain { age } if age.is_zero() => f.write_str("drains the connections that it accepted"),
-            Http2Change::Drain { age } => write!(f, "drains the connections that it accepted {age:?} ago or earlier"),
+            Http2Change::Drain { age } if age.is_zero() => {
+                f.write_str("drains the connections that it accepted")
+            }
+            Http2Change::Drain { age } => write!(
+                f,
+                "drains the connections that it accepted {age:?} ago or earlier"
+            ),
             Http2Change::Limit { streams } | Http2Change::Unlimit { streams } => {
                 write!(f, "takes {streams} calls at a time on a connection")
             }

@@ -28,7 +28,9 @@ impl fmt::Display for LinkChange {
             LinkChange::Bandwidth(limit) => write!(f, "at most {limit}B/s"),
             LinkChange::Reorder(by) => write!(f, "delay each connection by {}", by.to_text()),
             LinkChange::Corrupt(rate) => write!(f, "corrupt {}", rate.to_text()),
-            LinkChange::Duplicate(rate) => write!(f, "send {} of the requests twice", rate.to_text()),
+            LinkChange::Duplicate(rate) => {
+                write!(f, "send {} of the requests twice", rate.to_text())
+            }
         }
     }
 }
@@ -44,13 +46,19 @@ pub struct Probability {
 
 impl Probability {
     /// Never.
-    pub const NEVER: Probability = Probability { numerator: 0, denominator: 1 };
+    pub const NEVER: Probability = Probability {
+        numerator: 0,
+        denominator: 1,
+    };
     /// Each time.
     pub const ALWAYS: Probability = Probability::percent(100);
 
     /// This many times in a hundred.
     pub const fn percent(numerator: u32) -> Probability {
-        Probability { numerator, denominator: 100 }
+        Probability {
+            numerator,
+            denominator: 100,
+        }
     }
 
     /// Whether it is more than nine times in ten.

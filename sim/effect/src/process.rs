@@ -14,7 +14,10 @@ pub enum Signal {
 
 impl Signal {
     /// All, by the names that people write.
-    pub const WORDS: &'static [(&'static str, Signal)] = &[("terminate", Signal::Terminate), ("interrupt", Signal::Interrupt)];
+    pub const WORDS: &'static [(&'static str, Signal)] = &[
+        ("terminate", Signal::Terminate),
+        ("interrupt", Signal::Interrupt),
+    ];
 
     /// Linux's number of it.
     pub fn number(self) -> i32 {

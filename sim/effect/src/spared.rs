@@ -34,8 +34,13 @@ impl Effect {
             | Effect::Load { .. }
             | Effect::RestoreLoad { .. }
             | Effect::Grow => None,
-            Effect::Pause { party } | Effect::Resume { party } | Effect::Clock { party, .. } | Effect::Http2 { party, .. } => Some(*party),
-            Effect::EndClient { client, .. } | Effect::StartClient { client } => Some(Party::Client(*client)),
+            Effect::Pause { party }
+            | Effect::Resume { party }
+            | Effect::Clock { party, .. }
+            | Effect::Http2 { party, .. } => Some(*party),
+            Effect::EndClient { client, .. } | Effect::StartClient { client } => {
+                Some(Party::Client(*client))
+            }
             Effect::Refuse { node }
             | Effect::Accept { node }
             | Effect::Kill { node, .. }
@@ -68,7 +73,13 @@ impl Effect {
                 (!links.is_empty()).then_some(self)
             }
             // What an administrator asks for is no harm that is done to a node.
-            (Effect::Admin { ask: Admin::AddMember { .. } | Admin::RemoveMember { .. }, .. }, _) => Some(self),
+            (
+                Effect::Admin {
+                    ask: Admin::AddMember { .. } | Admin::RemoveMember { .. },
+                    ..
+                },
+                _,
+            ) => Some(self),
             (_, Spared::Party(spared)) if party == Some(spared) => None,
             _ => Some(self),
         }
@@ -83,11 +94,24 @@ mod tests {
     #[test]
     fn what_hits_others_is_left() {
         let node = |id| Party::Node(NodeId(id));
-        let cut = Effect::Cut(vec![(node(1), node(2)), (node(2), node(1)), (node(1), node(3))]);
-        assert_eq!(cut.clone().sparing(Spared::Link(node(2), node(1))), Some(Effect::Cut(vec![(node(1), node(3))])));
+        let cut = Effect::Cut(vec![
+            (node(1), node(2)),
+            (node(2), node(1)),
+            (node(1), node(3)),
+        ]);
+        assert_eq!(
+            cut.clone().sparing(Spared::Link(node(2), node(1))),
+            Some(Effect::Cut(vec![(node(1), node(3))]))
+        );
         assert_eq!(cut.clone().sparing(Spared::Party(node(1))), Some(cut));
-        assert_eq!(Effect::Cut(vec![(node(1), node(2))]).sparing(Spared::Link(node(1), node(2))), None);
-        let kill = Effect::Kill { node: NodeId(1), power_loss: None };
+        assert_eq!(
+            Effect::Cut(vec![(node(1), node(2))]).sparing(Spared::Link(node(1), node(2))),
+            None
+        );
+        let kill = Effect::Kill {
+            node: NodeId(1),
+            power_loss: None,
+        };
         assert_eq!(kill.clone().sparing(Spared::Party(node(1))), None);
         assert_eq!(kill.clone().sparing(Spared::Party(node(2))), Some(kill));
     }

@@ -17,7 +17,11 @@ pub fn format_duration(d: Duration) -> String {
             let (whole, part) = (nanos / scale, nanos % scale / step);
             let decimals = format!("{part:03}");
             let decimals = decimals.trim_end_matches('0');
-            return if decimals.is_empty() { format!("{whole}{unit}") } else { format!("{whole}.{decimals}{unit}") };
+            return if decimals.is_empty() {
+                format!("{whole}{unit}")
+            } else {
+                format!("{whole}.{decimals}{unit}")
+            };
         }
     }
     format!("{nanos}ns")
@@ -40,7 +44,10 @@ impl Span {
 
     /// Milliseconds.
     pub const fn millis(min: u64, max: u64) -> Span {
-        Span { min: Duration::from_millis(min), max: Duration::from_millis(max) }
+        Span {
+            min: Duration::from_millis(min),
+            max: Duration::from_millis(max),
+        }
     }
 
     /// Whether nothing is left to chance.
@@ -53,7 +60,10 @@ impl Span {
         if self.is_fixed() {
             return self.min;
         }
-        let (low, high) = (self.min.as_nanos().div_ceil(1_000) as u64, self.max.as_micros() as u64);
+        let (low, high) = (
+            self.min.as_nanos().div_ceil(1_000) as u64,
+            self.max.as_micros() as u64,
+        );
         // A range within one microsecond.
         if low > high {
             return self.min;
@@ -65,7 +75,11 @@ impl Span {
     pub fn to_text(self) -> String {
         match self.is_fixed() {
             true => format_duration(self.min),
-            false => format!("{}..{}", format_duration(self.min), format_duration(self.max)),
+            false => format!(
+                "{}..{}",
+                format_duration(self.min),
+                format_duration(self.max)
+            ),
         }
     }
 }
@@ -86,20 +100,54 @@ mod tests {
             ("1m30s", 90_000_000_000),
             ("1h2m3.5s", 3_723_500_000_000),
         ] {
-            assert_eq!(parse_duration(text), Some(Duration::from_nanos(nanos)), "{text}");
+            assert_eq!(
+                parse_duration(text),
+                Some(Duration::from_nanos(nanos)),
+                "{text}"
+            );
         }
-        for text in ["5", "s", "", "-5s", "1.2.3s", "99999999999999999999s", "30s1m", "1s1s", "1.5m3s", "1m30"] {
+        for text in [
+            "5",
+            "s",
+            "",
+            "-5s",
+            "1.2.3s",
+            "99999999999999999999s",
+            "30s1m",
+            "1s1s",
+            "1.5m3s",
+            "1m30",
+        ] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }
 
     #[test]
     fn what_is_written_is_read_back() {
-        for nanos in [0, 1, 999, 1_000, 1_001, 250_000_000, 1_500_000_000, 3_214_567_000, 90_000_000_000, 123_456_789_123] {
+        for nanos in [
+            0,
+            1,
+            999,
+            1_000,
+            1_001,
+            250_000_000,
+            1_500_000_000,
+            3_214_567_000,
+            90_000_000_000,
+            123_456_789_123,
+        ] {
             let d = Duration::from_nanos(nanos);
-            assert_eq!(parse_duration(&format_duration(d)), Some(d), "{}", format_duration(d));
+            assert_eq!(
+                parse_duration(&format_duration(d)),
+                Some(d),
+                "{}",
+                format_duration(d)
+            );
         }
-        assert_eq!(format_duration(Duration::from_micros(3_214_500)), "3214.5ms");
+        assert_eq!(
+            format_duration(Duration::from_micros(3_214_500)),
+            "3214.5ms"
+        );
         assert_eq!(format_duration(Duration::from_millis(3_200)), "3.2s");
     }
 }

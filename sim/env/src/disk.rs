@@ -27,7 +27,11 @@ pub trait Disk: Clone + Send + Sync + 'static {
     fn within(&self, dir: &str) -> Self;
 
     /// Opens a file.
-    fn open(&self, path: &str, mode: OpenMode) -> impl Future<Output = io::Result<Self::File>> + Send;
+    fn open(
+        &self,
+        path: &str,
+        mode: OpenMode,
+    ) -> impl Future<Output = io::Result<Self::File>> + Send;
 
     /// Makes a directory and its parents, durably; fine when it is there.
     fn create_dir(&self, path: &str) -> impl Future<Output = io::Result<()>> + Send;
@@ -61,7 +65,10 @@ impl Mapped {
 }
 
 /// An open file. Offsets and lengths in bytes.
-#[allow(clippy::len_without_is_empty, reason = "a file's length is a system call, not a container's property")]
+#[allow(
+    clippy::len_without_is_empty,
+    reason = "a file's length is a system call, not a container's property"
+)]
 pub trait File: Send + Sync + 'static {
     /// Up to `len` bytes from `offset`; fewer at the end of the file.
     fn read_at(&self, offset: u64, len: usize) -> impl Future<Output = io::Result<Vec<u8>>> + Send;

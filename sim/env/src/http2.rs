@@ -53,12 +53,21 @@ pub struct Listed {
 
 impl State {
     fn entries(&mut self, is_call: bool) -> &mut BTreeMap<u64, Entry> {
-        if is_call { &mut self.calls } else { &mut self.accepted }
+        if is_call {
+            &mut self.calls
+        } else {
+            &mut self.accepted
+        }
     }
 
     /// Connections of this kind take no new call. Whom to wake.
     fn drain(&mut self, which: impl Fn(&Entry) -> bool) -> (usize, Vec<Waker>) {
-        let drained: Vec<_> = self.accepted.values_mut().filter(|one| !one.is_over && which(one)).map(Entry::ends).collect();
+        let drained: Vec<_> = self
+            .accepted
+            .values_mut()
+            .filter(|one| !one.is_over && which(one))
+            .map(Entry::ends)
+            .collect();
         (drained.len(), drained.into_iter().flatten().collect())
     }
 }
@@ -76,8 +85,20 @@ impl Http2 {
         let mut state = self.lock();
         state.listed += 1;
         let (id, limit) = (state.listed, state.limits.iter().min().copied());
-        state.entries(is_call).insert(id, Entry { since, limit, is_over: false, waker: None });
-        Listed { http2: self.clone(), id, is_call }
+        state.entries(is_call).insert(
+            id,
+            Entry {
+                since,
+                limit,
+                is_over: false,
+                waker: None,
+            },
+        );
+        Listed {
+            http2: self.clone(),
+            id,
+            is_call,
+        }
     }
 
     /// A connection is accepted now.
@@ -99,7 +120,13 @@ impl Http2 {
 
     /// Every call is dropped. How many there are.
     pub fn cancel(&self) -> usize {
-        let calls: Vec<_> = self.lock().calls.values_mut().filter(|call| !call.is_over).map(Entry::ends).collect();
+        let calls: Vec<_> = self
+            .lock()
+            .calls
+            .values_mut()
+            .filter(|call| !call.is_over)
+            .map(Entry::ends)
+            .collect();
         let count = calls.len();
         wake(calls.into_iter().flatten().collect());
         count
@@ -117,7 +144,9 @@ impl Http2 {
     /// Takes that back; connections that were told of it are drained.
     pub fn unlimit(&self, streams: u32) {
         let mut state = self.lock();
-        let Some(at) = state.limits.iter().position(|limit| *limit == streams) else { return };
+        let Some(at) = state.limits.iter().position(|limit| *limit == streams) else {
+            return;
+        };
         state.limits.remove(at);
         let (_, wakers) = state.drain(|one| one.limit.is_some());
         drop(state);
@@ -133,7 +162,11 @@ impl Http2 {
     pub fn read_on(&self) {
         let mut state = self.lock();
         state.unread = state.unread.saturating_sub(1);
-        let wakers = state.calls.values_mut().filter_map(|call| call.waker.take()).collect();
+        let wakers = state
+            .calls
+            .values_mut()
+            .filter_map(|call| call.waker.take())
+            .collect();
         drop(state);
         wake(wakers);
     }
@@ -158,11 +191,17 @@ impl Listed {
     /// Ends once a fault drains the connection, or drops the call.
     pub fn poll_over(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut state = self.http2.lock();
-        let Some(entry) = state.entries(self.is_call).get_mut(&self.id) else { return Poll::Pending };
+        let Some(entry) = state.entries(self.is_call).get_mut(&self.id) else {
+            return Poll::Pending;
+        };
         if entry.is_over {
             return Poll::Ready(());
         }
-        if !entry.waker.as_ref().is_some_and(|waker| waker.will_wake(cx.waker())) {
+        if !entry
+            .waker
+            .as_ref()
+            .is_some_and(|waker| waker.will_wake(cx.waker()))
+        {
             entry.waker = Some(cx.waker().clone());
         }
         Poll::Pending
@@ -185,7 +224,9 @@ mod tests {
     use super::*;
 
     fn is_over(listed: &Listed) -> bool {
-        listed.poll_over(&mut Context::from_waker(Waker::noop())).is_ready()
+        listed
+            .poll_over(&mut Context::from_waker(Waker::noop()))
+            .is_ready()
     }
 
     #[test]
@@ -193,12 +234,22 @@ mod tests {
         let http2 = Arc::new(Http2::default());
         let (old, call) = (http2.accepts(LocalInstant(0)), http2.calls(LocalInstant(0)));
         let young = http2.accepts(LocalInstant(900));
-        assert_eq!(http2.drain(LocalInstant(1_000), Duration::from_nanos(500)), 1);
-        assert_eq!((is_over(&old), is_over(&young), is_over(&call)), (true, false, false));
+        assert_eq!(
+            http2.drain(LocalInstant(1_000), Duration::from_nanos(500)),
+            1
+        );
+        assert_eq!(
+            (is_over(&old), is_over(&young), is_over(&call)),
+            (true, false, false)
+        );
         assert_eq!((http2.cancel(), http2.cancel()), (1, 0));
         assert_eq!((is_over(&young), is_over(&call)), (false, true));
         drop(young);
-        assert_eq!(http2.drain(LocalInstant(9_000), Duration::ZERO), 0, "who is gone is not counted");
+        assert_eq!(
+            http2.drain(LocalInstant(9_000), Duration::ZERO),
+            0,
+            "who is gone is not counted"
+        );
     }
 
     #[test]
@@ -214,6 +265,14 @@ mod tests {
         assert!(under.is_left_unread());
         http2.heal();
         let after = http2.accepts(LocalInstant(2));
-        assert_eq!((after.limit(), is_over(&after), is_over(&under), under.is_left_unread()), (None, false, true, false));
+        assert_eq!(
+            (
+                after.limit(),
+                is_over(&after),
+                is_over(&under),
+                under.is_left_unread()
+            ),
+            (None, false, true, false)
+        );
     }
 }

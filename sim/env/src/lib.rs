@@ -43,7 +43,10 @@ pub trait Env: Sized + Send + Sync + 'static {
     /// A timer on the node's own monotonic clock.
     type Sleep: Future<Output = ()> + Send + Sync + Unpin + 'static;
     /// Awaits a spawned task. Dropping it detaches the task.
-    type JoinHandle<T: Send + 'static>: Future<Output = Result<T, JoinError>> + Send + Unpin + 'static;
+    type JoinHandle<T: Send + 'static>: Future<Output = Result<T, JoinError>>
+        + Send
+        + Unpin
+        + 'static;
     /// The network this environment's nodes talk over.
     type Net: Net;
     /// The disk this environment's nodes write to.
@@ -76,7 +79,9 @@ pub trait Env: Sized + Send + Sync + 'static {
 
     /// Execution passes one of the system's named seams: a fault may be armed there. Nothing outside a simulation.
     #[inline(always)]
-    fn failpoint(_point: impl Into<Failpoint> + Send) -> impl Future<Output = io::Result<()>> + Send {
+    fn failpoint(
+        _point: impl Into<Failpoint> + Send,
+    ) -> impl Future<Output = io::Result<()>> + Send {
         std::future::ready(Ok(()))
     }
 

@@ -21,7 +21,11 @@ impl AsRef<[u8]> for Shared {
 
 /// Copies `file` to an unnamed file in `dir`, and maps the copy.
 pub(crate) fn map_copy(file: &File, dir: &Path) -> io::Result<Mapped> {
-    let copy = File::from(rustix::fs::open(dir, OFlags::TMPFILE | OFlags::EXCL | OFlags::RDWR | OFlags::CLOEXEC, Mode::RUSR)?);
+    let copy = File::from(rustix::fs::open(
+        dir,
+        OFlags::TMPFILE | OFlags::EXCL | OFlags::RDWR | OFlags::CLOEXEC,
+        Mode::RUSR,
+    )?);
     let mut offset = 0;
     while copy_file_range(file, Some(&mut offset), &copy, None, 1 << 30)? > 0 {}
     // SAFETY: the copy has no name, `O_EXCL` prevents linking it, and its only descriptor is closed when this function returns.
@@ -30,5 +34,8 @@ pub(crate) fn map_copy(file: &File, dir: &Path) -> io::Result<Mapped> {
     let bytes = Bytes::from_owner(Shared(map.clone()));
     // SAFETY: this is a shared mapping of an immutable file, so dropped pages are read back unchanged. A failure only costs memory.
     let give_back = move || drop(unsafe { map.unchecked_advise(UncheckedAdvice::DontNeed) });
-    Ok(Mapped { bytes, give_back: Arc::new(give_back) })
+    Ok(Mapped {
+        bytes,
+        give_back: Arc::new(give_back),
+    })
 }

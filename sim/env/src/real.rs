@@ -1,6 +1,8 @@
 //! The real machine: tokio, kernel sockets, kernel files, `fdatasync`.
 
-use crate::{Disk, Env, File, JoinError, Listener, LocalInstant, Mapped, Net, OpenMode, WallTime, mapping};
+use crate::{
+    Disk, Env, File, JoinError, Listener, LocalInstant, Mapped, Net, OpenMode, WallTime, mapping,
+};
 use rand_chacha::{ChaCha8Rng, rand_core::SeedableRng};
 use std::{
     fs,
@@ -41,7 +43,13 @@ pub struct RealJoin<T>(tokio::task::JoinHandle<T>);
 impl<T> Future for RealJoin<T> {
     type Output = Result<T, JoinError>;
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.0).poll(cx).map_err(|e| if e.is_panic() { JoinError::Panicked } else { JoinError::Cancelled })
+        Pin::new(&mut self.0).poll(cx).map_err(|e| {
+            if e.is_panic() {
+                JoinError::Panicked
+            } else {
+                JoinError::Cancelled
+            }
+        })
     }
 }
 
@@ -53,12 +61,19 @@ impl Env for TokioEnv {
 
     fn now() -> LocalInstant {
         // One second of head start, so that subtracting a little from an early instant stays exact.
-        LocalInstant(1_000_000_000 + u64::try_from(origin().elapsed().as_nanos()).unwrap_or(u64::MAX))
+        LocalInstant(
+            1_000_000_000 + u64::try_from(origin().elapsed().as_nanos()).unwrap_or(u64::MAX),
+        )
     }
 
-    #[allow(clippy::disallowed_methods, reason = "the one place that wraps the real wall clock")]
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "the one place that wraps the real wall clock"
+    )]
     fn wall_now() -> WallTime {
-        let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+        let since = std::time::SystemTime::now()
+            .duration_since(std::time::UNIX_EPOCH)
+            .unwrap_or_default();
         WallTime(i64::try_from(since.as_nanos()).unwrap_or(i64::MAX))
     }
 
@@ -67,7 +82,10 @@ impl Env for TokioEnv {
         RealSleep(Box::pin(tokio::time::sleep_until(origin() + since_origin)))
     }
 
-    #[allow(clippy::disallowed_methods, reason = "the one place that wraps tokio's tasks")]
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "the one place that wraps tokio's tasks"
+    )]
     fn spawn<F>(future: F) -> RealJoin<F::Output>
     where
         F: Future + Send + 'static,
@@ -77,7 +95,8 @@ impl Env for TokioEnv {
     }
 
     fn rng() -> ChaCha8Rng {
-        ChaCha8Rng::try_from_rng(&mut rand::rngs::SysRng).expect("the operating system gives randomness")
+        ChaCha8Rng::try_from_rng(&mut rand::rngs::SysRng)
+            .expect("the operating system gives randomness")
     }
 }
 
@@ -94,12 +113,19 @@ impl Net for RealNet {
     type Listener = RealListener;
 
     async fn listen(&self, addr: SocketAddr) -> io::Result<RealListener> {
-        let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        let socket = if addr.is_ipv4() {
+            TcpSocket::new_v4()
+        } else {
+            TcpSocket::new_v6()
+        }?;
         // As `TcpListener::bind` does it: a server that starts again finds its port in TIME_WAIT.
         socket.set_reuseaddr(true)?;
         socket.bind(addr)?;
         let listener = socket.listen(BACKLOG)?;
-        Ok(RealListener { addr: listener.local_addr()?, listener })
+        Ok(RealListener {
+            addr: listener.local_addr()?,
+            listener,
+        })
     }
 
     async fn connect(&self, addr: SocketAddr) -> io::Result<TcpStream> {
@@ -149,10 +175,20 @@ impl RealDisk {
     /// `ResourceBusy` says that another process has it.
     pub fn open(root: &Path) -> io::Result<RealDisk> {
         create_dir_durably(root)?;
-        let lock = fs::OpenOptions::new().create(true).truncate(false).write(true).open(root.join(LOCK))?;
+        let lock = fs::OpenOptions::new()
+            .create(true)
+            .truncate(false)
+            .write(true)
+            .open(root.join(LOCK))?;
         match lock.try_lock() {
-            Ok(()) => Ok(RealDisk { root: Arc::new(root.to_path_buf()), _lock: Arc::new(lock) }),
-            Err(fs::TryLockError::WouldBlock) => Err(io::Error::new(io::ErrorKind::ResourceBusy, "another process uses this directory")),
+            Ok(()) => Ok(RealDisk {
+                root: Arc::new(root.to_path_buf()),
+                _lock: Arc::new(lock),
+            }),
+            Err(fs::TryLockError::WouldBlock) => Err(io::Error::new(
+                io::ErrorKind::ResourceBusy,
+                "another process uses this directory",
+            )),
             Err(fs::TryLockError::Error(e)) => Err(e),
         }
     }
@@ -170,7 +206,14 @@ fn create_dir_durably(path: &Path) -> io::Result<()> {
         match fs::File::open(parent).and_then(|dir| dir.sync_all()) {
             Ok(()) => {}
             // Not ours to sync, so not ours to have made.
-            Err(e) if matches!(e.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::InvalidInput) => break,
+            Err(e)
+                if matches!(
+                    e.kind(),
+                    io::ErrorKind::PermissionDenied | io::ErrorKind::InvalidInput
+                ) =>
+            {
+                break;
+            }
             Err(e) => return Err(e),
         }
         at = parent.to_path_buf();
@@ -178,15 +221,22 @@ fn create_dir_durably(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(io::Error::other)?
 }
 
 impl Disk for RealDisk {
     type File = RealFile;
 
     fn within(&self, dir: &str) -> RealDisk {
-        RealDisk { root: Arc::new(self.path(dir)), _lock: self._lock.clone() }
+        RealDisk {
+            root: Arc::new(self.path(dir)),
+            _lock: self._lock.clone(),
+        }
     }
 
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<RealFile> {
@@ -201,7 +251,11 @@ impl Disk for RealDisk {
             }
             let file = options.open(&path)?;
             let end = file.metadata()?.len();
-            Ok(RealFile { file: Arc::new(file), end: Arc::new(Mutex::new(end)), path })
+            Ok(RealFile {
+                file: Arc::new(file),
+                end: Arc::new(Mutex::new(end)),
+                path,
+            })
         })
         .await
     }
@@ -255,9 +309,18 @@ pub struct RealFile {
 }
 
 impl RealFile {
-    async fn with<T: Send + 'static>(&self, work: impl FnOnce(&fs::File, &mut u64) -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    async fn with<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&fs::File, &mut u64) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
         let (file, end) = (self.file.clone(), self.end.clone());
-        blocking(move || work(&file, &mut end.lock().expect("no writer panics while it holds the end"))).await
+        blocking(move || {
+            work(
+                &file,
+                &mut end.lock().expect("no writer panics while it holds the end"),
+            )
+        })
+        .await
     }
 }
 
@@ -292,7 +355,13 @@ impl File for RealFile {
         };
         // The kernel copies a little in less time than it takes to wake another thread for it.
         match data_len <= AT_ONCE {
-            true => write(&self.file, &mut self.end.lock().expect("no writer panics while it holds the end")),
+            true => write(
+                &self.file,
+                &mut self
+                    .end
+                    .lock()
+                    .expect("no writer panics while it holds the end"),
+            ),
             false => self.with(write).await,
         }
     }

@@ -65,5 +65,8 @@ pub fn timeout<E: Env, F: Future>(limit: Duration, future: F) -> Timeout<E, F> {
 
 /// Runs `future` until `deadline` at the latest.
 pub fn timeout_at<E: Env, F: Future>(deadline: LocalInstant, future: F) -> Timeout<E, F> {
-    Timeout { future: Box::pin(future), sleep: E::sleep_until(deadline) }
+    Timeout {
+        future: Box::pin(future),
+        sleep: E::sleep_until(deadline),
+    }
 }

@@ -21,14 +21,20 @@ impl LocalInstant {
 impl Add<Duration> for LocalInstant {
     type Output = LocalInstant;
     fn add(self, d: Duration) -> LocalInstant {
-        LocalInstant(self.0.saturating_add(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)))
+        LocalInstant(
+            self.0
+                .saturating_add(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)),
+        )
     }
 }
 
 impl Sub<Duration> for LocalInstant {
     type Output = LocalInstant;
     fn sub(self, d: Duration) -> LocalInstant {
-        LocalInstant(self.0.saturating_sub(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)))
+        LocalInstant(
+            self.0
+                .saturating_sub(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)),
+        )
     }
 }
 

@@ -10,7 +10,14 @@ fn bed() -> (NetBed<RealNet>, tokio::net::TcpSocket) {
     let addr = "127.0.0.1:0".parse().unwrap();
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.bind(addr).unwrap();
-    (NetBed { net: RealNet, addr, closed: reserved.local_addr().unwrap() }, reserved)
+    (
+        NetBed {
+            net: RealNet,
+            addr,
+            closed: reserved.local_addr().unwrap(),
+        },
+        reserved,
+    )
 }
 
 macro_rules! on_sockets {
@@ -48,11 +55,17 @@ async fn files_and_directories() {
 #[tokio::test]
 async fn a_user_timeout_reaches_the_kernel() {
     use squall_env::{Listener, Net};
-    let listener = RealNet.listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
+    let listener = RealNet
+        .listen("127.0.0.1:0".parse().unwrap())
+        .await
+        .unwrap();
     let stream = RealNet.connect(listener.local_addr()).await.unwrap();
     for timeout in [Some(std::time::Duration::from_secs(20)), None] {
         RealNet::set_user_timeout(&stream, timeout).unwrap();
-        assert_eq!(socket2::SockRef::from(&stream).tcp_user_timeout().unwrap(), timeout);
+        assert_eq!(
+            socket2::SockRef::from(&stream).tcp_user_timeout().unwrap(),
+            timeout
+        );
     }
 }
 
@@ -62,7 +75,14 @@ async fn a_mapping_is_unaffected_by_other_writers() {
     let dir = tempfile::tempdir().unwrap();
     let disk = RealDisk::open(dir.path()).unwrap();
     std::fs::write(dir.path().join("file"), [7; 10_000]).unwrap();
-    let mapped = disk.open("file", OpenMode::Existing).await.unwrap().map().await.unwrap().expect("a mapping");
+    let mapped = disk
+        .open("file", OpenMode::Existing)
+        .await
+        .unwrap()
+        .map()
+        .await
+        .unwrap()
+        .expect("a mapping");
     std::fs::write(dir.path().join("file"), "short").unwrap();
     mapped.give_back();
     assert_eq!(mapped.bytes, [7; 10_000][..]);

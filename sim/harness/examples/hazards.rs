@@ -46,8 +46,12 @@ async fn serve(node: Node, hazard: String, real_pid: u32) -> Result<(), String> 
             let lock = Mutex::new(());
             drop((lock.lock(), lock.lock()));
         }
-        "static" if RUNS.fetch_add(1, Ordering::Relaxed) > 0 => return Err("an earlier run has leaked into this one".to_string()),
-        "first-run-fails" if RUNS.fetch_add(1, Ordering::Relaxed) == 0 => return Err("this is the first boot".to_string()),
+        "static" if RUNS.fetch_add(1, Ordering::Relaxed) > 0 => {
+            return Err("an earlier run has leaked into this one".to_string());
+        }
+        "first-run-fails" if RUNS.fetch_add(1, Ordering::Relaxed) == 0 => {
+            return Err("this is the first boot".to_string());
+        }
         // What hashbrown and ahash seed their hashers from.
         "addresses" => node.shows(&(stack_address(), (&raw const RUNS).addr())),
         "pid" => node.shows(&real_pid),
@@ -62,11 +66,16 @@ fn stack_address() -> usize {
 }
 
 fn main() -> ExitCode {
-    let (hazard, real_pid) = (std::env::var("HAZARD").unwrap_or_default(), std::process::id());
+    let (hazard, real_pid) = (
+        std::env::var("HAZARD").unwrap_or_default(),
+        std::process::id(),
+    );
     Harness::new("hazards")
         .service(move |node| serve(node, hazard.clone(), real_pid))
         .asks(|_, _| async { Ok::<bool, Unanswered>(true) })
-        .workload("pings", "operations that need no node", |_: &mut Draws| Op::Ping)
+        .workload("pings", "operations that need no node", |_: &mut Draws| {
+            Op::Ping
+        })
         .specification((), |(), _, _| Some(()))
         .main()
 }

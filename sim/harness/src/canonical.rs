@@ -9,12 +9,16 @@ use std::any::type_name;
 
 /// Converts `value`. Fails only if its `Serialize` implementation does.
 pub(crate) fn to_json<T: Serialize + ?Sized>(value: &T) -> Result<Json, Error> {
-    value.serialize(Canonical { unordered: is_unordered(type_name::<T>()) })
+    value.serialize(Canonical {
+        unordered: is_unordered(type_name::<T>()),
+    })
 }
 
 fn is_unordered(type_name: &str) -> bool {
     let path = type_name.split('<').next().unwrap_or(type_name);
-    ["HashSet", "DashSet", "BinaryHeap"].iter().any(|name| path.ends_with(name))
+    ["HashSet", "DashSet", "BinaryHeap"]
+        .iter()
+        .any(|name| path.ends_with(name))
 }
 
 /// Wraps the content of an enum variant in an object with the variant's name.
@@ -80,7 +84,11 @@ impl Serializer for Canonical {
     }
 
     fn serialize_f64(self, value: f64) -> Result<Json, Error> {
-        Ok(if value.is_finite() { value.into() } else { value.to_string().into() })
+        Ok(if value.is_finite() {
+            value.into()
+        } else {
+            value.to_string().into()
+        })
     }
 
     fn serialize_char(self, value: char) -> Result<Json, Error> {
@@ -93,7 +101,13 @@ impl Serializer for Canonical {
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Json, Error> {
         // `Some(None)` and `Some(())` must differ from `None`.
-        to_json(value).map(|json| if json.is_null() { tagged(Some("Some"), json) } else { json })
+        to_json(value).map(|json| {
+            if json.is_null() {
+                tagged(Some("Some"), json)
+            } else {
+                json
+            }
+        })
     }
 
     fn serialize_unit(self) -> Result<Json, Error> {
@@ -104,11 +118,20 @@ impl Serializer for Canonical {
         Ok(Json::Null)
     }
 
-    fn serialize_unit_variant(self, _name: &'static str, _index: u32, variant: &'static str) -> Result<Json, Error> {
+    fn serialize_unit_variant(
+        self,
+        _name: &'static str,
+        _index: u32,
+        variant: &'static str,
+    ) -> Result<Json, Error> {
         Ok(variant.into())
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _name: &'static str, value: &T) -> Result<Json, Error> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _name: &'static str,
+        value: &T,
+    ) -> Result<Json, Error> {
         to_json(value)
     }
 
@@ -123,7 +146,10 @@ impl Serializer for Canonical {
     }
 
     fn serialize_seq(self, _len: Option<usize>) -> Result<List, Error> {
-        Ok(List { unordered: self.unordered, ..List::default() })
+        Ok(List {
+            unordered: self.unordered,
+            ..List::default()
+        })
     }
 
     /// Collections pass themselves here, which reveals their type even behind an `Arc`, a `Mutex` or a transparent wrapper.
@@ -132,8 +158,15 @@ impl Serializer for Canonical {
         I: IntoIterator,
         I::Item: Serialize,
     {
-        let items = items.into_iter().map(|item| to_json(&item)).collect::<Result<_, _>>()?;
-        ser::SerializeSeq::end(List { variant: None, unordered: self.unordered || is_unordered(type_name::<I>()), items })
+        let items = items
+            .into_iter()
+            .map(|item| to_json(&item))
+            .collect::<Result<_, _>>()?;
+        ser::SerializeSeq::end(List {
+            variant: None,
+            unordered: self.unordered || is_unordered(type_name::<I>()),
+            items,
+        })
     }
 
     fn serialize_tuple(self, _len: usize) -> Result<List, Error> {
@@ -144,8 +177,17 @@ impl Serializer for Canonical {
         Ok(List::default())
     }
 
-    fn serialize_tuple_variant(self, _name: &'static str, _index: u32, variant: &'static str, _len: usize) -> Result<List, Error> {
-        Ok(List { variant: Some(variant), ..List::default() })
+    fn serialize_tuple_variant(
+        self,
+        _name: &'static str,
+        _index: u32,
+        variant: &'static str,
+        _len: usize,
+    ) -> Result<List, Error> {
+        Ok(List {
+            variant: Some(variant),
+            ..List::default()
+        })
     }
 
     fn serialize_map(self, _len: Option<usize>) -> Result<Object, Error> {
@@ -156,8 +198,17 @@ impl Serializer for Canonical {
         Ok(Object::default())
     }
 
-    fn serialize_struct_variant(self, _name: &'static str, _index: u32, variant: &'static str, _len: usize) -> Result<Object, Error> {
-        Ok(Object { variant: Some(variant), ..Object::default() })
+    fn serialize_struct_variant(
+        self,
+        _name: &'static str,
+        _index: u32,
+        variant: &'static str,
+        _len: usize,
+    ) -> Result<Object, Error> {
+        Ok(Object {
+            variant: Some(variant),
+            ..Object::default()
+        })
     }
 }
 
@@ -197,7 +248,10 @@ impl ser::SerializeMap for Object {
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
-        let entry = self.entries.last_mut().ok_or_else(|| <Error as ser::Error>::custom("a map value has no key"))?;
+        let entry = self
+            .entries
+            .last_mut()
+            .ok_or_else(|| <Error as ser::Error>::custom("a map value has no key"))?;
         entry.1 = to_json(value)?;
         Ok(())
     }
@@ -206,11 +260,29 @@ impl ser::SerializeMap for Object {
     fn end(mut self) -> Result<Json, Error> {
         let text = |key: &Json| key.as_str().map_or_else(|| key.to_string(), str::to_string);
         self.entries.sort_by_cached_key(|(key, _)| text(key));
-        if self.entries.windows(2).all(|pair| text(&pair[0].0) != text(&pair[1].0)) {
-            return Ok(tagged(self.variant, self.entries.into_iter().map(|(key, value)| (text(&key), value)).collect()));
+        if self
+            .entries
+            .windows(2)
+            .all(|pair| text(&pair[0].0) != text(&pair[1].0))
+        {
+            return Ok(tagged(
+                self.variant,
+                self.entries
+                    .into_iter()
+                    .map(|(key, value)| (text(&key), value))
+                    .collect(),
+            ));
         }
-        let items = self.entries.into_iter().map(|(key, value)| Json::Array(vec![key, value])).collect();
-        ser::SerializeSeq::end(List { variant: self.variant, unordered: true, items })
+        let items = self
+            .entries
+            .into_iter()
+            .map(|(key, value)| Json::Array(vec![key, value]))
+            .collect();
+        ser::SerializeSeq::end(List {
+            variant: self.variant,
+            unordered: true,
+            items,
+        })
     }
 }
 

@@ -23,7 +23,10 @@ pub trait Client: Send + 'static {
     type Answer: Answer;
 
     /// Asks, and says how it ended. When time is up it is dropped: nobody knows then what became of it.
-    fn call(&mut self, op: &Self::Op) -> impl Future<Output = Result<Self::Answer, Unanswered>> + Send;
+    fn call(
+        &mut self,
+        op: &Self::Op,
+    ) -> impl Future<Output = Result<Self::Answer, Unanswered>> + Send;
 }
 
 /// How an operation ended that was not answered.
@@ -82,7 +85,11 @@ fn never_connected(error: &(dyn std::error::Error + 'static)) -> bool {
 impl From<std::io::Error> for Unanswered {
     /// Unknown, except for a refused connection. That too is recorded as unknown if the same call had already sent data.
     fn from(error: std::io::Error) -> Unanswered {
-        if never_connected(&error) { Unanswered::Refused(format!("{NOT_CONNECTED}{error}")) } else { Unanswered::unknown(error) }
+        if never_connected(&error) {
+            Unanswered::Refused(format!("{NOT_CONNECTED}{error}"))
+        } else {
+            Unanswered::unknown(error)
+        }
     }
 }
 
@@ -92,7 +99,11 @@ impl From<tonic::Status> for Unanswered {
     /// its author knows by which codes.
     fn from(status: tonic::Status) -> Unanswered {
         let why = format!("{:?}: {}", status.code(), status.message());
-        if never_connected(&status) { Unanswered::Refused(format!("{NOT_CONNECTED}{why}")) } else { Unanswered::Unknown(why) }
+        if never_connected(&status) {
+            Unanswered::Refused(format!("{NOT_CONNECTED}{why}"))
+        } else {
+            Unanswered::Unknown(why)
+        }
     }
 }
 
@@ -129,7 +140,12 @@ where
         if on_ports {
             Box::pin(answer::<SimEnv, C>(clients, (first, told), patience, asked))
         } else {
-            Box::pin(answer::<HostEnv, C>(clients, (first, told), patience, asked))
+            Box::pin(answer::<HostEnv, C>(
+                clients,
+                (first, told),
+                patience,
+                asked,
+            ))
         }
     }
 }
@@ -158,10 +174,16 @@ async fn persist<E: Env, C: Client>(
         told.at(*current);
         let sends_before = told.sends();
         let unanswered = match timeout_at::<E, _>(deadline, clients[*current].call(op)).await {
-            Ok(Ok(answer)) => return Outcome::Ok(squall_history::Answer { output: Told(answer), position: None }),
+            Ok(Ok(answer)) => {
+                return Outcome::Ok(squall_history::Answer {
+                    output: Told(answer),
+                    position: None,
+                });
+            }
             // Against a real cluster sends are not counted, so the call may have sent something.
             Ok(Err(Unanswered::Refused(why)))
-                if why.starts_with(NOT_CONNECTED) && (sends_before.is_none() || told.sends() != sends_before) =>
+                if why.starts_with(NOT_CONNECTED)
+                    && (sends_before.is_none() || told.sends() != sends_before) =>
             {
                 Unanswered::Unknown(why)
             }
@@ -174,7 +196,10 @@ async fn persist<E: Env, C: Client>(
             Unanswered::Unknown(why) | Unanswered::Refused(why) => why,
         };
         if E::now() + RETRY >= deadline {
-            return Outcome::Fail(Failure { code: "refused", why });
+            return Outcome::Fail(Failure {
+                code: "refused",
+                why,
+            });
         }
         E::sleep(RETRY).await;
     }
@@ -205,13 +230,19 @@ impl<O: Operation, A: Answer> Handing<O, A> {
         let makes = makes.clone();
         let told = Whom::new(nodes.keys().copied(), sink);
         let nodes = nodes.into_values().collect();
-        (Handing(ask), async move { makes.life(on_ports, nodes, (ordinal as usize, told), patience, asked).await })
+        (Handing(ask), async move {
+            makes
+                .life(on_ports, nodes, (ordinal as usize, told), patience, asked)
+                .await
+        })
     }
 }
 
 impl<O: Operation, A: Answer> RunClient for Handing<O, A> {
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
-        let op: &Asked<O> = op.get().expect("clients of a service are asked what its workloads ask");
+        let op: &Asked<O> = op
+            .get()
+            .expect("clients of a service are asked what its workloads ask");
         let (tell, told) = oneshot::channel();
         let sent = self.0.send((op.0.clone(), tell));
         Box::pin(async move {
@@ -229,7 +260,10 @@ impl<O: Operation, A: Answer> RunClient for Lasting<O, A> {
         let answered = self.0.call(op);
         Box::pin(async move {
             let outcome = answered.await;
-            assert!(!matches!(&outcome, Outcome::Info(why) if why == ENDED), "the code of a client panicked");
+            assert!(
+                !matches!(&outcome, Outcome::Info(why) if why == ENDED),
+                "the code of a client panicked"
+            );
             outcome
         })
     }

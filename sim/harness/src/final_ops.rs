@@ -21,7 +21,11 @@ pub(crate) struct FinalOps<O> {
 
 impl<O> FinalOps<O> {
     pub(crate) fn new(generators: Vec<Draw<O>>) -> FinalOps<O> {
-        FinalOps { generators, reads: BTreeMap::new(), last_write: None }
+        FinalOps {
+            generators,
+            reads: BTreeMap::new(),
+            last_write: None,
+        }
     }
 }
 
@@ -37,15 +41,26 @@ impl<O: Operation> Leftovers for FinalOps<O> {
     }
 
     fn reads(&self) -> Vec<Op> {
-        self.reads.values().cloned().map(Asked).map(Op::new).collect()
+        self.reads
+            .values()
+            .cloned()
+            .map(Asked)
+            .map(Op::new)
+            .collect()
     }
 
     /// A newly drawn write of the same kind as the run's last one, and if possible on the same object. If no workload generates that
     /// kind, it is the last write again.
     fn write_probe(&self, attempt: u64) -> Option<Op> {
         let last: &Asked<O> = self.last_write.as_ref()?.get()?;
-        let (verb, object, mut draws) = (last.verb(), last.0.object(), stream(attempt, "write probe"));
-        let drawn = self.generators.iter().cycle().take(CANDIDATES * self.generators.len()).map(|draw| Asked(draw(&mut draws)));
+        let (verb, object, mut draws) =
+            (last.verb(), last.0.object(), stream(attempt, "write probe"));
+        let drawn = self
+            .generators
+            .iter()
+            .cycle()
+            .take(CANDIDATES * self.generators.len())
+            .map(|draw| Asked(draw(&mut draws)));
         let mut on_other_object = None;
         for write in drawn.filter(|op| op.may_write() && op.verb() == verb) {
             if write.0.object() == object {

@@ -24,7 +24,8 @@ use std::{
 };
 
 /// The life of one process of a node.
-pub(crate) type Boot = dyn Fn(Node) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync;
+pub(crate) type Boot =
+    dyn Fn(Node) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync;
 
 /// What is tested, and by what: see the [crate](crate).
 pub struct Harness<O: Operation, A: Answer> {
@@ -67,7 +68,10 @@ impl<O: Operation, A: Answer> Harness<O, A> {
 
     /// The service: the life of one process of one node, on a tokio runtime of its own. Its end is the process' own; an error is its
     /// refusal to go on.
-    pub fn service<F, E: Display>(mut self, service: impl Fn(Node) -> F + Send + Sync + 'static) -> Self
+    pub fn service<F, E: Display>(
+        mut self,
+        service: impl Fn(Node) -> F + Send + Sync + 'static,
+    ) -> Self
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
     {
@@ -87,7 +91,10 @@ impl<O: Operation, A: Answer> Harness<O, A> {
 
     /// A bug that can be planted in a service on the ports: it asks `E::bug(Bug(NAME))`. (What [`bug!`](squall_host::bug) names is known.)
     pub fn bug(mut self, name: &str, about: &str) -> Self {
-        self.bugs.push(Named { name: kept(name), about: kept(about) });
+        self.bugs.push(Named {
+            name: kept(name),
+            about: kept(about),
+        });
         self
     }
 
@@ -97,13 +104,19 @@ impl<O: Operation, A: Answer> Harness<O, A> {
     /// # Panics
     /// Where these bytes are none.
     pub fn descriptors(mut self, descriptors: &[u8]) -> Self {
-        self.schema = Some(Schema::new(descriptors, &[]).unwrap_or_else(|e| panic!("this is no FileDescriptorSet: {e}")));
+        self.schema = Some(
+            Schema::new(descriptors, &[])
+                .unwrap_or_else(|e| panic!("this is no FileDescriptorSet: {e}")),
+        );
         self
     }
 
     /// A client of one node, by its address. Each client of a workload has one of each node, and goes on to the next node while it is
     /// certain that nothing happened. What it uses of tokio, tonic and std is as in the service.
-    pub fn client<C: Client<Op = O, Answer = A>>(mut self, client: impl Fn(SocketAddr) -> C + Send + Sync + 'static) -> Self {
+    pub fn client<C: Client<Op = O, Answer = A>>(
+        mut self,
+        client: impl Fn(SocketAddr) -> C + Send + Sync + 'static,
+    ) -> Self {
         self.clients = Some(Arc::new(Making(client)));
         self
     }
@@ -114,11 +127,19 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         F: Future<Output = Result<A, Unanswered>> + Send + 'static,
     {
         let ask = Arc::new(move |node, op| -> Answering<A> { Box::pin(ask(node, op)) });
-        self.client(move |node| Asking { node, ask: ask.clone() })
+        self.client(move |node| Asking {
+            node,
+            ask: ask.clone(),
+        })
     }
 
     /// A workload: scenarios say `workload: { NAME: { clients: 4 } }`. Each operation is drawn from a stream of its own.
-    pub fn workload(mut self, name: &str, about: &str, draw: impl Fn(&mut Draws) -> O + Send + Sync + 'static) -> Self {
+    pub fn workload(
+        mut self,
+        name: &str,
+        about: &str,
+        draw: impl Fn(&mut Draws) -> O + Send + Sync + 'static,
+    ) -> Self {
         self.loads.push(Load::new(name, about, draw));
         self
     }
@@ -147,8 +168,11 @@ impl<O: Operation, A: Answer> Harness<O, A> {
             }
             let mut worst = Verdict::Valid;
             for ops in objects.into_values() {
-                let input = |ask: &squall_history::Op| ask.get::<Asked<O>>().map(|ask| ask.0.clone());
-                let answer = |output: &squall_history::Output| output.get::<Told<A>>().map(|told| told.0.clone());
+                let input =
+                    |ask: &squall_history::Op| ask.get::<Asked<O>>().map(|ask| ask.0.clone());
+                let answer = |output: &squall_history::Output| {
+                    output.get::<Told<A>>().map(|told| told.0.clone())
+                };
                 let verdict = by_model_of(&ops, &model, input, answer);
                 if verdict.judgement() > worst.judgement() {
                     worst = verdict;
@@ -159,7 +183,12 @@ impl<O: Operation, A: Answer> Harness<O, A> {
             }
             worst
         };
-        self.checker("linearizable", "the operations of each object are linearizable, as its model has it", true, check)
+        self.checker(
+            "linearizable",
+            "the operations of each object are linearizable, as its model has it",
+            true,
+            check,
+        )
     }
 
     /// The same promise, from a state at the beginning and one function: the state after this operation with this answer, or `None` where
@@ -170,11 +199,20 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         initial: S,
         step: impl Fn(&S, &O, Option<&A>) -> Option<S> + Send + Sync + 'static,
     ) -> Self {
-        self.model(Specification { initial, step, of: PhantomData })
+        self.model(Specification {
+            initial,
+            step,
+            of: PhantomData,
+        })
     }
 
     /// A promise of your own: what it says of everything that was asked. It is asked at the end of a run only.
-    pub fn check(self, name: &str, about: &str, check: impl Fn(&[CompletedOp<O, A>]) -> Verdict + Send + Sync + 'static) -> Self {
+    pub fn check(
+        self,
+        name: &str,
+        about: &str,
+        check: impl Fn(&[CompletedOp<O, A>]) -> Verdict + Send + Sync + 'static,
+    ) -> Self {
         self.checker(name, about, false, move |ops| {
             let typed = |op: &CompletedOp| {
                 let end = match &op.end {
@@ -182,13 +220,32 @@ impl<O: Operation, A: Answer> Harness<O, A> {
                     OpEnd::Fail(at) => OpEnd::Fail(*at),
                     OpEnd::Open => OpEnd::Open,
                 };
-                let CompletedOp { id, client, invoked, invoked_at, ended_at, position, .. } = *op;
+                let CompletedOp {
+                    id,
+                    client,
+                    invoked,
+                    invoked_at,
+                    ended_at,
+                    position,
+                    ..
+                } = *op;
                 let ask = op.ask.get::<Asked<O>>()?.0.clone();
-                Some(CompletedOp { id, client, ask, invoked, invoked_at, ended_at, end, position })
+                Some(CompletedOp {
+                    id,
+                    client,
+                    ask,
+                    invoked,
+                    invoked_at,
+                    ended_at,
+                    end,
+                    position,
+                })
             };
             match ops.iter().copied().map(typed).collect::<Option<Vec<_>>>() {
                 Some(ops) => check(&ops),
-                None => Verdict::Unknown("the history contains operations of another service".to_string()),
+                None => Verdict::Unknown(
+                    "the history contains operations of another service".to_string(),
+                ),
             }
         })
     }
@@ -206,7 +263,9 @@ impl<O: Operation, A: Answer> Harness<O, A> {
             client_side: true,
             prefix,
             applies: &|view| view.asks().any(|ask| ask.get::<Asked<O>>().is_some()),
-            check: Box::leak(Box::new(move |view: &View<'_>| check_isolated(view, &check))),
+            check: Box::leak(Box::new(move |view: &View<'_>| {
+                check_isolated(view, &check)
+            })),
         });
         self
     }
@@ -239,7 +298,11 @@ where
     }
 
     fn nature(&self, op: &O, _answer: Option<&A>) -> Nature {
-        if op.is_read() { Nature::Observes } else { Nature::Changes }
+        if op.is_read() {
+            Nature::Observes
+        } else {
+            Nature::Changes
+        }
     }
 
     fn show_state(&self, state: &S) -> String {
@@ -247,7 +310,9 @@ where
     }
 
     fn show_call(&self, op: &O, answer: Option<&A>) -> String {
-        let answer = answer.map_or(String::new(), |answer| format!(": {}", Told(answer.clone())));
+        let answer = answer.map_or(String::new(), |answer| {
+            format!(": {}", Told(answer.clone()))
+        });
         format!("{}{answer}", Asked(op.clone()))
     }
 }

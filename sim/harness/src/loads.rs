@@ -25,8 +25,16 @@ pub(crate) struct Load<O> {
 }
 
 impl<O: Operation> Load<O> {
-    pub(crate) fn new(name: &str, about: &str, draw: impl Fn(&mut Draws) -> O + Send + Sync + 'static) -> Load<O> {
-        Load { name: name.to_string(), about: about.to_string(), draw: Arc::new(draw) }
+    pub(crate) fn new(
+        name: &str,
+        about: &str,
+        draw: impl Fn(&mut Draws) -> O + Send + Sync + 'static,
+    ) -> Load<O> {
+        Load {
+            name: name.to_string(),
+            about: about.to_string(),
+            draw: Arc::new(draw),
+        }
     }
 
     /// Operations that it draws: not those of any run.
@@ -36,7 +44,9 @@ impl<O: Operation> Load<O> {
 
     /// One that only reads, if it draws any.
     pub(crate) fn reads(&self) -> Option<O> {
-        self.samples().find(Operation::is_read).or_else(|| self.samples().find_map(|op| op.looked_at_by()))
+        self.samples()
+            .find(Operation::is_read)
+            .or_else(|| self.samples().find_map(|op| op.looked_at_by()))
     }
 
     pub(crate) fn any(&self) -> O {
@@ -45,11 +55,18 @@ impl<O: Operation> Load<O> {
 
     pub(crate) fn kind(self, probe: &O) -> WorkloadKind {
         let mut verbs = BTreeSet::new();
-        let asks = self.samples().map(Asked).filter(|ask| verbs.insert((ask.verb(), ask.may_write()))).map(Op::new).collect();
+        let asks = self
+            .samples()
+            .map(Asked)
+            .filter(|ask| verbs.insert((ask.verb(), ask.may_write())))
+            .map(Op::new)
+            .collect();
         let (name, probe, draw) = (kept(&self.name), Asked(probe.clone()), self.draw);
         let source = move |plan: &squall_scenario::workloads::OwnPlanned, client: u32| {
             let (draw, pace, clients) = (draw.clone(), plan.pace(), plan.clients());
-            drawn(plan.seed(), client, probe.clone(), move |draws| (pace.pace(draws, clients), Asked(draw(draws))))
+            drawn(plan.seed(), client, probe.clone(), move |draws| {
+                (pace.pace(draws, clients), Asked(draw(draws)))
+            })
         };
         WorkloadKind::own(Box::leak(Box::new(OwnLoad {
             name,
@@ -71,7 +88,14 @@ pub(crate) fn lines<O: Operation>(probe: &O) -> WorkloadKind {
         keys: &["op"],
         read: |decoder, _, node| decoder.typed::<Asked<O>>(node).map(Op::new),
         write: |op| as_written(op.get::<Asked<O>>()?).map(|yaml| ("op", yaml)),
-        schemas: |_| [("op".to_string(), serde_json::json!({ "description": "an operation, as serde writes it" }))].into_iter().collect(),
+        schemas: |_| {
+            [(
+                "op".to_string(),
+                serde_json::json!({ "description": "an operation, as serde writes it" }),
+            )]
+            .into_iter()
+            .collect()
+        },
         probe: Box::leak(Box::new(move |_: &[&Op]| Op::new(probe.clone()))),
         renamed: |op, _| op.clone(),
     })))

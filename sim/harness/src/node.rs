@@ -24,7 +24,10 @@ struct Inner {
 
 impl Node {
     pub(crate) fn new(context: NodeContext) -> Node {
-        Node(Arc::new(Inner { context, shown: Mutex::default() }))
+        Node(Arc::new(Inner {
+            context,
+            shown: Mutex::default(),
+        }))
     }
 
     /// Which node it is, from 1. It has the name `n1`, by which others find it.
@@ -39,7 +42,12 @@ impl Node {
 
     /// Every node that founds the cluster, this one too, and where it listens.
     pub fn members(&self) -> BTreeMap<u64, SocketAddr> {
-        self.0.context.members.iter().map(|(id, addr)| (id.0.into(), *addr)).collect()
+        self.0
+            .context
+            .members
+            .iter()
+            .map(|(id, addr)| (id.0.into(), *addr))
+            .collect()
     }
 
     /// The others.
@@ -51,7 +59,8 @@ impl Node {
 
     /// Says what it is, for people who look at a run (`replay --until`): anything that serde writes. Said twice, it is written down once.
     pub fn shows(&self, state: &impl Serialize) {
-        let state = to_json(state).unwrap_or_else(|e| format!("the state cannot be serialized: {e}").into());
+        let state = to_json(state)
+            .unwrap_or_else(|e| format!("the state cannot be serialized: {e}").into());
         let mut shown = self.0.shown.lock().expect("no panic under this lock");
         if shown.as_ref() != Some(&state) {
             *shown = Some(state.clone());
@@ -70,7 +79,13 @@ impl Node {
     }
 
     fn has_role(&self, term: u64, role: Role) {
-        on_machine(|| self.0.context.reporter.saw(Observation::Role { term, role, leader: None }));
+        on_machine(|| {
+            self.0.context.reporter.saw(Observation::Role {
+                term,
+                role,
+                leader: None,
+            })
+        });
     }
 
     /// Registers a function that returns the node's applied index and its state. At the end of a run, replicas with the same index must
@@ -89,10 +104,15 @@ impl Node {
             let (applied, state) = state.lock().expect("no panic under this lock")();
             let text = match to_json(&state) {
                 Ok(state) => state.to_string(),
-                Err(e) => panic!("the state that {node} passes to `Node::holds` cannot be serialized, so replicas cannot be compared: {e}"),
+                Err(e) => panic!(
+                    "the state that {node} passes to `Node::holds` cannot be serialized, so replicas cannot be compared: {e}"
+                ),
             };
             let digest = Sha256::digest(text.as_bytes());
-            vec![Observation::Final { applied, hash: u64::from_be_bytes(digest[..8].try_into().expect("eight bytes")) }]
+            vec![Observation::Final {
+                applied,
+                hash: u64::from_be_bytes(digest[..8].try_into().expect("eight bytes")),
+            }]
         };
         self.0.context.on_probe(probe);
     }

@@ -11,7 +11,9 @@ use std::{
 };
 
 /// What clients ask: any type of serde's. An enum is told by the names of its variants.
-pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + Eq + Hash + Send + Sync + 'static {
+pub trait Operation:
+    Serialize + DeserializeOwned + Clone + Debug + Eq + Hash + Send + Sync + 'static
+{
     /// Whether it certainly changes nothing. It may be asked again then, whatever became of it.
     fn is_read(&self) -> bool {
         false
@@ -30,9 +32,15 @@ pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + Eq + Hash + 
 }
 
 /// What is answered: any type of serde's.
-pub trait Answer: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static {}
+pub trait Answer:
+    Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static
+{
+}
 
-impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Answer for T {}
+impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Answer
+    for T
+{
+}
 
 /// An operation, as histories carry it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +58,11 @@ fn in_words(json: &Json) -> String {
         Json::Null => "nothing".to_string(),
         Json::String(text) => squall_history::brief(text),
         Json::Array(items) => items.iter().map(in_words).collect::<Vec<_>>().join(", "),
-        Json::Object(fields) => fields.iter().map(|(name, value)| format!("{name} {}", in_words(value))).collect::<Vec<_>>().join(", "),
+        Json::Object(fields) => fields
+            .iter()
+            .map(|(name, value)| format!("{name} {}", in_words(value)))
+            .collect::<Vec<_>>()
+            .join(", "),
         Json::Bool(_) | Json::Number(_) => json.to_string(),
     }
 }
@@ -93,7 +105,11 @@ impl<O: Operation> Ask for Asked<O> {
             return known;
         }
         // A type whose values are their own names has no variants to count.
-        let verb: &'static str = if verbs.len() < 1_000 { Box::leak(verb.to_string().into_boxed_str()) } else { "operation" };
+        let verb: &'static str = if verbs.len() < 1_000 {
+            Box::leak(verb.to_string().into_boxed_str())
+        } else {
+            "operation"
+        };
         verbs.insert(verb);
         verb
     }

@@ -16,19 +16,27 @@ type Group = Option<NodeId>;
 type Lifetime = (Group, u32);
 
 /// Applies `check` to all operations, and turns `valid` into `unknown` if it depends on shared memory.
-pub(crate) fn check_isolated(view: &View<'_>, check: &dyn Fn(&[&CompletedOp]) -> Verdict) -> Verdict {
+pub(crate) fn check_isolated(
+    view: &View<'_>,
+    check: &dyn Fn(&[&CompletedOp]) -> Verdict,
+) -> Verdict {
     let verdict = check(&view.ops().iter().collect::<Vec<_>>());
     if verdict != Verdict::Valid {
         return verdict;
     }
     // The first lifetime of a connected cluster has nothing to inherit from.
-    for ((group, resets), ops) in lifetimes(view).into_iter().filter(|(lifetime, _)| *lifetime != (None, 0)) {
+    for ((group, resets), ops) in lifetimes(view)
+        .into_iter()
+        .filter(|(lifetime, _)| *lifetime != (None, 0))
+    {
         if let Verdict::Invalid(witness) = unexplained(|| check(&ops.iter().collect::<Vec<_>>())) {
             let target = group.map_or("the service".to_string(), |node| node.to_string());
             let source = match (group, resets) {
                 (_, 0) => "from another node, although the nodes exchanged no messages",
                 (None, _) => "from before a restart, although it never read its disk",
-                (Some(_), _) => "from another node or from before a restart, although it got no message and never read its disk",
+                (Some(_), _) => {
+                    "from another node or from before a restart, although it got no message and never read its disk"
+                }
             };
             return Verdict::Unknown(format!(
                 "at {}, {target} returned data {source}. Simulated nodes share statics and thread-locals, which also survive a restart: \
@@ -46,10 +54,23 @@ fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
     let (mut restarted, mut never_read) = (BTreeSet::new(), BTreeSet::new());
     for (_, entry) in view.entries() {
         match &entry.what {
-            EntryKind::Event { event, .. } if event.name() == NO_PEER_MESSAGES.name => no_messages = true,
-            EntryKind::Event { event, .. } if event.name() == CLIENT_SIDE_ROUTING.name => routed = true,
-            EntryKind::Event { event, node: Some(node) } if event.name() == RESTART_WITHOUT_DISK_READ.name => _ = never_read.insert(*node),
-            EntryKind::Node { node, saw: Observation::Booted { incarnation: 2.., .. } } => _ = restarted.insert(*node),
+            EntryKind::Event { event, .. } if event.name() == NO_PEER_MESSAGES.name => {
+                no_messages = true
+            }
+            EntryKind::Event { event, .. } if event.name() == CLIENT_SIDE_ROUTING.name => {
+                routed = true
+            }
+            EntryKind::Event {
+                event,
+                node: Some(node),
+            } if event.name() == RESTART_WITHOUT_DISK_READ.name => _ = never_read.insert(*node),
+            EntryKind::Node {
+                node,
+                saw:
+                    Observation::Booted {
+                        incarnation: 2.., ..
+                    },
+            } => _ = restarted.insert(*node),
             _ => {}
         }
     }
@@ -58,24 +79,38 @@ fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
         return BTreeMap::new();
     }
     let group_of = |node: NodeId| isolated.then_some(node);
-    let persistent: BTreeSet<Group> = restarted.difference(&never_read).map(|node| group_of(*node)).collect();
+    let persistent: BTreeSet<Group> = restarted
+        .difference(&never_read)
+        .map(|node| group_of(*node))
+        .collect();
     let spans = spans(view, &group_of, &persistent);
     let mut lifetimes: BTreeMap<Lifetime, Vec<CompletedOp>> = BTreeMap::new();
     for op in view.ops() {
-        let Some(&(group, first, last)) = spans.get(&op.id) else { continue };
+        let Some(&(group, first, last)) = spans.get(&op.id) else {
+            continue;
+        };
         let mut op = op.clone();
         if first != last && op.output().is_some() {
             // It took effect in one of these lifetimes, but the history does not show in which.
             (op.end, op.ended_at) = (OpEnd::Open, usize::MAX);
         }
-        (first..=last).for_each(|resets| lifetimes.entry((group, resets)).or_default().push(op.clone()));
+        (first..=last).for_each(|resets| {
+            lifetimes
+                .entry((group, resets))
+                .or_default()
+                .push(op.clone())
+        });
     }
     lifetimes
 }
 
 /// For each operation that ended: the group that it was last sent to, and that group's reset count when it was sent and when it ended.
 /// The `persistent` groups read their disks, so they are never reset.
-fn spans(view: &View<'_>, group_of: &dyn Fn(NodeId) -> Group, persistent: &BTreeSet<Group>) -> BTreeMap<OpId, (Group, u32, u32)> {
+fn spans(
+    view: &View<'_>,
+    group_of: &dyn Fn(NodeId) -> Group,
+    persistent: &BTreeSet<Group>,
+) -> BTreeMap<OpId, (Group, u32, u32)> {
     let (mut running, mut resets) = (BTreeSet::<NodeId>::new(), BTreeMap::<Group, u32>::new());
     // Each client's target, with its reset count at the client's latest request.
     let mut targets: BTreeMap<ClientId, Lifetime> = BTreeMap::new();
@@ -83,20 +118,36 @@ fn spans(view: &View<'_>, group_of: &dyn Fn(NodeId) -> Group, persistent: &BTree
     for (_, entry) in view.entries() {
         let count = |group: Group| resets.get(&group).copied().unwrap_or(0);
         match &entry.what {
-            EntryKind::Node { node, saw: Observation::Booted { .. } } => _ = running.insert(*node),
-            EntryKind::Node { node, saw: Observation::Stopped | Observation::Refused { .. } | Observation::Panicked { .. } } => {
+            EntryKind::Node {
+                node,
+                saw: Observation::Booted { .. },
+            } => _ = running.insert(*node),
+            EntryKind::Node {
+                node,
+                saw:
+                    Observation::Stopped | Observation::Refused { .. } | Observation::Panicked { .. },
+            } => {
                 let group = group_of(*node);
-                if running.remove(node) && !persistent.contains(&group) && running.iter().all(|other| group_of(*other) != group) {
+                if running.remove(node)
+                    && !persistent.contains(&group)
+                    && running.iter().all(|other| group_of(*other) != group)
+                {
                     *resets.entry(group).or_default() += 1;
                 }
             }
-            EntryKind::Asks { client, node } => _ = targets.insert(*client, (group_of(*node), count(group_of(*node)))),
+            EntryKind::Asks { client, node } => {
+                _ = targets.insert(*client, (group_of(*node), count(group_of(*node))))
+            }
             EntryKind::Invoke { client, op, .. } => {
                 clients.insert(*op, *client);
-                targets.entry(*client).and_modify(|(group, first)| *first = count(*group));
+                targets
+                    .entry(*client)
+                    .and_modify(|(group, first)| *first = count(*group));
             }
             EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                if let Some(&(group, first)) = clients.remove(op).and_then(|client| targets.get(&client)) {
+                if let Some(&(group, first)) =
+                    clients.remove(op).and_then(|client| targets.get(&client))
+                {
                     spans.insert(*op, (group, first, count(group)));
                 }
             }

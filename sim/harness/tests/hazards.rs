@@ -17,12 +17,29 @@ impl Project {
 
     /// Runs the example, checks its exit code and that its output has all these parts, and returns the output.
     fn expect(&self, args: &str, code: i32, parts: &[&str]) -> String {
-        let program = std::env::current_exe().unwrap().ancestors().nth(2).unwrap().join("examples/hazards");
+        let program = std::env::current_exe()
+            .unwrap()
+            .ancestors()
+            .nth(2)
+            .unwrap()
+            .join("examples/hazards");
         let mut command = Command::new(program);
-        command.args(args.split(' ')).current_dir(self.0.path()).env("HAZARD", self.1).env("SQUALL_WATCHDOG", "1");
-        let output = command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY").output().unwrap();
+        command
+            .args(args.split(' '))
+            .current_dir(self.0.path())
+            .env("HAZARD", self.1)
+            .env("SQUALL_WATCHDOG", "1");
+        let output = command
+            .env_remove("GITHUB_ACTIONS")
+            .env_remove("GITHUB_STEP_SUMMARY")
+            .output()
+            .unwrap();
         let text = said(&output);
-        assert!(output.status.code() == Some(code) && parts.iter().all(|part| text.contains(part)), "{args}: {}\n{text}", output.status);
+        assert!(
+            output.status.code() == Some(code) && parts.iter().all(|part| text.contains(part)),
+            "{args}: {}\n{text}",
+            output.status
+        );
         text
     }
 }
@@ -30,10 +47,22 @@ impl Project {
 #[test]
 fn an_unsupported_call_has_its_own_exit_code_in_every_command() {
     let project = Project::new("thread");
-    for args in
-        ["run s.yaml", "replay reports/latest/s/0", "run s.yaml --seeds 0..3", "sweep s.yaml --count 1", "replay reports/latest/s/0"]
-    {
-        let output = project.expect(args, 6, &["unsupported: n2 at ", "pthread_create", "squall_host::task::spawn_blocking"]);
+    for args in [
+        "run s.yaml",
+        "replay reports/latest/s/0",
+        "run s.yaml --seeds 0..3",
+        "sweep s.yaml --count 1",
+        "replay reports/latest/s/0",
+    ] {
+        let output = project.expect(
+            args,
+            6,
+            &[
+                "unsupported: n2 at ",
+                "pthread_create",
+                "squall_host::task::spawn_blocking",
+            ],
+        );
         assert!(!output.contains("panicked"), "{output}");
     }
 }
@@ -68,14 +97,23 @@ fn shrink_and_explain_start_every_run_afresh() {
     project.expect("run s.yaml", 1, &["first boot"]);
     project.expect("explain reports/latest/s/0", 0, &["8 of 8"]);
     project.expect("shrink reports/latest/s/0 --budget 1", 0, &["20 of 20"]);
-    let small = fs::read_to_string(project.0.path().join("reports/latest/s/0/small/verdict.json")).unwrap();
+    let small = fs::read_to_string(
+        project
+            .0
+            .path()
+            .join("reports/latest/s/0/small/verdict.json"),
+    )
+    .unwrap();
     assert!(small.contains("first boot"), "{small}");
 }
 
 #[test]
 fn addresses_are_the_same_in_every_process() {
     // Some containers do not let a process turn randomization off. The rerun must then report the difference.
-    let can_fix = Command::new("setarch").args(["-R", "true"]).output().is_ok_and(|output| output.status.success());
+    let can_fix = Command::new("setarch")
+        .args(["-R", "true"])
+        .output()
+        .is_ok_and(|output| output.status.success());
     let (project, code) = (Project::new("addresses"), if can_fix { 0 } else { 5 });
     project.expect("sweep s.yaml --count 1 --recheck 100%", code, &[]);
     project.expect("run s.yaml --recheck --fail-fast", code, &[]);
@@ -85,5 +123,9 @@ fn addresses_are_the_same_in_every_process() {
 fn nondeterminism_names_causes_and_can_be_replayed() {
     let project = Project::new("pid");
     project.expect("sweep s.yaml --count 1", 5, &["likely causes"]);
-    project.expect("replay reports/latest/s/0-twice", 5, &["likely causes", "the same plan gave two runs"]);
+    project.expect(
+        "replay reports/latest/s/0-twice",
+        5,
+        &["likely causes", "the same plan gave two runs"],
+    );
 }

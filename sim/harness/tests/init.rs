@@ -4,12 +4,18 @@ use crate::ledger::{run, said};
 use std::{fs, path::Path};
 
 fn checkout() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in sim/harness")
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("this crate is in sim/harness")
 }
 
 fn new_project() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
-    let output = run(dir.path(), &["init", ".", "--path", checkout().to_str().unwrap()]);
+    let output = run(
+        dir.path(),
+        &["init", ".", "--path", checkout().to_str().unwrap()],
+    );
     assert!(output.status.success(), "{}", said(&output));
     dir
 }
@@ -18,14 +24,20 @@ fn new_project() -> tempfile::TempDir {
 fn the_generated_scenarios_pass_and_the_canary_is_caught() {
     let project = new_project();
     let output = run(project.path(), &["sweep", "scenarios", "--count", "3"]);
-    assert!(output.status.success() && said(&output).contains("1 of 1 canaries caught"), "{}", said(&output));
+    assert!(
+        output.status.success() && said(&output).contains("1 of 1 canaries caught"),
+        "{}",
+        said(&output)
+    );
 }
 
 #[test]
 fn a_script_of_custom_operations_runs() {
     let dir = tempfile::tempdir().unwrap();
     let ops = "[ { at: 1s, op: { put: { key: k1, value: 7 } } }, { client: 2, at: 2s, op: { get: { key: k1 } } } ]";
-    let scenario = format!("format: 1\nname: script\ncluster: {{ nodes: 3 }}\nduration: 4s\nworkloads:\n  - script: {{ ops: {ops} }}\n");
+    let scenario = format!(
+        "format: 1\nname: script\ncluster: {{ nodes: 3 }}\nduration: 4s\nworkloads:\n  - script: {{ ops: {ops} }}\n"
+    );
     fs::write(dir.path().join("script.yaml"), scenario).unwrap();
     let output = said(&run(dir.path(), &["run", "script.yaml"]));
     assert!(output.starts_with("VALID"), "{output}");
@@ -34,23 +46,53 @@ fn a_script_of_custom_operations_runs() {
 #[test]
 fn nightly_jobs_build_the_harness_workspace() {
     let project = new_project();
-    let output = run(project.path(), &["night", "init", "--engine", "gitlab", "--binary", "harness/target/release/harness"]);
+    let output = run(
+        project.path(),
+        &[
+            "night",
+            "init",
+            "--engine",
+            "gitlab",
+            "--binary",
+            "harness/target/release/harness",
+        ],
+    );
     assert!(output.status.success(), "{}", said(&output));
     let job = fs::read_to_string(project.path().join("squall-night.gitlab-ci.yml")).unwrap();
-    assert_eq!(job.matches("--manifest-path harness/Cargo.toml --config harness/.cargo/config.toml").count(), 1, "{job}");
+    assert_eq!(
+        job.matches("--manifest-path harness/Cargo.toml --config harness/.cargo/config.toml")
+            .count(),
+        1,
+        "{job}"
+    );
 }
 
 #[test]
 fn the_released_flag_for_a_checkout_still_works() {
     let dir = tempfile::tempdir().unwrap();
     let output = run(dir.path(), &["init", "new", "--squall", "."]);
-    assert!(output.status.code() == Some(2) && said(&output).contains("not a checkout of Squall"), "{}", said(&output));
-    assert!(run(dir.path(), &["init", "new", "--squall", checkout().to_str().unwrap()]).status.success());
+    assert!(
+        output.status.code() == Some(2) && said(&output).contains("not a checkout of Squall"),
+        "{}",
+        said(&output)
+    );
+    assert!(
+        run(
+            dir.path(),
+            &["init", "new", "--squall", checkout().to_str().unwrap()]
+        )
+        .status
+        .success()
+    );
 }
 
 #[test]
 fn the_template_harness_has_at_most_sixty_lines() {
-    let source = fs::read_to_string(checkout().join("sim/init/template/harness/src/main.rs")).unwrap();
-    let lines = source.lines().filter(|line| !line.trim().is_empty() && !line.trim().starts_with("//")).count();
+    let source =
+        fs::read_to_string(checkout().join("sim/init/template/harness/src/main.rs")).unwrap();
+    let lines = source
+        .lines()
+        .filter(|line| !line.trim().is_empty() && !line.trim().starts_with("//"))
+        .count();
     assert!(lines <= 60, "{lines}");
 }

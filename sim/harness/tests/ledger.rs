@@ -8,15 +8,26 @@ use std::{
 
 fn ledger() -> PathBuf {
     let here = std::env::current_exe().expect("a test has a path");
-    here.parent().and_then(Path::parent).expect("target/PROFILE/deps").join("examples/ledger")
+    here.parent()
+        .and_then(Path::parent)
+        .expect("target/PROFILE/deps")
+        .join("examples/ledger")
 }
 
 pub fn run(dir: &Path, args: &[&str]) -> Output {
-    Command::new(ledger()).args(args).current_dir(dir).output().expect("it starts")
+    Command::new(ledger())
+        .args(args)
+        .current_dir(dir)
+        .output()
+        .expect("it starts")
 }
 
 pub fn said(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+    format!(
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    )
 }
 
 /// A directory with these scenarios.
@@ -44,12 +55,30 @@ sometimes: [read-nothing]
 #[test]
 fn a_correct_service_is_valid_and_the_same_twice() {
     let dir = with(&[("faults.yaml", FAULTS)]);
-    assert_eq!(run(dir.path(), &["lint", "faults.yaml"]).status.code(), Some(0));
-    let sweep = run(dir.path(), &["sweep", "faults.yaml", "--count", "6", "--recheck", "100%", "--reports", "reports"]);
+    assert_eq!(
+        run(dir.path(), &["lint", "faults.yaml"]).status.code(),
+        Some(0)
+    );
+    let sweep = run(
+        dir.path(),
+        &[
+            "sweep",
+            "faults.yaml",
+            "--count",
+            "6",
+            "--recheck",
+            "100%",
+            "--reports",
+            "reports",
+        ],
+    );
     let text = said(&sweep);
     assert_eq!(sweep.status.code(), Some(0), "{text}");
     assert!(text.contains("6 passed, 0 failed"), "{text}");
-    let one = said(&run(dir.path(), &["run", "faults.yaml", "--seed", "1", "--reports", "reports"]));
+    let one = said(&run(
+        dir.path(),
+        &["run", "faults.yaml", "--seed", "1", "--reports", "reports"],
+    ));
     for line in ["linearizable", "liveness", "no-panic"] {
         assert!(one.contains(line), "{line}: {one}");
     }
@@ -58,17 +87,41 @@ fn a_correct_service_is_valid_and_the_same_twice() {
 #[test]
 fn a_planted_bug_is_found_by_the_model_and_shrunk_to_a_script() {
     let dir = with(&[("faults.yaml", FAULTS)]);
-    let found = run(dir.path(), &["run", "faults.yaml", "--bug", "no-sync", "--seed", "3", "--reports", "reports"]);
+    let found = run(
+        dir.path(),
+        &[
+            "run",
+            "faults.yaml",
+            "--bug",
+            "no-sync",
+            "--seed",
+            "3",
+            "--reports",
+            "reports",
+        ],
+    );
     let text = said(&found);
     assert_eq!(found.status.code(), Some(1), "{text}");
-    assert!(text.contains("linearizable") && text.contains("INVALID"), "{text}");
-    let plan = run(dir.path(), &["plan", "faults.yaml", "--bug", "no-sync", "--seed", "3"]);
+    assert!(
+        text.contains("linearizable") && text.contains("INVALID"),
+        "{text}"
+    );
+    let plan = run(
+        dir.path(),
+        &["plan", "faults.yaml", "--bug", "no-sync", "--seed", "3"],
+    );
     fs::write(dir.path().join("plan.yaml"), &plan.stdout).expect("it can be written");
     let shrunk = run(dir.path(), &["shrink", "plan.yaml", "--out", "small.yaml"]);
     assert_eq!(shrunk.status.code(), Some(0), "{}", said(&shrunk));
     let small = fs::read_to_string(dir.path().join("small.yaml")).expect("it was written");
-    assert!(small.contains("script:") && small.contains("op:") && small.contains("power_loss: true"), "{small}");
-    assert!(!small.contains("partition") && !small.contains("pause:"), "{small}");
+    assert!(
+        small.contains("script:") && small.contains("op:") && small.contains("power_loss: true"),
+        "{small}"
+    );
+    assert!(
+        !small.contains("partition") && !small.contains("pause:"),
+        "{small}"
+    );
     assert!(small.matches("op:").count() <= 2, "{small}");
     let again = run(dir.path(), &["replay", "small.yaml"]);
     assert_eq!(again.status.code(), Some(1), "{}", said(&again));
@@ -84,10 +137,21 @@ sometimes: [failpoint-hit]\n",
     )]);
     let list = |what: &str| said(&run(dir.path(), &["list", what]));
     assert!(list("bugs").contains("no-sync"), "{}", list("bugs"));
-    assert!(list("failpoints").contains("before-ack"), "{}", list("failpoints"));
-    assert!(list("events").contains("read-nothing"), "{}", list("events"));
+    assert!(
+        list("failpoints").contains("before-ack"),
+        "{}",
+        list("failpoints")
+    );
+    assert!(
+        list("events").contains("read-nothing"),
+        "{}",
+        list("events")
+    );
     assert!(list("workloads").contains("mixed"), "{}", list("workloads"));
-    let struck = run(dir.path(), &["run", "strike.yaml", "--seed", "3", "--reports", "reports"]);
+    let struck = run(
+        dir.path(),
+        &["run", "strike.yaml", "--seed", "3", "--reports", "reports"],
+    );
     assert_eq!(struck.status.code(), Some(0), "{}", said(&struck));
     let wrong = run(dir.path(), &["lint", "wrong.yaml"]);
     assert_ne!(wrong.status.code(), Some(0), "a file that is not there");
@@ -105,7 +169,10 @@ fn server(forgets: bool) -> std::net::SocketAddr {
     use std::io::{BufRead, BufReader, Write};
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let addr = listener.local_addr().expect("it has an address");
-    let values = std::sync::Arc::new(std::sync::Mutex::new((0, std::collections::BTreeMap::new())));
+    let values = std::sync::Arc::new(std::sync::Mutex::new((
+        0,
+        std::collections::BTreeMap::new(),
+    )));
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let (mut stream, values) = (stream.expect("a connection"), values.clone());
@@ -122,7 +189,9 @@ fn server(forgets: bool) -> std::net::SocketAddr {
                             }
                             "ok\n".to_string()
                         }
-                        ["get", key] => format!("= {}\n", values.get(key).cloned().unwrap_or_default()),
+                        ["get", key] => {
+                            format!("= {}\n", values.get(key).cloned().unwrap_or_default())
+                        }
                         _ => "refused\n".to_string(),
                     };
                     if stream.write_all(answer.as_bytes()).is_err() {
@@ -141,12 +210,30 @@ fn a_cluster_that_really_runs_is_asked_by_the_same_clients() {
     for (forgets, code) in [(false, 0), (true, 1)] {
         let dir = with(&[("real.yaml", scenario)]);
         let endpoint = server(forgets).to_string();
-        let recorded = run(dir.path(), &["record", "real.yaml", "--endpoints", &endpoint, "--history", "history.jsonl"]);
+        let recorded = run(
+            dir.path(),
+            &[
+                "record",
+                "real.yaml",
+                "--endpoints",
+                &endpoint,
+                "--history",
+                "history.jsonl",
+            ],
+        );
         assert_eq!(recorded.status.code(), Some(code), "{}", said(&recorded));
-        assert!(said(&recorded).contains("linearizable"), "{}", said(&recorded));
+        assert!(
+            said(&recorded).contains("linearizable"),
+            "{}",
+            said(&recorded)
+        );
         let again = run(dir.path(), &["check", "history.jsonl"]);
         assert_eq!(again.status.code(), Some(code), "{}", said(&again));
-        assert!(!said(&again).contains("liveness"), "nobody told of any node: {}", said(&again));
+        assert!(
+            !said(&again).contains("liveness"),
+            "nobody told of any node: {}",
+            said(&again)
+        );
     }
 }
 
@@ -155,9 +242,19 @@ fn a_cluster_that_does_not_answer_is_not_judged() {
     let scenario = "format: 1\nname: real\ncluster: { nodes: 1 }\nduration: 1s\nworkloads:\n  - mixed: { clients: 1, think: 50ms }\n";
     let dir = with(&[("real.yaml", scenario)]);
     // It was free a moment ago, and nobody listens there now.
-    let nobody = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a free port");
-    let recorded = run(dir.path(), &["record", "real.yaml", "--endpoints", &nobody.to_string()]);
+    let nobody = std::net::TcpListener::bind("127.0.0.1:0")
+        .and_then(|it| it.local_addr())
+        .expect("a free port");
+    let recorded = run(
+        dir.path(),
+        &["record", "real.yaml", "--endpoints", &nobody.to_string()],
+    );
     let text = said(&recorded);
     assert_eq!(recorded.status.code(), Some(4), "{text}");
-    assert!(text.contains("nothing to judge") && text.contains(&nobody.to_string()) && !text.contains("valid"), "{text}");
+    assert!(
+        text.contains("nothing to judge")
+            && text.contains(&nobody.to_string())
+            && !text.contains("valid"),
+        "{text}"
+    );
 }

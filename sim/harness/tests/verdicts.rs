@@ -45,7 +45,9 @@ impl Operation for Op {
 /// Sends one request on a new connection. The value 0 means a get.
 async fn call(node: SocketAddr, op: Op) -> Result<u32, Unanswered> {
     let mut stream = TcpStream::connect(node).await?;
-    stream.write_u32(if let Op::Put(_, value) = op { value } else { 0 }).await?;
+    stream
+        .write_u32(if let Op::Put(_, value) = op { value } else { 0 })
+        .await?;
     Ok(stream.read_u32().await?)
 }
 
@@ -71,35 +73,69 @@ fn apply(stored: &mut u32, request: u32) -> Option<u32> {
 fn register(one_in: u64) -> Harness<Op, u32> {
     Harness::new("x")
         .asks(call)
-        .workload("mixed", "gets and puts", move |draws| match draws.below(one_in) {
-            0 => Op::Put(0, 1 + draws.below(1_000_000) as u32),
-            _ => Op::Get(0),
+        .workload("mixed", "gets and puts", move |draws| {
+            match draws.below(one_in) {
+                0 => Op::Put(0, 1 + draws.below(1_000_000) as u32),
+                _ => Op::Get(0),
+            }
         })
         .specification(0, |stored: &u32, op, response| match op {
             Op::Put(_, value) => Some(*value),
-            Op::Get(_) => response.is_none_or(|value| value == stored).then_some(*stored),
+            Op::Get(_) => response
+                .is_none_or(|value| value == stored)
+                .then_some(*stored),
         })
 }
 
 fn simulate(pack: &Arc<dyn Pack>, body: &str) -> Result<History, RunError> {
     let text = format!("format: 1\nname: x\nduration: 1s\nliveness: {{ within: 2s }}\n{body}\n");
-    let scenario = parse("x", &text, &Vocabulary { services: vec![Arc::new(service(&**pack))] }).unwrap_or_else(|e| panic!("{e}"));
+    let scenario = parse(
+        "x",
+        &text,
+        &Vocabulary {
+            services: vec![Arc::new(service(&**pack))],
+        },
+    )
+    .unwrap_or_else(|e| panic!("{e}"));
     run(&plan(&scenario, 1), pack.clone()).map(|run| run.history)
 }
 
 /// The verdict of one checker, and the names of the run's events.
 fn check(harness: Harness<Op, u32>, checker: &str, body: &str) -> (Verdict, Vec<&'static str>) {
     let pack = harness.pack();
-    let mut judged = squall_judge::judge(&simulate(&pack, body).unwrap(), &[checker.to_string()], pack.checkers());
-    (judged.verdicts.remove(0).1, judged.facts.events.keys().map(|event| event.name()).collect())
+    let mut judged = squall_judge::judge(
+        &simulate(&pack, body).unwrap(),
+        &[checker.to_string()],
+        pack.checkers(),
+    );
+    (
+        judged.verdicts.remove(0).1,
+        judged
+            .facts
+            .events
+            .keys()
+            .map(|event| event.name())
+            .collect(),
+    )
 }
 
 #[test]
 fn liveness_finds_stuck_writes_even_if_the_workload_offers_none_after_the_heal() {
-    for workload in ["mixed: { clients: 1, think: 10ms }", "script: { ops: [ { at: 100ms, op: { put: [0, 7] } } ] }"] {
+    for workload in [
+        "mixed: { clients: 1, think: 10ms }",
+        "script: { ops: [ { at: 100ms, op: { put: [0, 7] } } ] }",
+    ] {
         for (stuck, expect) in [(true, Some("no-writes")), (false, None)] {
-            let harness = register(8).service(move |node| serve(node, move |request| (request == 0 || !stuck).then_some(0)));
-            let kind = match check(harness, "liveness", &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workload} ]")).0 {
+            let harness = register(8).service(move |node| {
+                serve(node, move |request| (request == 0 || !stuck).then_some(0))
+            });
+            let kind = match check(
+                harness,
+                "liveness",
+                &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workload} ]"),
+            )
+            .0
+            {
                 Verdict::Invalid(witness) => Some(witness.kind),
                 Verdict::Valid => None,
                 Verdict::Unknown(why) => panic!("{why}"),
@@ -119,18 +155,25 @@ fn a_refused_connection_is_a_failure_only_if_the_call_sent_nothing() {
             // Nothing listens on this port of the simulated node.
             call(SocketAddr::new(node.ip(), 1), op).await
         };
-        let pack = register(1).service(|node| serve(node, Some)).asks(client).pack();
+        let pack = register(1)
+            .service(|node| serve(node, Some))
+            .asks(client)
+            .pack();
         let body = "cluster: { nodes: 1 }\nworkloads: [ script: { ops: [ { at: 100ms, op: { put: [0, 7] } } ] } ]";
-        let outcome = simulate(&pack, body).unwrap().iter().find_map(|entry| match entry.what {
-            EntryKind::Fail { .. } => Some("fail"),
-            EntryKind::Info { .. } => Some("info"),
-            _ => None,
-        });
+        let outcome = simulate(&pack, body)
+            .unwrap()
+            .iter()
+            .find_map(|entry| match entry.what {
+                EntryKind::Fail { .. } => Some("fail"),
+                EntryKind::Info { .. } => Some("info"),
+                _ => None,
+            });
         assert_eq!(outcome, Some(expect));
     }
 }
 
-const TWO_IDLE_NODES: &str = "cluster: { nodes: 2 }\nworkloads: [ mixed: { clients: 1, think: 1s } ]";
+const TWO_IDLE_NODES: &str =
+    "cluster: { nodes: 2 }\nworkloads: [ mixed: { clients: 1, think: 1s } ]";
 
 fn holding<S: Serialize + 'static>(state: fn(u64) -> S) -> Harness<Op, u32> {
     register(2).service(move |node: Node| {
@@ -141,7 +184,9 @@ fn holding<S: Serialize + 'static>(state: fn(u64) -> S) -> Harness<Op, u32> {
 }
 
 fn replicas<S: Serialize + 'static>(state: fn(u64) -> S) -> &'static str {
-    check(holding(state), "replicas-equal", TWO_IDLE_NODES).0.word()
+    check(holding(state), "replicas-equal", TWO_IDLE_NODES)
+        .0
+        .word()
 }
 
 #[test]
@@ -150,22 +195,50 @@ fn replica_states_are_compared_by_value() {
     fn numbers(node: u64) -> impl Iterator<Item = u64> {
         (0..40).map(move |i| (i + node) % 40)
     }
-    assert_eq!(replicas(|node| BTreeMap::from([(vec![1u8], node)])), "invalid");
+    assert_eq!(
+        replicas(|node| BTreeMap::from([(vec![1u8], node)])),
+        "invalid"
+    );
     assert_eq!(replicas(|node| BTreeMap::from([((node, 1), 1)])), "invalid");
-    assert_eq!(replicas(|_| BTreeMap::from([(vec![1u8], u128::MAX)])), "valid");
+    assert_eq!(
+        replicas(|_| BTreeMap::from([(vec![1u8], u128::MAX)])),
+        "valid"
+    );
     assert_eq!(replicas(|node| u128::MAX - u128::from(node)), "invalid");
-    assert_eq!(replicas(|node| (node == 1).then_some(None::<u8>)), "invalid");
-    assert_eq!(replicas(|node| vec![Mutex::new(numbers(node).collect::<std::collections::HashSet<_>>())]), "valid");
-    assert_eq!(replicas(|node| std::collections::HashSet::from([0, node])), "invalid");
-    assert_eq!(replicas(|node| numbers(node).collect::<BinaryHeap<_>>()), "valid");
-    assert_eq!(replicas(|node| numbers(node).collect::<Vec<_>>()), "invalid");
+    assert_eq!(
+        replicas(|node| (node == 1).then_some(None::<u8>)),
+        "invalid"
+    );
+    assert_eq!(
+        replicas(|node| vec![Mutex::new(
+            numbers(node).collect::<std::collections::HashSet<_>>()
+        )]),
+        "valid"
+    );
+    assert_eq!(
+        replicas(|node| std::collections::HashSet::from([0, node])),
+        "invalid"
+    );
+    assert_eq!(
+        replicas(|node| numbers(node).collect::<BinaryHeap<_>>()),
+        "valid"
+    );
+    assert_eq!(
+        replicas(|node| numbers(node).collect::<Vec<_>>()),
+        "invalid"
+    );
 }
 
 #[test]
 fn a_state_that_fails_to_serialize_is_an_error() {
     let before_the_epoch = |_| std::time::UNIX_EPOCH - std::time::Duration::from_secs(1);
-    let error = simulate(&holding(before_the_epoch).pack(), TWO_IDLE_NODES).unwrap_err().to_string();
-    assert!(error.contains("`Node::holds` cannot be serialized"), "{error}");
+    let error = simulate(&holding(before_the_epoch).pack(), TWO_IDLE_NODES)
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("`Node::holds` cannot be serialized"),
+        "{error}"
+    );
 }
 
 #[test]
@@ -173,13 +246,25 @@ fn every_object_gets_a_final_read() {
     let pack = register(1).service(|node| serve(node, Some)).pack();
     let invoke = |key: u64| {
         let ask = squall_history::Untyped(serde_json::json!({ "put": [key, 1] })).into();
-        let what = EntryKind::Invoke { client: squall_history::ClientId(1), op: squall_history::OpId(key), ask };
-        squall_history::to_line(&squall_history::Entry { t: squall_history::SimTime(1), what })
+        let what = EntryKind::Invoke {
+            client: squall_history::ClientId(1),
+            op: squall_history::OpId(key),
+            ask,
+        };
+        squall_history::to_line(&squall_history::Entry {
+            t: squall_history::SimTime(1),
+            what,
+        })
     };
-    let text = format!("{{\"squall_history\":6}}\n{}\n", (1..=500).map(invoke).collect::<Vec<_>>().join("\n"));
+    let text = format!(
+        "{{\"squall_history\":6}}\n{}\n",
+        (1..=500).map(invoke).collect::<Vec<_>>().join("\n")
+    );
     let history = squall_history::read_jsonl(text.as_bytes(), pack.dialect()).unwrap();
     let mut leftovers = pack.leftovers();
-    squall_history::View::new(&history).asks().for_each(|op| leftovers.asked(op));
+    squall_history::View::new(&history)
+        .asks()
+        .for_each(|op| leftovers.asked(op));
     assert_eq!(leftovers.reads().len(), 500);
 }
 
@@ -190,28 +275,45 @@ const SEPARATE_NODES: &str = "cluster: { nodes: 2 }\nclients: { sticky: each }\n
 
 #[test]
 fn a_verdict_that_rests_on_shared_memory_is_unknown() {
-    for (body, event) in [(POWER_LOSSES, "restart-without-disk-read"), (SEPARATE_NODES, "no-peer-messages")] {
+    for (body, event) in [
+        (POWER_LOSSES, "restart-without-disk-read"),
+        (SEPARATE_NODES, "no-peer-messages"),
+    ] {
         // It outlives the nodes, as a static does.
         let shared = Arc::new(Mutex::new(0));
         let harness = register(4).service(move |node| {
             let shared = shared.clone();
-            serve(node, move |request| apply(&mut shared.lock().unwrap(), request))
+            serve(node, move |request| {
+                apply(&mut shared.lock().unwrap(), request)
+            })
         });
         let (verdict, events) = check(harness, "linearizable", body);
-        assert!(matches!(&verdict, Verdict::Unknown(why) if why.contains("statics")), "{verdict:?}");
+        assert!(
+            matches!(&verdict, Verdict::Unknown(why) if why.contains("statics")),
+            "{verdict:?}"
+        );
         assert!(events.contains(&event), "{events:?}");
     }
 }
 
 #[test]
 fn a_stateless_service_passes_with_a_warning() {
-    for (body, event) in [(POWER_LOSSES, "restart-without-disk-read"), (SEPARATE_NODES, "no-peer-messages")] {
+    for (body, event) in [
+        (POWER_LOSSES, "restart-without-disk-read"),
+        (SEPARATE_NODES, "no-peer-messages"),
+    ] {
         let echo = Harness::new("x")
             .service(|node| serve(node, Some))
             .asks(call)
-            .workload("mixed", "echoes", |draws| Op::Put(0, draws.below(100) as u32))
+            .workload("mixed", "echoes", |draws| {
+                Op::Put(0, draws.below(100) as u32)
+            })
             .specification((), |_, op, response| {
-                let sent = if let Op::Put(_, value) = op { *value } else { 0 };
+                let sent = if let Op::Put(_, value) = op {
+                    *value
+                } else {
+                    0
+                };
                 response.is_none_or(|value| *value == sent).then_some(())
             });
         let (verdict, events) = check(echo, "linearizable", body);
@@ -224,16 +326,33 @@ fn a_stateless_service_passes_with_a_warning() {
 fn a_service_that_recovers_from_its_disk_passes_without_a_warning() {
     use std::io::Write as _;
     let durable = |node| async move {
-        let mut file = fs::OpenOptions::new().append(true).create(true).open("log")?;
+        let mut file = fs::OpenOptions::new()
+            .append(true)
+            .create(true)
+            .open("log")?;
         fs::File::open(".")?.sync_all()?;
-        let mut stored = fs::read("log")?.as_chunks::<4>().0.last().map_or(0, |bytes| u32::from_le_bytes(*bytes));
+        let mut stored = fs::read("log")?
+            .as_chunks::<4>()
+            .0
+            .last()
+            .map_or(0, |bytes| u32::from_le_bytes(*bytes));
         let handle = move |request| {
             let value = apply(&mut stored, request)?;
-            file.write_all(&value.to_le_bytes()).and_then(|()| file.sync_data()).ok().map(|()| value)
+            file.write_all(&value.to_le_bytes())
+                .and_then(|()| file.sync_data())
+                .ok()
+                .map(|()| value)
         };
         serve(node, handle).await
     };
-    let (verdict, events) = check(register(4).service(durable), "linearizable", &POWER_LOSSES.replace("power_loss: true, ", ""));
+    let (verdict, events) = check(
+        register(4).service(durable),
+        "linearizable",
+        &POWER_LOSSES.replace("power_loss: true, ", ""),
+    );
     assert_eq!(verdict, Verdict::Valid);
-    assert!(events.contains(&"node-restarted") && !events.contains(&"restart-without-disk-read"), "{events:?}");
+    assert!(
+        events.contains(&"node-restarted") && !events.contains(&"restart-without-disk-read"),
+        "{events:?}"
+    );
 }

@@ -40,12 +40,39 @@ mod tests {
 
     #[test]
     fn an_operation_is_of_the_node_that_it_was_last_asked_of() {
-        let ask = |client, op| EntryKind::Invoke { client: ClientId(client), op: OpId(op), ask: Untyped(json!("put")).into() };
-        let asks = |client, node| EntryKind::Asks { client: ClientId(client), node: NodeId(node) };
-        let ok = |op| EntryKind::Ok { op: OpId(op), output: Untyped(json!("done")).into(), position: None };
+        let ask = |client, op| EntryKind::Invoke {
+            client: ClientId(client),
+            op: OpId(op),
+            ask: Untyped(json!("put")).into(),
+        };
+        let asks = |client, node| EntryKind::Asks {
+            client: ClientId(client),
+            node: NodeId(node),
+        };
+        let ok = |op| EntryKind::Ok {
+            op: OpId(op),
+            output: Untyped(json!("done")).into(),
+            position: None,
+        };
         // The first is refused by n1 and answered by n2, as is the next one; nobody knows of c2.
-        let lines = [ask(1, 1), asks(1, 1), ask(2, 2), asks(1, 2), ok(1), ask(1, 3), ok(3), asks(1, 3), ask(1, 4)];
-        let history: Vec<Entry> = (0..).zip(lines).map(|(t, what)| Entry { t: SimTime(t), what }).collect();
+        let lines = [
+            ask(1, 1),
+            asks(1, 1),
+            ask(2, 2),
+            asks(1, 2),
+            ok(1),
+            ask(1, 3),
+            ok(3),
+            asks(1, 3),
+            ask(1, 4),
+        ];
+        let history: Vec<Entry> = (0..)
+            .zip(lines)
+            .map(|(t, what)| Entry {
+                t: SimTime(t),
+                what,
+            })
+            .collect();
         let expect = [(1, 2), (3, 2), (4, 3)].map(|(op, node)| (OpId(op), NodeId(node)));
         assert_eq!(asked_nodes(&history), expect.into());
     }

@@ -23,7 +23,9 @@ pub trait Body: Any + Debug + Display + erased_serde::Serialize + Send + Sync {
 
 impl<T: Any + Debug + Display + Serialize + PartialEq + Send + Sync> Body for T {
     fn is(&self, other: &dyn Body) -> bool {
-        (other as &dyn Any).downcast_ref::<T>().is_some_and(|other| self == other)
+        (other as &dyn Any)
+            .downcast_ref::<T>()
+            .is_some_and(|other| self == other)
     }
 }
 
@@ -173,6 +175,10 @@ impl From<Untyped> for Output {
 pub fn brief(value: &str) -> String {
     match value.char_indices().nth(40) {
         None => value.to_string(),
-        Some(_) => format!("{}… ({} bytes)", value.chars().take(24).collect::<String>(), value.len()),
+        Some(_) => format!(
+            "{}… ({} bytes)",
+            value.chars().take(24).collect::<String>(),
+            value.len()
+        ),
     }
 }

@@ -49,7 +49,10 @@ impl Dialect {
         A: Body + for<'de> Deserialize<'de>,
         H: Body + for<'de> Deserialize<'de>,
     {
-        Dialect { entry: |line| serde_json::from_str::<Entry<O, A, H>>(line).map(Entry::untyped), failures }
+        Dialect {
+            entry: |line| serde_json::from_str::<Entry<O, A, H>>(line).map(Entry::untyped),
+            failures,
+        }
     }
 }
 
@@ -78,7 +81,9 @@ pub enum ReadError {
         what: &'static str,
     },
     /// Written by a newer build.
-    #[error("this history has format {0}, newer than {FORMAT}, the newest that this build reads: use a newer squall")]
+    #[error(
+        "this history has format {0}, newer than {FORMAT}, the newest that this build reads: use a newer squall"
+    )]
     Newer(u32),
     /// The file has no header.
     #[error("the history is empty: its first line must be the header")]
@@ -94,8 +99,16 @@ pub fn to_line(entry: &Entry) -> String {
 ///
 /// # Errors
 /// When it cannot be written.
-pub fn write_jsonl(history: impl IntoIterator<Item = impl Borrow<Entry>>, out: &mut impl Write) -> io::Result<()> {
-    serde_json::to_writer(&mut *out, &Header { squall_history: FORMAT })?;
+pub fn write_jsonl(
+    history: impl IntoIterator<Item = impl Borrow<Entry>>,
+    out: &mut impl Write,
+) -> io::Result<()> {
+    serde_json::to_writer(
+        &mut *out,
+        &Header {
+            squall_history: FORMAT,
+        },
+    )?;
     out.write_all(b"\n")?;
     for entry in history {
         out.write_all(to_line(entry.borrow()).as_bytes())?;
@@ -120,7 +133,10 @@ fn read_lines(input: &mut dyn BufRead, dialect: Dialect) -> Result<History, Read
     let mut asked: Lookup<OpId, bool> = Lookup::default();
     for (i, line) in input.lines().enumerate() {
         let line = line?;
-        let at = |source| ReadError::Line { line: i + 1, source };
+        let at = |source| ReadError::Line {
+            line: i + 1,
+            source,
+        };
         let Some(version) = version else {
             let header: Header = serde_json::from_str(&line).map_err(at)?;
             if header.squall_history > FORMAT {
@@ -133,17 +149,31 @@ fn read_lines(input: &mut dyn BufRead, dialect: Dialect) -> Result<History, Read
         let twice = match &entry.what {
             EntryKind::Invoke { op, .. } => asked.insert(*op, false).map(|_| (*op, "was asked")),
             EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                let ended = asked.get_mut(op).is_some_and(|ended| std::mem::replace(ended, true));
+                let ended = asked
+                    .get_mut(op)
+                    .is_some_and(|ended| std::mem::replace(ended, true));
                 ended.then_some((*op, "ended"))
             }
             _ => None,
         };
         if let Some((op, what)) = twice {
-            return Err(ReadError::Twice { line: i + 1, op, what });
+            return Err(ReadError::Twice {
+                line: i + 1,
+                op,
+                what,
+            });
         }
-        history.push(if version < legacy::DATA_SINCE { legacy::upgraded(entry, dialect.failures) } else { entry });
+        history.push(if version < legacy::DATA_SINCE {
+            legacy::upgraded(entry, dialect.failures)
+        } else {
+            entry
+        });
     }
-    if version.is_some() { Ok(history) } else { Err(ReadError::Empty) }
+    if version.is_some() {
+        Ok(history)
+    } else {
+        Err(ReadError::Empty)
+    }
 }
 
 #[cfg(test)]
@@ -156,10 +186,33 @@ mod tests {
         let get = Untyped(json!({ "get": { "key": "k</script>\"\n" } }));
         let got = Untyped(json!({ "got": { "value": null } }));
         vec![
-            Entry { t: SimTime(0), what: EntryKind::Node { node: NodeId(1), saw: Observation::Stopped } },
-            Entry { t: SimTime(5), what: EntryKind::Invoke { client: ClientId(2), op: OpId(1), ask: get.into() } },
-            Entry { t: SimTime(9), what: EntryKind::Ok { op: OpId(1), output: got.into(), position: Some(4) } },
-            Entry { t: SimTime(9), what: EntryKind::End },
+            Entry {
+                t: SimTime(0),
+                what: EntryKind::Node {
+                    node: NodeId(1),
+                    saw: Observation::Stopped,
+                },
+            },
+            Entry {
+                t: SimTime(5),
+                what: EntryKind::Invoke {
+                    client: ClientId(2),
+                    op: OpId(1),
+                    ask: get.into(),
+                },
+            },
+            Entry {
+                t: SimTime(9),
+                what: EntryKind::Ok {
+                    op: OpId(1),
+                    output: got.into(),
+                    position: Some(4),
+                },
+            },
+            Entry {
+                t: SimTime(9),
+                what: EntryKind::End,
+            },
         ]
     }
 
@@ -179,19 +232,33 @@ mod tests {
             r#"{"t":4,"what":{"effect":{"fault":"failpoint-1","phase":"stop","text":"n1: x is a seam like any other again; it was hit 0 times"}}}"#,
         ];
         let text = format!("{{\"squall_history\":5}}\n{}\n", lines.join("\n"));
-        let dialect = Dialect::of::<Untyped, Untyped, Untyped>(&[("has been compacted", "compacted")]);
+        let dialect =
+            Dialect::of::<Untyped, Untyped, Untyped>(&[("has been compacted", "compacted")]);
         let history = read_jsonl(text.as_bytes(), dialect).unwrap();
-        let EntryKind::Fail { code, .. } = &history[0].what else { panic!() };
+        let EntryKind::Fail { code, .. } = &history[0].what else {
+            panic!()
+        };
         assert_eq!(&**code, "compacted");
         let effects: Vec<String> = history[1..]
             .iter()
             .map(|entry| {
-                let EntryKind::Effect(effect) = &entry.what else { panic!() };
-                assert!(effect.fault.id != "kill-12" || effect.concerns(crate::Party::Node(NodeId(2))), "{effect:?}");
+                let EntryKind::Effect(effect) = &entry.what else {
+                    panic!()
+                };
+                assert!(
+                    effect.fault.id != "kill-12" || effect.concerns(crate::Party::Node(NodeId(2))),
+                    "{effect:?}"
+                );
                 format!("{} {:?} {effect}", effect.fault.kind, effect.result)
             })
             .collect();
-        assert_eq!(effects[..2], ["kill Started kill n2", "mine NoTarget kill: nobody to do it to"]);
+        assert_eq!(
+            effects[..2],
+            [
+                "kill Started kill n2",
+                "mine NoTarget kill: nobody to do it to"
+            ]
+        );
         assert!(effects[2].starts_with("failpoint NotHit"), "{effects:?}");
         // Written anew, they are of today's version, and the same.
         let mut bytes = Vec::new();
@@ -201,22 +268,42 @@ mod tests {
 
     #[test]
     fn an_operation_is_asked_once_and_ends_once() {
-        let (ask, ok) = (r#"{"t":1,"what":{"invoke":{"client":1,"op":1,"ask":"get"}}}"#, r#"{"t":2,"what":{"ok":{"op":1,"output":"a"}}}"#);
+        let (ask, ok) = (
+            r#"{"t":1,"what":{"invoke":{"client":1,"op":1,"ask":"get"}}}"#,
+            r#"{"t":2,"what":{"ok":{"op":1,"output":"a"}}}"#,
+        );
         let info = r#"{"t":3,"what":{"info":{"op":1,"why":""}}}"#;
         let read = |lines: &[&str]| {
             let text = format!("{{\"squall_history\":6}}\n{}\n", lines.join("\n"));
             read_jsonl(text.as_bytes(), Dialect::UNTYPED).map_err(|e| e.to_string())
         };
         assert_eq!(read(&[ask, ok]).unwrap().len(), 2);
-        assert_eq!(read(&[ask, ok, info]).unwrap_err(), "line 4 contradicts an earlier one: op1 ended before");
-        assert_eq!(read(&[ask, ok, ask]).unwrap_err(), "line 4 contradicts an earlier one: op1 was asked before");
+        assert_eq!(
+            read(&[ask, ok, info]).unwrap_err(),
+            "line 4 contradicts an earlier one: op1 ended before"
+        );
+        assert_eq!(
+            read(&[ask, ok, ask]).unwrap_err(),
+            "line 4 contradicts an earlier one: op1 was asked before"
+        );
     }
 
     #[test]
     fn bad_input_is_refused_with_its_line() {
         let bad = b"{\"squall_history\":1}\n{\"t\":1,\"what\":\"end\"}\n{\"t\":1}\n";
-        assert!(read_jsonl(&bad[..], Dialect::UNTYPED).unwrap_err().to_string().starts_with("line 3 "));
-        assert!(matches!(read_jsonl(&b"{\"squall_history\":9}\n"[..], Dialect::UNTYPED), Err(ReadError::Newer(9))));
-        assert!(matches!(read_jsonl(&b""[..], Dialect::UNTYPED), Err(ReadError::Empty)));
+        assert!(
+            read_jsonl(&bad[..], Dialect::UNTYPED)
+                .unwrap_err()
+                .to_string()
+                .starts_with("line 3 ")
+        );
+        assert!(matches!(
+            read_jsonl(&b"{\"squall_history\":9}\n"[..], Dialect::UNTYPED),
+            Err(ReadError::Newer(9))
+        ));
+        assert!(matches!(
+            read_jsonl(&b""[..], Dialect::UNTYPED),
+            Err(ReadError::Empty)
+        ));
     }
 }

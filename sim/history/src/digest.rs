@@ -8,7 +8,10 @@ use std::fmt;
 /// Only digests of one build are compared,
 /// and of operations that their own service's pack has read.
 pub fn digest_of(history: &[Entry]) -> String {
-    let mut out = Hashing { hash: blake3::Hasher::new(), buffer: Vec::with_capacity(1 << 17) };
+    let mut out = Hashing {
+        hash: blake3::Hasher::new(),
+        buffer: Vec::with_capacity(1 << 17),
+    };
     out.number(FORMAT);
     for entry in history {
         entry.serialize(&mut out).expect("hashing does not fail");
@@ -135,15 +138,30 @@ impl ser::Serializer for &mut Hashing {
         Ok(())
     }
 
-    fn serialize_unit_variant(self, _name: &'static str, which: u32, _variant: &'static str) -> Told {
+    fn serialize_unit_variant(
+        self,
+        _name: &'static str,
+        which: u32,
+        _variant: &'static str,
+    ) -> Told {
         self.serialize_u32(which)
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _name: &'static str, value: &T) -> Told {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _name: &'static str,
+        value: &T,
+    ) -> Told {
         value.serialize(self)
     }
 
-    fn serialize_newtype_variant<T: Serialize + ?Sized>(self, _name: &'static str, which: u32, _variant: &'static str, value: &T) -> Told {
+    fn serialize_newtype_variant<T: Serialize + ?Sized>(
+        self,
+        _name: &'static str,
+        which: u32,
+        _variant: &'static str,
+        value: &T,
+    ) -> Told {
         self.serialize_u32(which)?;
         value.serialize(self)
     }
@@ -161,7 +179,13 @@ impl ser::Serializer for &mut Hashing {
         Ok(self)
     }
 
-    fn serialize_tuple_variant(self, _name: &'static str, which: u32, _variant: &'static str, _len: usize) -> Result<Self, Refused> {
+    fn serialize_tuple_variant(
+        self,
+        _name: &'static str,
+        which: u32,
+        _variant: &'static str,
+        _len: usize,
+    ) -> Result<Self, Refused> {
         self.serialize_u32(which)?;
         Ok(self)
     }
@@ -175,7 +199,13 @@ impl ser::Serializer for &mut Hashing {
         Ok(self)
     }
 
-    fn serialize_struct_variant(self, _name: &'static str, which: u32, _variant: &'static str, _len: usize) -> Result<Self, Refused> {
+    fn serialize_struct_variant(
+        self,
+        _name: &'static str,
+        which: u32,
+        _variant: &'static str,
+        _len: usize,
+    ) -> Result<Self, Refused> {
         self.serialize_u32(which)?;
         Ok(self)
     }
@@ -257,26 +287,53 @@ impl ser::SerializeMap for &mut Hashing {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{BootData, ClientId, EntryKind, LogMark, NodeId, Observation, OpId, SimTime, Untyped, to_line};
+    use crate::{
+        BootData, ClientId, EntryKind, LogMark, NodeId, Observation, OpId, SimTime, Untyped,
+        to_line,
+    };
     use serde_json::{Value, json};
     use std::collections::BTreeSet;
 
     fn entries() -> Vec<Entry> {
         let value = |value: Value| Untyped(value);
-        let node = |saw| EntryKind::Node { node: NodeId(1), saw };
-        let ok = |output, position| EntryKind::Ok { op: OpId(1), output: value(output).into(), position };
-        let fail = |code: &str, why: &str| EntryKind::Fail { op: OpId(1), code: code.into(), why: why.into() };
+        let node = |saw| EntryKind::Node {
+            node: NodeId(1),
+            saw,
+        };
+        let ok = |output, position| EntryKind::Ok {
+            op: OpId(1),
+            output: value(output).into(),
+            position,
+        };
+        let fail = |code: &str, why: &str| EntryKind::Fail {
+            op: OpId(1),
+            code: code.into(),
+            why: why.into(),
+        };
         let what = [
             node(Observation::Stopped),
-            node(Observation::Booted { incarnation: 1, data: BootData::Kept }),
+            node(Observation::Booted {
+                incarnation: 1,
+                data: BootData::Kept,
+            }),
             node(Observation::Append { entries: vec![] }),
-            node(Observation::Append { entries: vec![LogMark(1, 2, 3)] }),
-            node(Observation::Append { entries: vec![LogMark(1, 2, 3), LogMark(1, 2, 3)] }),
+            node(Observation::Append {
+                entries: vec![LogMark(1, 2, 3)],
+            }),
+            node(Observation::Append {
+                entries: vec![LogMark(1, 2, 3), LogMark(1, 2, 3)],
+            }),
             node(Observation::Truncate { after: None }),
             node(Observation::Truncate { after: Some(0) }),
-            node(Observation::State { state: json!({ "a": [], "b": {} }) }),
-            node(Observation::State { state: json!({ "a": ["b", {}] }) }),
-            node(Observation::State { state: json!(false) }),
+            node(Observation::State {
+                state: json!({ "a": [], "b": {} }),
+            }),
+            node(Observation::State {
+                state: json!({ "a": ["b", {}] }),
+            }),
+            node(Observation::State {
+                state: json!(false),
+            }),
             node(Observation::State { state: json!([]) }),
             node(Observation::State { state: json!({}) }),
             node(Observation::State { state: json!("") }),
@@ -284,9 +341,18 @@ mod tests {
             node(Observation::State { state: json!(0.0) }),
             node(Observation::State { state: json!(null) }),
             node(Observation::State { state: json!(-1) }),
-            node(Observation::State { state: json!(u64::MAX) }),
-            node(Observation::Group { group: 1, saw: Box::new(Observation::Stopped) }),
-            EntryKind::Invoke { client: ClientId(1), op: OpId(2), ask: value(json!({ "get": "k" })).into() },
+            node(Observation::State {
+                state: json!(u64::MAX),
+            }),
+            node(Observation::Group {
+                group: 1,
+                saw: Box::new(Observation::Stopped),
+            }),
+            EntryKind::Invoke {
+                client: ClientId(1),
+                op: OpId(2),
+                ask: value(json!({ "get": "k" })).into(),
+            },
             ok(json!(null), None),
             ok(json!(null), Some(0)),
             ok(json!(0), None),
@@ -301,14 +367,22 @@ mod tests {
             EntryKind::FinalReads,
             EntryKind::End,
         ];
-        what.into_iter().map(|what| Entry { t: SimTime(7), what }).collect()
+        what.into_iter()
+            .map(|what| Entry {
+                t: SimTime(7),
+                what,
+            })
+            .collect()
     }
 
     #[test]
     fn whatever_differs_in_its_line_has_another_digest() {
         let entries = entries();
         let lines: BTreeSet<String> = entries.iter().map(to_line).collect();
-        let digests: BTreeSet<String> = entries.iter().map(|entry| digest_of(std::slice::from_ref(entry))).collect();
+        let digests: BTreeSet<String> = entries
+            .iter()
+            .map(|entry| digest_of(std::slice::from_ref(entry)))
+            .collect();
         assert_eq!((digests.len(), lines.len()), (entries.len(), entries.len()));
         assert_eq!(digest_of(&entries), digest_of(&self::entries()));
     }

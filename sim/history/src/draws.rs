@@ -14,7 +14,10 @@ pub fn stream(seed: u64, label: &str) -> SeededStream {
     sha.update(b"squall stream 1\0");
     sha.update(seed.to_le_bytes());
     sha.update(label.as_bytes());
-    SeededStream { rng: ChaCha8Rng::from_seed(sha.finalize().into()), drawn: 0 }
+    SeededStream {
+        rng: ChaCha8Rng::from_seed(sha.finalize().into()),
+        drawn: 0,
+    }
 }
 
 /// A stream of draws.

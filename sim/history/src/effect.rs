@@ -41,19 +41,31 @@ impl FaultRef {
 
     /// That.
     pub fn heal() -> FaultRef {
-        FaultRef { id: FaultRef::HEAL.to_string(), kind: FaultRef::HEAL.to_string() }
+        FaultRef {
+            id: FaultRef::HEAL.to_string(),
+            kind: FaultRef::HEAL.to_string(),
+        }
     }
 
     /// What its scenario calls it: its id, where that is its own, else its kind.
     pub fn name(&self) -> &str {
-        let number = self.id.strip_prefix(self.kind.as_str()).map(|rest| rest.strip_prefix('-').unwrap_or(rest));
+        let number = self
+            .id
+            .strip_prefix(self.kind.as_str())
+            .map(|rest| rest.strip_prefix('-').unwrap_or(rest));
         let planned = number.is_some_and(|n| n.bytes().all(|b| b.is_ascii_digit()));
-        if planned { &self.kind } else { FaultRef::without_number(&self.id) }
+        if planned {
+            &self.kind
+        } else {
+            FaultRef::without_number(&self.id)
+        }
     }
 
     /// `cut-off` of `cut-off-3`: a fault that recurs has its uses numbered.
     fn without_number(id: &str) -> &str {
-        id.rsplit_once('-').filter(|(_, n)| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit())).map_or(id, |(name, _)| name)
+        id.rsplit_once('-')
+            .filter(|(_, n)| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit()))
+            .map_or(id, |(name, _)| name)
     }
 
     /// Whether it is the heal.
@@ -63,7 +75,10 @@ impl FaultRef {
 
     /// The fault of an id that a planner gave: its kind and a number. Older histories name the id only.
     pub fn of_planned(id: &str) -> FaultRef {
-        FaultRef { id: id.to_string(), kind: FaultRef::without_number(id).to_string() }
+        FaultRef {
+            id: id.to_string(),
+            kind: FaultRef::without_number(id).to_string(),
+        }
     }
 }
 
@@ -224,10 +239,15 @@ impl Effect {
     /// Whether it concerns this party.
     pub fn concerns(&self, party: Party) -> bool {
         let links = match &self.change {
-            Change::Cut { links } | Change::Shape { links, .. } | Change::ResetConnections { links, .. } => &links[..],
+            Change::Cut { links }
+            | Change::Shape { links, .. }
+            | Change::ResetConnections { links, .. } => &links[..],
             _ => &[],
         };
-        self.on.contains(&party) || links.iter().any(|(from, to)| *from == party || *to == party)
+        self.on.contains(&party)
+            || links
+                .iter()
+                .any(|(from, to)| *from == party || *to == party)
     }
 
     /// Whether something that was in force is not any more.
@@ -257,32 +277,65 @@ impl Effect {
 const LINKS_SHOWN: usize = 12;
 
 fn links_text(links: &[Link]) -> String {
-    let shown: Vec<String> = links.iter().take(LINKS_SHOWN).map(|(from, to)| format!("{from}>{to}")).collect();
+    let shown: Vec<String> = links
+        .iter()
+        .take(LINKS_SHOWN)
+        .map(|(from, to)| format!("{from}>{to}"))
+        .collect();
     let more = links.len().saturating_sub(LINKS_SHOWN);
-    if more > 0 { format!("{} and {more} more", shown.join(" ")) } else { shown.join(" ") }
+    if more > 0 {
+        format!("{} and {more} more", shown.join(" "))
+    } else {
+        shown.join(" ")
+    }
 }
 
 /// The only place where an effect is put into words.
 impl fmt::Display for Effect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let who = self.on.iter().map(Party::to_string).collect::<Vec<_>>().join(" ");
+        let who = self
+            .on
+            .iter()
+            .map(Party::to_string)
+            .collect::<Vec<_>>()
+            .join(" ");
         let stopped = self.result == EffectResult::Stopped;
         match &self.change {
             Change::Said { text } => return f.write_str(text),
-            Change::Nothing => return write!(f, "{}: skipped, it matched no target", self.fault.kind),
-            Change::Healed => return f.write_str("everything is healed"),
-            Change::Cut { links } => write!(f, "{} {}", if stopped { "heal" } else { "cut" }, links_text(links))?,
-            Change::Shape { links, how } => {
-                write!(f, "{}{how} on {}", if stopped { "no more: " } else { "" }, links_text(links))?;
+            Change::Nothing => {
+                return write!(f, "{}: skipped, it matched no target", self.fault.kind);
             }
-            Change::ResetConnections { links, count } => write!(f, "reset {count} connections of {}", links_text(links))?,
+            Change::Healed => return f.write_str("everything is healed"),
+            Change::Cut { links } => write!(
+                f,
+                "{} {}",
+                if stopped { "heal" } else { "cut" },
+                links_text(links)
+            )?,
+            Change::Shape { links, how } => {
+                write!(
+                    f,
+                    "{}{how} on {}",
+                    if stopped { "no more: " } else { "" },
+                    links_text(links)
+                )?;
+            }
+            Change::ResetConnections { links, count } => {
+                write!(f, "reset {count} connections of {}", links_text(links))?
+            }
             Change::Refuse if stopped => write!(f, "{who} accepts connections again")?,
             Change::Refuse => write!(f, "{who} refuses new connections")?,
             Change::Kill => write!(f, "kill {who}")?,
             Change::Stop { signal } => write!(f, "ask {who} to end ({signal})")?,
-            Change::PowerLoss { unsynced: PowerLoss::Chance } => write!(f, "power loss of {who}")?,
-            Change::PowerLoss { unsynced: PowerLoss::Everything } => write!(f, "power loss, and everything unsynced is lost, of {who}")?,
-            Change::PowerLoss { unsynced: PowerLoss::Torn } => write!(f, "power loss, and everything unsynced is torn, of {who}")?,
+            Change::PowerLoss {
+                unsynced: PowerLoss::Chance,
+            } => write!(f, "power loss of {who}")?,
+            Change::PowerLoss {
+                unsynced: PowerLoss::Everything,
+            } => write!(f, "power loss, and everything unsynced is lost, of {who}")?,
+            Change::PowerLoss {
+                unsynced: PowerLoss::Torn,
+            } => write!(f, "power loss, and everything unsynced is torn, of {who}")?,
             Change::Boot => write!(f, "boot {who}")?,
             Change::Pause => write!(f, "{} {who}", if stopped { "resume" } else { "pause" })?,
             Change::Admin { ask, said } => {
@@ -305,19 +358,30 @@ impl fmt::Display for Effect {
                     write!(f, ": {count}")?;
                 }
             }
-            Change::Disk { how } => write!(f, "{who}: {}{how}", if stopped { "no more: " } else { "" })?,
+            Change::Disk { how } => {
+                write!(f, "{who}: {}{how}", if stopped { "no more: " } else { "" })?
+            }
             Change::Failpoint { point, how, hits } => match self.result {
                 EffectResult::Armed => write!(f, "{who}: when it comes to {point}, {how}")?,
                 EffectResult::Applied => write!(f, "{who} comes to {point}: {how}")?,
                 _ => {
-                    let times = if *hits == 1 { "once".to_string() } else { format!("{hits} times") };
-                    return write!(f, "{who}: {point} is a seam like any other again; it was hit {times}");
+                    let times = if *hits == 1 {
+                        "once".to_string()
+                    } else {
+                        format!("{hits} times")
+                    };
+                    return write!(
+                        f,
+                        "{who}: {point} is a seam like any other again; it was hit {times}"
+                    );
                 }
             },
             Change::Load { .. } if stopped => f.write_str("clients ask as before")?,
             Change::Load { times: 0 } => f.write_str("clients are idle")?,
             Change::Load { times } => write!(f, "clients ask {times} times as often")?,
-            Change::Wipe if self.result == EffectResult::Spared => write!(f, "{who}: power loss and an empty disk")?,
+            Change::Wipe if self.result == EffectResult::Spared => {
+                write!(f, "{who}: power loss and an empty disk")?
+            }
             Change::Wipe => write!(f, "{who} loses power, and gets an empty disk")?,
             Change::Join => match self.result {
                 EffectResult::NoTarget => return f.write_str("no more nodes join in one run"),
@@ -326,7 +390,9 @@ impl fmt::Display for Effect {
             Change::Leave => write!(f, "{who} is to go")?,
         }
         match self.result {
-            EffectResult::Spared => f.write_str(": spared, since too many others are damaged: committed data could be lost"),
+            EffectResult::Spared => f.write_str(
+                ": spared, since too many others are damaged: committed data could be lost",
+            ),
             EffectResult::NoTarget => f.write_str(match self.change {
                 Change::Kill | Change::Stop { .. } | Change::PowerLoss { .. } => " (it was down)",
                 Change::Boot => " (it belongs to the cluster no more)",
@@ -368,14 +434,29 @@ enum Phase {
 impl From<Written> for Effect {
     fn from(written: Written) -> Effect {
         match written {
-            Written::Now { fault, on, change, result } => Effect { fault, on, change, result },
+            Written::Now {
+                fault,
+                on,
+                change,
+                result,
+            } => Effect {
+                fault,
+                on,
+                change,
+                result,
+            },
             Written::Then { fault, phase, text } => {
                 let result = match phase {
                     Phase::Start => EffectResult::Started,
                     Phase::Stop => EffectResult::Stopped,
                     Phase::Once => EffectResult::Applied,
                 };
-                Effect { fault: FaultRef::of_planned(&fault), on: vec![], change: Change::Said { text }, result }
+                Effect {
+                    fault: FaultRef::of_planned(&fault),
+                    on: vec![],
+                    change: Change::Said { text },
+                    result,
+                }
             }
         }
     }

@@ -1,6 +1,8 @@
 //! The lines of a history.
 
-use crate::{Ask, Body, ClientId, Effect, Event, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent};
+use crate::{
+    Ask, Body, ClientId, Effect, Event, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
+};
 use serde::{Deserialize, Serialize};
 
 /// Up to when a promise holds.
@@ -128,10 +130,29 @@ impl<O, A, H> EntryKind<O, A, H> {
         hear: impl FnOnce(H) -> Option<I>,
     ) -> Option<EntryKind<P, B, I>> {
         Some(match self {
-            EntryKind::Invoke { client, op, ask: it } => EntryKind::Invoke { client, op, ask: ask(it)? },
+            EntryKind::Invoke {
+                client,
+                op,
+                ask: it,
+            } => EntryKind::Invoke {
+                client,
+                op,
+                ask: ask(it)?,
+            },
             EntryKind::Asks { client, node } => EntryKind::Asks { client, node },
-            EntryKind::Ok { op, output, position } => EntryKind::Ok { op, output: answer(output)?, position },
-            EntryKind::Heard { op, heard } => EntryKind::Heard { op, heard: hear(heard)? },
+            EntryKind::Ok {
+                op,
+                output,
+                position,
+            } => EntryKind::Ok {
+                op,
+                output: answer(output)?,
+                position,
+            },
+            EntryKind::Heard { op, heard } => EntryKind::Heard {
+                op,
+                heard: hear(heard)?,
+            },
             EntryKind::Fail { op, code, why } => EntryKind::Fail { op, code, why },
             EntryKind::Info { op, why } => EntryKind::Info { op, why },
             EntryKind::Effect(effect) => EntryKind::Effect(effect),
@@ -149,16 +170,32 @@ impl<O, A, H> EntryKind<O, A, H> {
 impl<O: Ask, A: Body, H: Body> Entry<O, A, H> {
     /// As everybody carries it.
     pub fn untyped(self) -> Entry {
-        let what = self.what.map(|ask| Some(Op::new(ask)), |answer| Some(Output::new(answer)), |heard| Some(StreamEvent::new(heard)));
-        Entry { t: self.t, what: what.expect("each has an untyped form") }
+        let what = self.what.map(
+            |ask| Some(Op::new(ask)),
+            |answer| Some(Output::new(answer)),
+            |heard| Some(StreamEvent::new(heard)),
+        );
+        Entry {
+            t: self.t,
+            what: what.expect("each has an untyped form"),
+        }
     }
 }
 
 impl Entry {
     /// As a service's pack knows it; `None` where it is another service's.
-    pub fn typed<O: Ask + Clone, A: Body + Clone, H: Body + Clone>(&self) -> Option<Entry<O, A, H>> {
-        let what = self.what.clone().map(|ask| ask.get().cloned(), |answer| answer.get().cloned(), |heard| heard.get().cloned());
-        Some(Entry { t: self.t, what: what? })
+    pub fn typed<O: Ask + Clone, A: Body + Clone, H: Body + Clone>(
+        &self,
+    ) -> Option<Entry<O, A, H>> {
+        let what = self.what.clone().map(
+            |ask| ask.get().cloned(),
+            |answer| answer.get().cloned(),
+            |heard| heard.get().cloned(),
+        );
+        Some(Entry {
+            t: self.t,
+            what: what?,
+        })
     }
 }
 

@@ -138,9 +138,18 @@ impl<'de> Deserialize<'de> for Event {
             return Ok(Event::own(kind));
         }
         if strangers.len() >= STRANGERS_MAX || name.len() > 100 {
-            return Err(D::Error::custom(format_args!("there are too many unknown events: {}", crate::brief(&name))));
+            return Err(D::Error::custom(format_args!(
+                "there are too many unknown events: {}",
+                crate::brief(&name)
+            )));
         }
-        let kind = EventKind { name: name.clone().leak(), subject: None, about: "an event of another service" };
-        Ok(Event::own(strangers.entry(name).or_insert(Box::leak(Box::new(kind)))))
+        let kind = EventKind {
+            name: name.clone().leak(),
+            subject: None,
+            about: "an event of another service",
+        };
+        Ok(Event::own(
+            strangers.entry(name).or_insert(Box::leak(Box::new(kind))),
+        ))
     }
 }

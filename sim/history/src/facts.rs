@@ -1,7 +1,9 @@
 //! The facts of a run, folded once over its history: how operations ended and how long they took, what happened, what was done, how
 //! the cluster recovered.
 
-use crate::{ClientId, Entry, EntryKind, Event, FaultRef, NodeId, Observation, OpId, Role, SimTime};
+use crate::{
+    ClientId, Entry, EntryKind, Event, FaultRef, NodeId, Observation, OpId, Role, SimTime,
+};
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use std::{
@@ -114,19 +116,31 @@ impl Fold {
             EntryKind::Effect(effect) if effect.did_something() && !effect.fault.is_heal() => {
                 *self.facts.faults.entry(effect.fault.clone()).or_default() += 1;
             }
-            EntryKind::Effect(effect) if effect.did_nothing() => _ = self.facts.missed.insert(effect.fault.clone()),
+            EntryKind::Effect(effect) if effect.did_nothing() => {
+                _ = self.facts.missed.insert(effect.fault.clone())
+            }
             EntryKind::Node { node, saw } => self.of_node(now, *node, saw),
             EntryKind::Healed { .. } => self.of_heal(now),
             EntryKind::Invoke { client, op, ask } => {
                 self.last.entry(*client).or_insert((now, Duration::ZERO));
-                self.asked.insert(*op, Asked { client: *client, at: now, writes: ask.may_write(), verb: ask.verb() });
+                self.asked.insert(
+                    *op,
+                    Asked {
+                        client: *client,
+                        at: now,
+                        writes: ask.may_write(),
+                        verb: ask.verb(),
+                    },
+                );
                 self.count(ask.verb(), |ops| ops.info += 1);
             }
             EntryKind::Asks { client, node } => _ = self.asks.insert(*client, *node),
             EntryKind::Ok { op, .. } => self.of_answer(now, *op),
             EntryKind::Fail { op, .. } => {
                 if let Some(Asked { verb, .. }) = self.asked.remove(op) {
-                    self.count(verb, |ops| (ops.info, ops.fail) = (ops.info - 1, ops.fail + 1));
+                    self.count(verb, |ops| {
+                        (ops.info, ops.fail) = (ops.info - 1, ops.fail + 1)
+                    });
                 }
             }
             _ => {}
@@ -144,10 +158,15 @@ impl Fold {
 
     fn of_node(&mut self, now: SimTime, node: NodeId, saw: &Observation) {
         match saw {
-            Observation::Role { role: Role::Leader, .. } => {
+            Observation::Role {
+                role: Role::Leader, ..
+            } => {
                 self.leader = Some(node);
                 if let Some(since) = self.since.take() {
-                    self.facts.recovery.leaderless.push(seconds(now.since(since)));
+                    self.facts
+                        .recovery
+                        .leaderless
+                        .push(seconds(now.since(since)));
                     if self.healed.is_none() {
                         self.leaderless += now.since(since);
                     }
@@ -169,7 +188,15 @@ impl Fold {
     }
 
     fn of_answer(&mut self, now: SimTime, op: OpId) {
-        let Some(Asked { client, at, writes, verb }) = self.asked.remove(&op) else { return };
+        let Some(Asked {
+            client,
+            at,
+            writes,
+            verb,
+        }) = self.asked.remove(&op)
+        else {
+            return;
+        };
         self.count(verb, |ops| (ops.info, ops.ok) = (ops.info - 1, ops.ok + 1));
         self.took.push(now.since(at));
         if let Some(node) = self.asks.get(&client) {
@@ -180,18 +207,30 @@ impl Fold {
             *before = now;
         }
         let recovery = &mut self.facts.recovery;
-        if let Some(healed) = self.healed.filter(|healed| writes && at >= *healed && recovery.first_write.is_none()) {
+        if let Some(healed) = self
+            .healed
+            .filter(|healed| writes && at >= *healed && recovery.first_write.is_none())
+        {
             recovery.first_write = Some(seconds(now.since(healed)));
         }
     }
 
     fn end(mut self) -> Facts {
         let (now, facts) = (self.now, &mut self.facts);
-        facts.recovery.leaderless.extend(self.since.map(|since| seconds(now.since(since))));
-        facts.recovery.longest_gaps = self.last.into_values().map(|(_, longest)| seconds(longest)).collect();
+        facts
+            .recovery
+            .leaderless
+            .extend(self.since.map(|since| seconds(now.since(since))));
+        facts.recovery.longest_gaps = self
+            .last
+            .into_values()
+            .map(|(_, longest)| seconds(longest))
+            .collect();
         facts.leaderless_s = self.leaderless.as_secs_f64();
         facts.latency = latency(self.took);
-        facts.missed.retain(|fault| !facts.faults.contains_key(fault));
+        facts
+            .missed
+            .retain(|fault| !facts.faults.contains_key(fault));
         facts.sim_s = now.as_secs_f64();
         self.facts
     }
@@ -199,8 +238,14 @@ impl Fold {
 
 fn latency(mut took: Vec<Duration>) -> Latency {
     took.sort_unstable();
-    let at = |percent: usize| took.get((took.len() * percent / 100).min(took.len().saturating_sub(1))).map_or(0.0, Duration::as_secs_f64);
-    Latency { p50: at(50) * 1e3, p99: at(99) * 1e3 }
+    let at = |percent: usize| {
+        took.get((took.len() * percent / 100).min(took.len().saturating_sub(1)))
+            .map_or(0.0, Duration::as_secs_f64)
+    };
+    Latency {
+        p50: at(50) * 1e3,
+        p99: at(99) * 1e3,
+    }
 }
 
 #[cfg(test)]
@@ -211,33 +256,109 @@ mod tests {
 
     #[test]
     fn gaps_and_elections_are_measured_and_operations_counted() {
-        let leads = |node| EntryKind::Node { node: NodeId(node), saw: Observation::Role { term: 1, role: Role::Leader, leader: None } };
-        let ask = |op, client| EntryKind::Invoke { client: ClientId(client), op: OpId(op), ask: Untyped(json!("put")).into() };
-        let ok = |op| EntryKind::Ok { op: OpId(op), output: Untyped(json!("done")).into(), position: None };
+        let leads = |node| EntryKind::Node {
+            node: NodeId(node),
+            saw: Observation::Role {
+                term: 1,
+                role: Role::Leader,
+                leader: None,
+            },
+        };
+        let ask = |op, client| EntryKind::Invoke {
+            client: ClientId(client),
+            op: OpId(op),
+            ask: Untyped(json!("put")).into(),
+        };
+        let ok = |op| EntryKind::Ok {
+            op: OpId(op),
+            output: Untyped(json!("done")).into(),
+            position: None,
+        };
         let lines = [
             (0, leads(1)),
             (1, ask(1, 1)),
             (2, ok(1)),
-            (3, EntryKind::Node { node: NodeId(1), saw: Observation::Stopped }),
+            (
+                3,
+                EntryKind::Node {
+                    node: NodeId(1),
+                    saw: Observation::Stopped,
+                },
+            ),
             (4, ask(2, 1)),
-            (7, EntryKind::Asks { client: ClientId(1), node: NodeId(2) }),
+            (
+                7,
+                EntryKind::Asks {
+                    client: ClientId(1),
+                    node: NodeId(2),
+                },
+            ),
             (7, leads(2)),
             (8, ok(2)),
-            (9, EntryKind::Healed { within: 0, nodes: vec![] }),
+            (
+                9,
+                EntryKind::Healed {
+                    within: 0,
+                    nodes: vec![],
+                },
+            ),
             (10, ask(3, 2)),
             (10, ask(4, 3)),
-            (11, EntryKind::Fail { op: OpId(4), code: "refused".into(), why: String::new() }),
+            (
+                11,
+                EntryKind::Fail {
+                    op: OpId(4),
+                    code: "refused".into(),
+                    why: String::new(),
+                },
+            ),
             (12, ok(3)),
-            (13, EntryKind::Node { node: NodeId(2), saw: Observation::Stopped }),
+            (
+                13,
+                EntryKind::Node {
+                    node: NodeId(2),
+                    saw: Observation::Stopped,
+                },
+            ),
             (14, ask(5, 1)),
             (15, EntryKind::End),
         ];
-        let history: Vec<Entry> = lines.into_iter().map(|(t, what)| Entry { t: SimTime(t * 1_000_000_000), what }).collect();
+        let history: Vec<Entry> = lines
+            .into_iter()
+            .map(|(t, what)| Entry {
+                t: SimTime(t * 1_000_000_000),
+                what,
+            })
+            .collect();
         let facts = Facts::of(&history);
-        assert_eq!(facts.recovery, Recovery { leaderless: vec![4.0, 2.0], first_write: Some(3.0), longest_gaps: vec![6.0, 2.0, 0.0] });
-        let counts = OpCounts { ok: 3, fail: 1, info: 1 };
+        assert_eq!(
+            facts.recovery,
+            Recovery {
+                leaderless: vec![4.0, 2.0],
+                first_write: Some(3.0),
+                longest_gaps: vec![6.0, 2.0, 0.0]
+            }
+        );
+        let counts = OpCounts {
+            ok: 3,
+            fail: 1,
+            info: 1,
+        };
         assert_eq!(facts.answered_by, [(NodeId(2), 1)].into());
-        assert_eq!((facts.ops, facts.kinds.into_values().collect::<Vec<_>>()), (counts, vec![counts]));
-        assert_eq!((facts.leaderless_s, facts.sim_s, facts.latency), (4.0, 15.0, Latency { p50: 2000.0, p99: 4000.0 }));
+        assert_eq!(
+            (facts.ops, facts.kinds.into_values().collect::<Vec<_>>()),
+            (counts, vec![counts])
+        );
+        assert_eq!(
+            (facts.leaderless_s, facts.sim_s, facts.latency),
+            (
+                4.0,
+                15.0,
+                Latency {
+                    p50: 2000.0,
+                    p99: 4000.0
+                }
+            )
+        );
     }
 }

@@ -16,13 +16,20 @@ const RESULTS: [(&str, EffectResult); 4] = [
 
 /// The nodes and clients that a sentence names.
 fn named(text: &str) -> Vec<Party> {
-    let number = |word: &str| word.get(1..).filter(|n| n.bytes().all(|b| b.is_ascii_digit())).and_then(|n| n.parse().ok());
+    let number = |word: &str| {
+        word.get(1..)
+            .filter(|n| n.bytes().all(|b| b.is_ascii_digit()))
+            .and_then(|n| n.parse().ok())
+    };
     let party = |word: &str| match word.as_bytes().first() {
         Some(b'n') => number(word).map(|n| Party::Node(NodeId(n))),
         Some(b'c') => number(word).map(|n| Party::Client(ClientId(n))),
         _ => None,
     };
-    let mut all: Vec<Party> = text.split(|c: char| !c.is_ascii_alphanumeric()).filter_map(party).collect();
+    let mut all: Vec<Party> = text
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .filter_map(party)
+        .collect();
     all.tiny_sort();
     all.dedup();
     all
@@ -37,7 +44,15 @@ pub(crate) fn upgraded(mut entry: Entry, failures: &[(&str, &'static str)]) -> E
             }
         }
         EntryKind::Effect(effect) => {
-            let Effect { change: EffectChange::Said { text }, result, on, .. } = &mut **effect else { return entry };
+            let Effect {
+                change: EffectChange::Said { text },
+                result,
+                on,
+                ..
+            } = &mut **effect
+            else {
+                return entry;
+            };
             *on = named(text);
             if let Some((_, known)) = RESULTS.iter().find(|(sentence, _)| text.contains(sentence)) {
                 *result = *known;

@@ -42,7 +42,10 @@ impl<A: Body> Outcome<A> {
     /// As everybody carries it.
     pub fn untyped(self) -> Outcome {
         match self {
-            Outcome::Ok(Answer { output, position }) => Outcome::Ok(Answer { output: Output::new(output), position }),
+            Outcome::Ok(Answer { output, position }) => Outcome::Ok(Answer {
+                output: Output::new(output),
+                position,
+            }),
             Outcome::Fail(failure) => Outcome::Fail(failure),
             Outcome::Info(why) => Outcome::Info(why),
         }

@@ -8,7 +8,9 @@ use std::{
 };
 
 /// A moment of a run, in nanoseconds of virtual time since its start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
+)]
 #[serde(transparent)]
 pub struct SimTime(pub u64);
 
@@ -30,32 +32,58 @@ impl SimTime {
 impl Add<Duration> for SimTime {
     type Output = SimTime;
     fn add(self, d: Duration) -> SimTime {
-        SimTime(self.0.saturating_add(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)))
+        SimTime(
+            self.0
+                .saturating_add(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)),
+        )
     }
 }
 
 impl Sub<Duration> for SimTime {
     type Output = SimTime;
     fn sub(self, d: Duration) -> SimTime {
-        SimTime(self.0.saturating_sub(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)))
+        SimTime(
+            self.0
+                .saturating_sub(u64::try_from(d.as_nanos()).unwrap_or(u64::MAX)),
+        )
     }
 }
 
 impl fmt::Display for SimTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{:06}s", self.0 / 1_000_000_000, self.0 / 1000 % 1_000_000)
+        write!(
+            f,
+            "{}.{:06}s",
+            self.0 / 1_000_000_000,
+            self.0 / 1000 % 1_000_000
+        )
     }
 }
 
 /// A duration in words: `4 s`, `1.5 s`, `250 ms`, `3.2 ms`, `40 µs`, to four digits.
 pub fn in_words(duration: Duration) -> String {
     let nanos = duration.as_nanos() as f64;
-    let (unit, name) = [(1e9, "s"), (1e6, "ms"), (1e3, "µs")].into_iter().find(|(unit, _)| nanos >= *unit).unwrap_or((1.0, "ns"));
+    let (unit, name) = [(1e9, "s"), (1e6, "ms"), (1e3, "µs")]
+        .into_iter()
+        .find(|(unit, _)| nanos >= *unit)
+        .unwrap_or((1.0, "ns"));
     let number = nanos / unit;
-    let digits = if number >= 1000.0 { 0 } else { 3 - number.log10().max(0.0) as usize };
+    let digits = if number >= 1000.0 {
+        0
+    } else {
+        3 - number.log10().max(0.0) as usize
+    };
     let text = format!("{number:.digits$}");
-    let text = if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.') } else { &text };
-    if nanos == 0.0 { "no time".to_string() } else { format!("{text} {name}") }
+    let text = if text.contains('.') {
+        text.trim_end_matches('0').trim_end_matches('.')
+    } else {
+        &text
+    };
+    if nanos == 0.0 {
+        "no time".to_string()
+    } else {
+        format!("{text} {name}")
+    }
 }
 
 #[cfg(test)]

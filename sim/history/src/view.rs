@@ -1,6 +1,8 @@
 //! What a checker may see of a history: everything but the effects.
 
-use crate::{ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent};
+use crate::{
+    ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
+};
 use squall_collections::{CollectTree, Lookup};
 use std::{
     any::Any,
@@ -44,7 +46,11 @@ pub struct CompletedOp<O = Op, A = Output> {
 impl<O, A> CompletedOp<O, A> {
     /// Its answer, if it happened for certain.
     pub fn output(&self) -> Option<&A> {
-        if let OpEnd::Ok(_, output) = &self.end { Some(output) } else { None }
+        if let OpEnd::Ok(_, output) = &self.end {
+            Some(output)
+        } else {
+            None
+        }
     }
 }
 
@@ -69,23 +75,35 @@ impl View<'_> {
     /// # Panics
     /// When two packs judge one history.
     pub fn once<T: Send + 'static>(&self, make: impl FnOnce() -> T) -> &T {
-        self.of_pack.get_or_init(|| Box::new(make())).downcast_ref().expect("one pack judges a history")
+        self.of_pack
+            .get_or_init(|| Box::new(make()))
+            .downcast_ref()
+            .expect("one pack judges a history")
     }
 }
 
 impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
     /// The view of a history.
     pub fn new(entries: &'h [Entry<O, A, H>]) -> View<'h, O, A, H> {
-        View { entries, ops: OnceCell::new(), of_pack: OnceCell::new() }
+        View {
+            entries,
+            ops: OnceCell::new(),
+            of_pack: OnceCell::new(),
+        }
     }
 
     /// Every line but the effects, with its ordinal.
     pub fn entries(&self) -> impl Iterator<Item = (usize, &'h Entry<O, A, H>)> + use<'h, O, A, H> {
-        self.entries.iter().enumerate().filter(|(_, e)| !matches!(e.what, EntryKind::Effect(_)))
+        self.entries
+            .iter()
+            .enumerate()
+            .filter(|(_, e)| !matches!(e.what, EntryKind::Effect(_)))
     }
 
     /// What nodes were seen to do, in order.
-    pub fn observations(&self) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
+    pub fn observations(
+        &self,
+    ) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
         self.entries.iter().filter_map(|e| match &e.what {
             EntryKind::Node { node, saw } => Some((e.t, *node, saw)),
             _ => None,
@@ -94,43 +112,72 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
 
     /// The groups of replicas that nodes told of, and group 0.
     pub fn groups(&self) -> BTreeSet<u64> {
-        let told =
-            self.observations().filter_map(|(_, _, saw)| if let Observation::Group { group, .. } = saw { Some(*group) } else { None });
+        let told = self.observations().filter_map(|(_, _, saw)| {
+            if let Observation::Group { group, .. } = saw {
+                Some(*group)
+            } else {
+                None
+            }
+        });
         told.chain([0]).collect_tree()
     }
 
     /// What a group of replicas was seen to do on each node, and what befell the nodes, in order.
-    pub fn observations_of(&self, group: u64) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
-        self.observations().filter_map(move |(at, node, saw)| Some((at, node, saw.by_group(group)?)))
+    pub fn observations_of(
+        &self,
+        group: u64,
+    ) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
+        self.observations()
+            .filter_map(move |(at, node, saw)| Some((at, node, saw.by_group(group)?)))
     }
 
     /// Everything that was asked, in order.
     pub fn asks(&self) -> impl Iterator<Item = &'h O> + use<'h, O, A, H> {
-        self.entries.iter().filter_map(|e| if let EntryKind::Invoke { ask, .. } = &e.what { Some(ask) } else { None })
+        self.entries.iter().filter_map(|e| {
+            if let EntryKind::Invoke { ask, .. } = &e.what {
+                Some(ask)
+            } else {
+                None
+            }
+        })
     }
 
     /// What clients heard while an operation lasted, in order: where in the history, when, in which
     /// operation, what.
     pub fn heard(&self) -> impl Iterator<Item = (usize, SimTime, OpId, &'h H)> + use<'h, O, A, H> {
-        self.entries.iter().enumerate().filter_map(|(at, e)| match &e.what {
-            EntryKind::Heard { op, heard } => Some((at, e.t, *op, heard)),
-            _ => None,
-        })
+        self.entries
+            .iter()
+            .enumerate()
+            .filter_map(|(at, e)| match &e.what {
+                EntryKind::Heard { op, heard } => Some((at, e.t, *op, heard)),
+                _ => None,
+            })
     }
 
     /// The last membership that was told: the nodes of the run that vote, and that only learn. `None`
     /// where nobody told of any.
     pub fn members(&self) -> Option<(&'h [NodeId], &'h [NodeId])> {
         let told = self.observations().filter_map(|(_, _, saw)| match saw {
-            Observation::Members { index, voters, learners } => Some((*index, (&voters[..], &learners[..]))),
+            Observation::Members {
+                index,
+                voters,
+                learners,
+            } => Some((*index, (&voters[..], &learners[..]))),
             _ => None,
         });
-        told.max_by_key(|(index, _)| *index).map(|(_, members)| members)
+        told.max_by_key(|(index, _)| *index)
+            .map(|(_, members)| members)
     }
 
     /// Whether the run came to its end in good order.
     pub fn ended(&self) -> bool {
-        matches!(self.entries.last(), Some(Entry { what: EntryKind::End, .. }))
+        matches!(
+            self.entries.last(),
+            Some(Entry {
+                what: EntryKind::End,
+                ..
+            })
+        )
     }
 
     /// Every operation with its end, in order of invocation.
@@ -158,7 +205,11 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
                     });
                     continue;
                 }
-                EntryKind::Ok { op, output, position } => (op, OpEnd::Ok(entry.t, output.clone()), *position),
+                EntryKind::Ok {
+                    op,
+                    output,
+                    position,
+                } => (op, OpEnd::Ok(entry.t, output.clone()), *position),
                 EntryKind::Fail { op, .. } => (op, OpEnd::Fail(entry.t), None),
                 EntryKind::Info { op, .. } => (op, OpEnd::Open, None),
                 EntryKind::Asks { .. }

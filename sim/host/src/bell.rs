@@ -25,7 +25,10 @@ impl Bell {
     }
 
     pub(crate) fn rang(&self) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_none()
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .is_none()
     }
 
     fn rings(&self) {
@@ -60,14 +63,19 @@ impl Wake for Both {
 }
 
 /// Polls something of the machine from a task of a node's own runtime.
-pub(crate) fn poll_outside<T>(cx: &mut Context<'_>, poll: impl FnOnce(&mut Context<'_>) -> Poll<T>) -> Poll<T> {
+pub(crate) fn poll_outside<T>(
+    cx: &mut Context<'_>,
+    poll: impl FnOnce(&mut Context<'_>) -> Poll<T>,
+) -> Poll<T> {
     let _as_machine = As::machine();
     let last = LAST.take().filter(|(both, _)| both.0.will_wake(cx.waker()));
     let new = || {
         let both = Arc::new(Both(cx.waker().clone(), BELL.with_borrow(Clone::clone)?));
         Some((both.clone(), Waker::from(both)))
     };
-    let Some((both, waker)) = last.or_else(new) else { return poll(cx) };
+    let Some((both, waker)) = last.or_else(new) else {
+        return poll(cx);
+    };
     let polled = poll(&mut Context::from_waker(&waker));
     LAST.set(Some((both, waker)));
     polled

@@ -32,8 +32,14 @@ pub(crate) fn sleep(duration: Duration) {
 /// Returns the simulated value of a system clock, or `None` if the real one applies. In a node, CPU clocks follow the monotonic one.
 pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
     let is_wall = match clock {
-        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_REALTIME_ALARM | libc::CLOCK_TAI => true,
-        libc::CLOCK_MONOTONIC | libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_MONOTONIC_COARSE | libc::CLOCK_BOOTTIME => false,
+        libc::CLOCK_REALTIME
+        | libc::CLOCK_REALTIME_COARSE
+        | libc::CLOCK_REALTIME_ALARM
+        | libc::CLOCK_TAI => true,
+        libc::CLOCK_MONOTONIC
+        | libc::CLOCK_MONOTONIC_RAW
+        | libc::CLOCK_MONOTONIC_COARSE
+        | libc::CLOCK_BOOTTIME => false,
         _ if is_inside() => false,
         _ => return None,
     };
@@ -41,7 +47,11 @@ pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
         let now = read();
         let _as_machine = As::machine();
         let wall = || SimEnv::wall_now().0 + now.since(SimEnv::now()).as_nanos() as i64;
-        let nanos = if is_wall { u64::try_from(wall()).unwrap_or(0) } else { now.0 };
+        let nanos = if is_wall {
+            u64::try_from(wall()).unwrap_or(0)
+        } else {
+            now.0
+        };
         return Some(Duration::from_nanos(nanos));
     }
     let (monotonic, wall) = virtual_time()?;
@@ -54,11 +64,17 @@ pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
 pub(crate) unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int {
     match shown(clock) {
         Some(at) => {
-            unsafe { to.write(timespec { tv_sec: at.as_secs() as _, tv_nsec: at.subsec_nanos().into() }) };
+            unsafe {
+                to.write(timespec {
+                    tv_sec: at.as_secs() as _,
+                    tv_nsec: at.subsec_nanos().into(),
+                })
+            };
             0
         }
         None => {
-            let real: unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int = unsafe { std::mem::transmute(real(c"clock_gettime")) };
+            let real: unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int =
+                unsafe { std::mem::transmute(real(c"clock_gettime")) };
             unsafe { real(clock, to) }
         }
     }
@@ -71,11 +87,17 @@ pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void
     match shown(libc::CLOCK_REALTIME) {
         Some(_) if to.is_null() => 0,
         Some(at) => {
-            unsafe { to.write(timeval { tv_sec: at.as_secs() as _, tv_usec: at.subsec_micros().into() }) };
+            unsafe {
+                to.write(timeval {
+                    tv_sec: at.as_secs() as _,
+                    tv_usec: at.subsec_micros().into(),
+                })
+            };
             0
         }
         None => {
-            let real: unsafe extern "C" fn(*mut timeval, *mut c_void) -> c_int = unsafe { std::mem::transmute(real(c"gettimeofday")) };
+            let real: unsafe extern "C" fn(*mut timeval, *mut c_void) -> c_int =
+                unsafe { std::mem::transmute(real(c"gettimeofday")) };
             unsafe { real(to, zone) }
         }
     }
@@ -85,7 +107,10 @@ pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void
 #[unsafe(no_mangle)]
 #[inline(never)]
 pub(crate) unsafe extern "C" fn time(to: *mut time_t) -> time_t {
-    let mut now = timespec { tv_sec: 0, tv_nsec: 0 };
+    let mut now = timespec {
+        tv_sec: 0,
+        tv_nsec: 0,
+    };
     unsafe { clock_gettime(libc::CLOCK_REALTIME, &raw mut now) };
     if !to.is_null() {
         unsafe { to.write(now.tv_sec) };
@@ -101,16 +126,26 @@ pub(crate) unsafe extern "C" fn nanosleep(wanted: *const timespec, left: *mut ti
         sleep(duration(unsafe { *wanted }));
         return 0;
     }
-    let real: unsafe extern "C" fn(*const timespec, *mut timespec) -> c_int = unsafe { std::mem::transmute(real(c"nanosleep")) };
+    let real: unsafe extern "C" fn(*const timespec, *mut timespec) -> c_int =
+        unsafe { std::mem::transmute(real(c"nanosleep")) };
     unsafe { real(wanted, left) }
 }
 
 // SAFETY: libc's signature.
 #[unsafe(no_mangle)]
 #[inline(never)]
-pub(crate) unsafe extern "C" fn clock_nanosleep(clock: clockid_t, flags: c_int, wanted: *const timespec, left: *mut timespec) -> c_int {
+pub(crate) unsafe extern "C" fn clock_nanosleep(
+    clock: clockid_t,
+    flags: c_int,
+    wanted: *const timespec,
+    left: *mut timespec,
+) -> c_int {
     if is_inside() && !wanted.is_null() {
-        let start = if flags & libc::TIMER_ABSTIME == 0 { None } else { shown(clock) };
+        let start = if flags & libc::TIMER_ABSTIME == 0 {
+            None
+        } else {
+            shown(clock)
+        };
         sleep(duration(unsafe { *wanted }).saturating_sub(start.unwrap_or_default()));
         return 0;
     }

@@ -44,7 +44,11 @@ pub(crate) fn hide_if_requested() {
     // atomic store, and the old list stays intact, so a concurrent reader always finds a complete list.
     ONCE.call_once(|| unsafe {
         let list = environ.load(Ordering::Acquire);
-        let variables = (0..).map_while(|i| (!list.is_null()).then(|| *list.add(i)).filter(|variable| !variable.is_null()));
+        let variables = (0..).map_while(|i| {
+            (!list.is_null())
+                .then(|| *list.add(i))
+                .filter(|variable| !variable.is_null())
+        });
         HIDDEN.get_or_init(|| variables.chain([null_mut()]).map(AtomicPtr::new).collect());
         environ.store(EMPTY.as_ptr(), Ordering::Release);
     });
@@ -52,17 +56,31 @@ pub(crate) fn hide_if_requested() {
 
 /// Returns the value of a hidden variable.
 pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
-    let variables = HIDDEN.get()?.iter().map(|variable| variable.load(Ordering::Relaxed)).take_while(|variable| !variable.is_null());
+    let variables = HIDDEN
+        .get()?
+        .iter()
+        .map(|variable| variable.load(Ordering::Relaxed))
+        .take_while(|variable| !variable.is_null());
     // SAFETY: they are C strings that are never freed.
-    variables.map(|variable| unsafe { CStr::from_ptr(variable) }).find_map(|variable| {
-        CStr::from_bytes_with_nul(variable.to_bytes_with_nul().strip_prefix(name.to_bytes())?.strip_prefix(b"=")?).ok()
-    })
+    variables
+        .map(|variable| unsafe { CStr::from_ptr(variable) })
+        .find_map(|variable| {
+            CStr::from_bytes_with_nul(
+                variable
+                    .to_bytes_with_nul()
+                    .strip_prefix(name.to_bytes())?
+                    .strip_prefix(b"=")?,
+            )
+            .ok()
+        })
 }
 
 /// Returns the variables for a child process that is `given` these: the hidden ones instead of the empty list.
 pub(crate) fn for_child(given: *const *mut c_char) -> *const *mut c_char {
     match HIDDEN.get() {
-        Some(hidden) if given.is_null() || given == EMPTY.as_ptr().cast_const() => hidden.as_ptr().cast(),
+        Some(hidden) if given.is_null() || given == EMPTY.as_ptr().cast_const() => {
+            hidden.as_ptr().cast()
+        }
         _ => given,
     }
 }
@@ -70,8 +88,13 @@ pub(crate) fn for_child(given: *const *mut c_char) -> *const *mut c_char {
 /// Searches the hidden `PATH`, which libc cannot see, for a program.
 pub(crate) fn find_program(name: &CStr) -> Option<CString> {
     let name = Some(name.to_bytes()).filter(|name| !name.contains(&b'/'))?;
-    let is_program = |path: &Path| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
+    let is_program = |path: &Path| {
+        path.metadata()
+            .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+    };
     let dirs = std::env::split_paths(OsStr::from_bytes(variable(c"PATH")?.to_bytes()));
-    let found = dirs.map(|dir| Path::new(".").join(dir).join(OsStr::from_bytes(name))).find(|path| is_program(path))?;
+    let found = dirs
+        .map(|dir| Path::new(".").join(dir).join(OsStr::from_bytes(name)))
+        .find(|path| is_program(path))?;
     CString::new(found.as_os_str().as_bytes()).ok()
 }

@@ -25,7 +25,11 @@ fn fail(errno: c_int) -> c_int {
 /// # Safety
 /// `path` is null or a C string.
 unsafe fn reject_path(call: &str, path: *const c_char) -> Option<c_int> {
-    if is_inside() && !path.is_null() { reject::path(call, unsafe { CStr::from_ptr(path) }).map(fail) } else { None }
+    if is_inside() && !path.is_null() {
+        reject::path(call, unsafe { CStr::from_ptr(path) }).map(fail)
+    } else {
+        None
+    }
 }
 
 macro_rules! opens {
@@ -89,7 +93,8 @@ unsafe extern "C" fn socket(domain: c_int, kind: c_int, protocol: c_int) -> c_in
     if is_inside() {
         return fail(reject::call("socket", Resource::of_socket(domain, kind)));
     }
-    let real: unsafe extern "C" fn(c_int, c_int, c_int) -> c_int = unsafe { std::mem::transmute(real(c"socket")) };
+    let real: unsafe extern "C" fn(c_int, c_int, c_int) -> c_int =
+        unsafe { std::mem::transmute(real(c"socket")) };
     unsafe { real(domain, kind, protocol) }
 }
 
@@ -118,12 +123,27 @@ unsafe extern "C" fn posix_spawnp(
     if is_inside() {
         return reject::call("posix_spawnp", Resource::Process);
     }
-    type Spawn =
-        unsafe extern "C" fn(*mut pid_t, *const c_char, *const c_void, *const c_void, *const *mut c_char, *const *mut c_char) -> c_int;
+    type Spawn = unsafe extern "C" fn(
+        *mut pid_t,
+        *const c_char,
+        *const c_void,
+        *const c_void,
+        *const *mut c_char,
+        *const *mut c_char,
+    ) -> c_int;
     let real: Spawn = unsafe { std::mem::transmute(real(c"posix_spawnp")) };
     let found = environment::find_program(unsafe { CStr::from_ptr(file) });
     let file = found.as_deref().map_or(file, CStr::as_ptr);
-    unsafe { real(pid, file, actions, attributes, arguments, environment::for_child(variables)) }
+    unsafe {
+        real(
+            pid,
+            file,
+            actions,
+            attributes,
+            arguments,
+            environment::for_child(variables),
+        )
+    }
 }
 
 // SAFETY: libc's signature. A thread begins with this.
@@ -137,6 +157,7 @@ unsafe extern "C" fn pthread_attr_init(attributes: *mut libc::pthread_attr_t) ->
         // As madsim does, whose function of this name this one takes the place of.
         return libc::EAGAIN;
     }
-    let real: unsafe extern "C" fn(*mut libc::pthread_attr_t) -> c_int = unsafe { std::mem::transmute(real(c"pthread_attr_init")) };
+    let real: unsafe extern "C" fn(*mut libc::pthread_attr_t) -> c_int =
+        unsafe { std::mem::transmute(real(c"pthread_attr_init")) };
     unsafe { real(attributes) }
 }

@@ -34,11 +34,17 @@ pub(crate) struct Wait {
 
 impl Wait {
     pub(crate) fn until(deadline: LocalInstant) -> Wait {
-        Wait { deadline: Some(deadline), is_woken: Box::new(|| false) }
+        Wait {
+            deadline: Some(deadline),
+            is_woken: Box::new(|| false),
+        }
     }
 
     fn is_over(&self) -> bool {
-        (self.is_woken)() || self.deadline.is_some_and(|deadline| deadline <= turn::now())
+        (self.is_woken)()
+            || self
+                .deadline
+                .is_some_and(|deadline| deadline <= turn::now())
     }
 }
 
@@ -59,7 +65,10 @@ impl<T> Mailbox<T> {
     }
 
     fn take(&self) -> T {
-        let mut value = self.1.wait_while(lock(&self.0), |value| value.is_none()).unwrap_or_else(PoisonError::into_inner);
+        let mut value = self
+            .1
+            .wait_while(lock(&self.0), |value| value.is_none())
+            .unwrap_or_else(PoisonError::into_inner);
         value.take().expect("the wait has ended")
     }
 }
@@ -116,7 +125,12 @@ impl Drop for Entered {
 
 impl Pool {
     pub(crate) fn new(runtime: tokio::runtime::Handle, bell: Arc<Bell>) -> Arc<Pool> {
-        Arc::new(Pool { runtime, bell, queue: Mutex::default(), workers: Mutex::default() })
+        Arc::new(Pool {
+            runtime,
+            bell,
+            queue: Mutex::default(),
+            workers: Mutex::default(),
+        })
     }
 
     /// Makes this the pool of the running code.
@@ -128,13 +142,19 @@ impl Pool {
     pub(crate) fn run_ready(self: &Arc<Pool>) -> bool {
         let _as_machine = As::machine();
         let (mut workers, mut ran) = (lock(&self.workers), false);
-        for worker in workers.iter_mut().filter(|worker| worker.wait.as_ref().is_some_and(Wait::is_over)) {
+        for worker in workers
+            .iter_mut()
+            .filter(|worker| worker.wait.as_ref().is_some_and(Wait::is_over))
+        {
             worker.step(None);
             ran = true;
         }
         let queued = lock(&self.queue).len();
         for _ in 0..queued {
-            let idle = workers.iter().position(|worker| worker.wait.is_none()).unwrap_or(workers.len());
+            let idle = workers
+                .iter()
+                .position(|worker| worker.wait.is_none())
+                .unwrap_or(workers.len());
             if idle == THREADS_MAX {
                 break;
             } else if idle == workers.len() {
@@ -149,16 +169,26 @@ impl Pool {
 
     /// Returns the earliest deadline of a blocked job.
     pub(crate) fn deadline(&self) -> Option<LocalInstant> {
-        lock(&self.workers).iter().filter_map(|worker| worker.wait.as_ref()?.deadline).min()
+        lock(&self.workers)
+            .iter()
+            .filter_map(|worker| worker.wait.as_ref()?.deadline)
+            .min()
     }
 
     fn start_worker(self: &Arc<Pool>) -> Worker {
-        let link = Arc::new(Link { resume: Mailbox::new(), suspend: Mailbox::new() });
+        let link = Arc::new(Link {
+            resume: Mailbox::new(),
+            suspend: Mailbox::new(),
+        });
         let (pool, shared, as_process) = (self.clone(), link.clone(), Process::helper_thread());
         STARTS_WORKER.set(true);
         let thread = std::thread::spawn(move || as_process(Box::new(move || pool.serve(shared))));
         STARTS_WORKER.set(false);
-        Worker { link, thread, wait: None }
+        Worker {
+            link,
+            thread,
+            wait: None,
+        }
     }
 
     /// The main loop of a thread.
@@ -184,12 +214,17 @@ impl Pool {
             let queued = std::mem::take(&mut *lock(&self.queue));
             drop(queued);
             if !self.run_ready() {
-                let Some(deadline) = self.deadline() else { break };
+                let Some(deadline) = self.deadline() else {
+                    break;
+                };
                 turn::advance_to(deadline);
             }
         }
         let _as_machine = As::machine();
-        for worker in std::mem::take(&mut *lock(&self.workers)).into_iter().filter(|worker| worker.wait.is_none()) {
+        for worker in std::mem::take(&mut *lock(&self.workers))
+            .into_iter()
+            .filter(|worker| worker.wait.is_none())
+        {
             worker.link.resume.put((turn::now(), None));
             drop(worker.thread.join());
         }
@@ -217,7 +252,9 @@ pub(crate) fn starts_worker() -> bool {
 
 /// Queues a job in the pool of the running node.
 pub(crate) fn submit(job: Job) {
-    let pool = POOL.with_borrow(Clone::clone).expect("a node's code runs in its pool");
+    let pool = POOL
+        .with_borrow(Clone::clone)
+        .expect("a node's code runs in its pool");
     on_machine(|| lock(&pool.queue).push_back(job));
 }
 
@@ -239,7 +276,11 @@ pub(crate) fn block(wait: Wait) -> bool {
             return true;
         }
         if !ran {
-            let next = wait.deadline.into_iter().chain(pool.as_ref().and_then(|pool| pool.deadline())).min();
+            let next = wait
+                .deadline
+                .into_iter()
+                .chain(pool.as_ref().and_then(|pool| pool.deadline()))
+                .min();
             let Some(next) = next else { return false };
             turn::advance_to(next);
         }

@@ -14,7 +14,11 @@ use libc::{c_int, c_long};
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn getpid() -> libc::pid_t {
-    if is_inside() { syscalls::PID } else { unsafe { raw_syscall(libc::SYS_getpid, [0; 6]) as libc::pid_t } }
+    if is_inside() {
+        syscalls::PID
+    } else {
+        unsafe { raw_syscall(libc::SYS_getpid, [0; 6]) as libc::pid_t }
+    }
 }
 
 // SAFETY: libc's signature.
@@ -24,11 +28,13 @@ unsafe extern "C" fn getenv(name: *const libc::c_char) -> *mut libc::c_char {
     if is_inside() {
         return std::ptr::null_mut();
     }
-    let real: unsafe extern "C" fn(*const libc::c_char) -> *mut libc::c_char = unsafe { std::mem::transmute(real(c"getenv")) };
+    let real: unsafe extern "C" fn(*const libc::c_char) -> *mut libc::c_char =
+        unsafe { std::mem::transmute(real(c"getenv")) };
     // In this order a variable is found even while another thread hides the environment.
     let found = unsafe { real(name) };
     if found.is_null() {
-        environment::variable(unsafe { std::ffi::CStr::from_ptr(name) }).map_or(found, |value| value.as_ptr().cast_mut())
+        environment::variable(unsafe { std::ffi::CStr::from_ptr(name) })
+            .map_or(found, |value| value.as_ptr().cast_mut())
     } else {
         found
     }
@@ -37,9 +43,21 @@ unsafe extern "C" fn getenv(name: *const libc::c_char) -> *mut libc::c_char {
 // SAFETY: libc's signature is variadic. On x86-64 Linux it is compatible with this one, and omitted arguments are ignored by the call.
 #[unsafe(no_mangle)]
 #[inline(never)]
-unsafe extern "C" fn syscall(number: c_long, a: c_long, b: c_long, c: c_long, d: c_long, e: c_long, f: c_long) -> c_long {
+unsafe extern "C" fn syscall(
+    number: c_long,
+    a: c_long,
+    b: c_long,
+    c: c_long,
+    d: c_long,
+    e: c_long,
+    f: c_long,
+) -> c_long {
     let args = [a, b, c, d, e, f];
-    let result = if is_inside() { unsafe { syscalls::dispatch(number, args) } } else { unsafe { raw_syscall(number, args) } };
+    let result = if is_inside() {
+        unsafe { syscalls::dispatch(number, args) }
+    } else {
+        unsafe { raw_syscall(number, args) }
+    };
     if (-4095..0).contains(&result) {
         unsafe { *libc::__errno_location() = -result as c_int };
         return -1;

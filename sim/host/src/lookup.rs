@@ -21,25 +21,55 @@ fn resolve(name: &CStr) -> Option<CString> {
     if text.parse::<IpAddr>().is_ok() {
         return Some(name.to_owned());
     }
-    let Poll::Ready(found) = pin!(lookup_host((text, 0_u16))).poll(&mut Context::from_waker(Waker::noop())) else { return None };
+    let Poll::Ready(found) =
+        pin!(lookup_host((text, 0_u16))).poll(&mut Context::from_waker(Waker::noop()))
+    else {
+        return None;
+    };
     CString::new(found.ok()?.next()?.ip().to_string()).ok()
 }
 
 // SAFETY: libc's signature. libc builds the result from the numeric address, so its `freeaddrinfo` can free it.
 #[unsafe(no_mangle)]
 #[inline(never)]
-unsafe extern "C" fn getaddrinfo(name: *const c_char, service: *const c_char, hints: *const addrinfo, to: *mut *mut addrinfo) -> c_int {
-    type Lookup = unsafe extern "C" fn(*const c_char, *const c_char, *const addrinfo, *mut *mut addrinfo) -> c_int;
+unsafe extern "C" fn getaddrinfo(
+    name: *const c_char,
+    service: *const c_char,
+    hints: *const addrinfo,
+    to: *mut *mut addrinfo,
+) -> c_int {
+    type Lookup = unsafe extern "C" fn(
+        *const c_char,
+        *const c_char,
+        *const addrinfo,
+        *mut *mut addrinfo,
+    ) -> c_int;
     let real: Lookup = unsafe { std::mem::transmute(real(c"getaddrinfo")) };
     if !is_inside() {
         return unsafe { real(name, service, hints, to) };
     }
     let _as_machine = As::machine();
-    let address = if name.is_null() { None } else { resolve(unsafe { CStr::from_ptr(name) }) };
+    let address = if name.is_null() {
+        None
+    } else {
+        resolve(unsafe { CStr::from_ptr(name) })
+    };
     if address.is_none() && !name.is_null() {
         return libc::EAI_NONAME;
     }
-    let mut hints = if hints.is_null() { unsafe { std::mem::zeroed() } } else { unsafe { *hints } };
-    hints.ai_flags = hints.ai_flags & !libc::AI_ADDRCONFIG | libc::AI_NUMERICHOST | libc::AI_NUMERICSERV;
-    unsafe { real(address.as_deref().map_or(name, CStr::as_ptr), service, &raw const hints, to) }
+    let mut hints = if hints.is_null() {
+        unsafe { std::mem::zeroed() }
+    } else {
+        unsafe { *hints }
+    };
+    hints.ai_flags =
+        hints.ai_flags & !libc::AI_ADDRCONFIG | libc::AI_NUMERICHOST | libc::AI_NUMERICSERV;
+    unsafe {
+        real(
+            address.as_deref().map_or(name, CStr::as_ptr),
+            service,
+            &raw const hints,
+            to,
+        )
+    }
 }

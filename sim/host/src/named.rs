@@ -59,7 +59,11 @@ pub fn is_planted(name: &'static str) -> bool {
 
 #[doc(hidden)]
 pub async fn passes(name: &'static str) -> io::Result<()> {
-    if is_inside() { outside(SimEnv::failpoint(Failpoint(name))).await } else { Ok(()) }
+    if is_inside() {
+        outside(SimEnv::failpoint(Failpoint(name))).await
+    } else {
+        Ok(())
+    }
 }
 
 #[doc(hidden)]
@@ -77,8 +81,13 @@ macro_rules! __place {
     ($kind:ident, $name:literal, $about:expr) => {
         #[$crate::__linkme::distributed_slice($crate::named::PLACES)]
         #[linkme(crate = $crate::__linkme)]
-        static PLACE: $crate::named::Place =
-            $crate::named::Place { kind: $crate::named::PlaceKind::$kind, name: $name, about: $about, file: file!(), line: line!() };
+        static PLACE: $crate::named::Place = $crate::named::Place {
+            kind: $crate::named::PlaceKind::$kind,
+            name: $name,
+            about: $about,
+            file: file!(),
+            line: line!(),
+        };
     };
 }
 

@@ -74,12 +74,21 @@ fn is_simulated() -> bool {
 /// `InvalidInput` without a port; `NotFound` where no host has that name.
 pub async fn lookup_host(host: impl ToSocketAddrs) -> io::Result<impl Iterator<Item = SocketAddr>> {
     let written = host.written();
-    let found: Vec<SocketAddr> = if is_simulated() { vec![resolve(&written)?] } else { tokio::net::lookup_host(written).await?.collect() };
+    let found: Vec<SocketAddr> = if is_simulated() {
+        vec![resolve(&written)?]
+    } else {
+        tokio::net::lookup_host(written).await?.collect()
+    };
     Ok(found.into_iter())
 }
 
 fn resolve(written: &str) -> io::Result<SocketAddr> {
-    let invalid = || io::Error::new(io::ErrorKind::InvalidInput, format!("{written}: an address is HOST:PORT"));
+    let invalid = || {
+        io::Error::new(
+            io::ErrorKind::InvalidInput,
+            format!("{written}: an address is HOST:PORT"),
+        )
+    };
     let (name, port) = written.rsplit_once(':').ok_or_else(invalid)?;
     let port = port.parse().map_err(|_| invalid())?;
     let net = SimNet::current();
@@ -87,7 +96,9 @@ fn resolve(written: &str) -> io::Result<SocketAddr> {
     let ip = match known {
         Some(ip) => ip,
         None if name == "localhost" => Ipv4Addr::LOCALHOST.into(),
-        None => net.resolve(name).ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no host is called {name}")))?,
+        None => net.resolve(name).ok_or_else(|| {
+            io::Error::new(io::ErrorKind::NotFound, format!("no host is called {name}"))
+        })?,
     };
     Ok(SocketAddr::new(ip, port))
 }
@@ -97,7 +108,9 @@ pub struct TcpListener(SimListener);
 
 impl fmt::Debug for TcpListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("TcpListener").field("addr", &self.0.local_addr()).finish()
+        f.debug_struct("TcpListener")
+            .field("addr", &self.0.local_addr())
+            .finish()
     }
 }
 
@@ -108,10 +121,15 @@ impl TcpListener {
     /// `AddrInUse`; `AddrNotAvailable` where the address is another host's; `Unsupported` outside of a simulation, where only clients are.
     pub async fn bind(addr: impl ToSocketAddrs) -> io::Result<TcpListener> {
         if !is_simulated() {
-            return Err(io::Error::new(io::ErrorKind::Unsupported, "a client of a cluster that really runs does not listen"));
+            return Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                "a client of a cluster that really runs does not listen",
+            ));
         }
         let addr = resolve(&addr.written())?;
-        outside(SimNet::current().listen(addr)).await.map(TcpListener)
+        outside(SimNet::current().listen(addr))
+            .await
+            .map(TcpListener)
     }
 
     /// Returns the next connection and its peer's address. Any number of tasks may wait here at once.
@@ -119,7 +137,9 @@ impl TcpListener {
     /// # Errors
     /// As the machine's network has them.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
-        outside(self.0.accept_shared()).await.map(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
+        outside(self.0.accept_shared())
+            .await
+            .map(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
     }
 
     /// Polls for the next connection. As in tokio, only the most recent caller is woken.
@@ -127,7 +147,8 @@ impl TcpListener {
     /// # Errors
     /// As the machine's network has them.
     pub fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<io::Result<(TcpStream, SocketAddr)>> {
-        poll_outside(cx, |cx| self.0.poll_accept(cx)).map_ok(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
+        poll_outside(cx, |cx| self.0.poll_accept(cx))
+            .map_ok(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
     }
 
     /// Where it listens.
@@ -149,7 +170,9 @@ impl axum::serve::Listener for TcpListener {
     type Addr = SocketAddr;
 
     async fn accept(&mut self) -> (TcpStream, SocketAddr) {
-        TcpListener::accept(self).await.expect("a simulated accept does not fail")
+        TcpListener::accept(self)
+            .await
+            .expect("a simulated accept does not fail")
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -190,7 +213,9 @@ struct Half {
 
 impl Half {
     fn with<T>(&self, act: impl FnOnce(Pin<&mut TcpStream>) -> T) -> T {
-        act(Pin::new(&mut self.stream.lock().unwrap_or_else(PoisonError::into_inner)))
+        act(Pin::new(
+            &mut self.stream.lock().unwrap_or_else(PoisonError::into_inner),
+        ))
     }
 }
 
@@ -198,14 +223,18 @@ impl Drop for Half {
     fn drop(&mut self) {
         if self.is_writer {
             // A shutdown never waits, and tokio ignores its error here too.
-            let _ = self.with(|stream| stream.poll_shutdown(&mut Context::from_waker(Waker::noop())));
+            let _ =
+                self.with(|stream| stream.poll_shutdown(&mut Context::from_waker(Waker::noop())));
         }
     }
 }
 
 impl fmt::Debug for TcpStream {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("TcpStream").field("local", &self.local_addr().ok()).field("peer", &self.peer_addr().ok()).finish()
+        f.debug_struct("TcpStream")
+            .field("local", &self.local_addr().ok())
+            .field("peer", &self.peer_addr().ok())
+            .finish()
     }
 }
 
@@ -216,10 +245,14 @@ impl TcpStream {
     /// `ConnectionRefused` where nothing listens; `NotFound` where no host has that name.
     pub async fn connect(addr: impl ToSocketAddrs) -> io::Result<TcpStream> {
         if !is_simulated() {
-            return tokio::net::TcpStream::connect(addr.written()).await.map(|stream| TcpStream(End::Real(stream)));
+            return tokio::net::TcpStream::connect(addr.written())
+                .await
+                .map(|stream| TcpStream(End::Real(stream)));
         }
         let addr = resolve(&addr.written())?;
-        outside(SimNet::current().connect(addr)).await.map(|stream| TcpStream(End::Simulated(stream)))
+        outside(SimNet::current().connect(addr))
+            .await
+            .map(|stream| TcpStream(End::Simulated(stream)))
     }
 
     pub(crate) fn socket(&self) -> Socket<'_> {
@@ -264,16 +297,31 @@ impl TcpStream {
     }
 
     /// Splits the stream into halves that borrow it. Dropping them has no effect on the connection.
-    pub fn split(&mut self) -> (tokio::io::ReadHalf<&mut TcpStream>, tokio::io::WriteHalf<&mut TcpStream>) {
+    pub fn split(
+        &mut self,
+    ) -> (
+        tokio::io::ReadHalf<&mut TcpStream>,
+        tokio::io::WriteHalf<&mut TcpStream>,
+    ) {
         tokio::io::split(self)
     }
 
     /// Splits the stream into owned halves. Dropping the writing half sends FIN, and dropping both closes the socket.
     /// The halves cannot be joined again.
-    pub fn into_split(self) -> (tokio::io::ReadHalf<TcpStream>, tokio::io::WriteHalf<TcpStream>) {
+    pub fn into_split(
+        self,
+    ) -> (
+        tokio::io::ReadHalf<TcpStream>,
+        tokio::io::WriteHalf<TcpStream>,
+    ) {
         // Each of tokio's generic halves is the only owner of its `Half`, so that its drop can be observed.
         let stream = Arc::new(Mutex::new(self));
-        let half = |is_writer| tokio::io::split(TcpStream(End::Half(Half { stream: stream.clone(), is_writer })));
+        let half = |is_writer| {
+            tokio::io::split(TcpStream(End::Half(Half {
+                stream: stream.clone(),
+                is_writer,
+            })))
+        };
         (half(false).0, half(true).1)
     }
 }
@@ -290,17 +338,29 @@ macro_rules! delegate {
 }
 
 impl AsyncRead for TcpStream {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, to: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        to: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         delegate!(self.poll_read(cx, to))
     }
 }
 
 impl AsyncWrite for TcpStream {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        from: &[u8],
+    ) -> Poll<io::Result<usize>> {
         delegate!(self.poll_write(cx, from))
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        from: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         delegate!(self.poll_write_vectored(cx, from))
     }
 

@@ -7,7 +7,9 @@ pub use tokio::{fs as tokio_fs, net, signal, task};
 ///
 /// # Errors
 /// None: what a simulated node may be told.
-pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'static) -> Result<T, String> {
+pub async fn run<T: Send + 'static>(
+    main: impl Future<Output = T> + Send + 'static,
+) -> Result<T, String> {
     Ok(main.await)
 }
 
@@ -66,7 +68,11 @@ macro_rules! transport {
         ///
         /// # Errors
         /// When it cannot listen there.
-        pub async fn serve_with_shutdown(router: Router, addr: SocketAddr, signal: impl Future<Output = ()>) -> Result<(), Error> {
+        pub async fn serve_with_shutdown(
+            router: Router,
+            addr: SocketAddr,
+            signal: impl Future<Output = ()>,
+        ) -> Result<(), Error> {
             router.serve_with_shutdown(addr, signal).await
         }
     };

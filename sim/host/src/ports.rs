@@ -8,7 +8,10 @@ use crate::{
     runtime,
 };
 use rand_chacha::ChaCha8Rng;
-use squall_env::{Bug, Disk, Env, Failpoint, File, Listener, LocalInstant, Net, OpenMode, WallTime, real::TokioEnv};
+use squall_env::{
+    Bug, Disk, Env, Failpoint, File, Listener, LocalInstant, Net, OpenMode, WallTime,
+    real::TokioEnv,
+};
 use squall_machine::{SimDisk, SimEnv, SimFile};
 use std::{future::Future, io, net::SocketAddr, pin::Pin, time::Duration};
 
@@ -16,7 +19,10 @@ use std::{future::Future, io, net::SocketAddr, pin::Pin, time::Duration};
 #[derive(Clone, Copy, Debug)]
 pub struct HostEnv;
 
-#[allow(clippy::disallowed_methods, reason = "timers of the runtime within: simulated")]
+#[allow(
+    clippy::disallowed_methods,
+    reason = "timers of the runtime within: simulated"
+)]
 impl Env for HostEnv {
     type Sleep = Pin<Box<tokio::time::Sleep>>;
     type JoinHandle<T: Send + 'static> = <TokioEnv as Env>::JoinHandle<T>;
@@ -24,7 +30,11 @@ impl Env for HostEnv {
     type Disk = HostDisk;
 
     fn now() -> LocalInstant {
-        if is_inside() { runtime::now() } else { TokioEnv::now() }
+        if is_inside() {
+            runtime::now()
+        } else {
+            TokioEnv::now()
+        }
     }
 
     fn wall_now() -> WallTime {
@@ -45,7 +55,11 @@ impl Env for HostEnv {
     }
 
     fn rng() -> ChaCha8Rng {
-        if is_inside() { on_machine(SimEnv::rng) } else { TokioEnv::rng() }
+        if is_inside() {
+            on_machine(SimEnv::rng)
+        } else {
+            TokioEnv::rng()
+        }
     }
 
     fn bug(bug: impl Into<Bug>) -> bool {
@@ -53,7 +67,11 @@ impl Env for HostEnv {
     }
 
     async fn failpoint(point: impl Into<Failpoint> + Send) -> io::Result<()> {
-        if is_inside() { outside(SimEnv::failpoint(point)).await } else { Ok(()) }
+        if is_inside() {
+            outside(SimEnv::failpoint(point)).await
+        } else {
+            Ok(())
+        }
     }
 
     fn sends_twice(to: SocketAddr) -> bool {

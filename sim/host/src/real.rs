@@ -34,5 +34,8 @@ pub(crate) unsafe fn raw_syscall(number: c_long, [a, b, c, d, e, f]: [c_long; 6]
 }
 
 pub(crate) fn duration(time: libc::timespec) -> Duration {
-    Duration::new(time.tv_sec.clamp(0, SECONDS_MAX) as u64, time.tv_nsec.max(0) as u32)
+    Duration::new(
+        time.tv_sec.clamp(0, SECONDS_MAX) as u64,
+        time.tv_nsec.max(0) as u32,
+    )
 }

@@ -35,7 +35,11 @@ pub(crate) enum Resource {
 impl Resource {
     pub(crate) fn of_socket(domain: c_int, kind: c_int) -> Resource {
         let is_stream = kind & !(libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK) == libc::SOCK_STREAM;
-        if is_stream && matches!(domain, libc::AF_INET | libc::AF_INET6) { Resource::Tcp } else { Resource::OtherSocket }
+        if is_stream && matches!(domain, libc::AF_INET | libc::AF_INET6) {
+            Resource::Tcp
+        } else {
+            Resource::OtherSocket
+        }
     }
 
     fn explanation(self) -> &'static str {
@@ -62,8 +66,12 @@ impl Resource {
                  that blocks. tokio::fs and tokio's spawn_blocking start threads too: use squall_host::tokio_fs and squall_host::task. \
                  Replace thread pools such as rayon with sequential code under cfg(madsim)"
             }
-            Resource::Process => "would start another process. Under cfg(madsim), do that work in a task or leave it out",
-            Resource::Kernel => "is not simulated. Leave out the code that makes this call under cfg(madsim)",
+            Resource::Process => {
+                "would start another process. Under cfg(madsim), do that work in a task or leave it out"
+            }
+            Resource::Kernel => {
+                "is not simulated. Leave out the code that makes this call under cfg(madsim)"
+            }
         }
     }
 }
@@ -83,6 +91,14 @@ pub(crate) fn path(name: &str, path: &CStr) -> Option<c_int> {
     if bytes.is_empty() || bytes == b"/dev/null" {
         return None;
     }
-    let is_below = |dir: &&str| bytes.strip_prefix(dir.as_bytes()).is_some_and(|rest| matches!(rest.first(), None | Some(b'/')));
-    Some(if ABSENT.iter().any(is_below) { libc::ENOENT } else { call(&format!("{name}({path:?})"), Resource::File) })
+    let is_below = |dir: &&str| {
+        bytes
+            .strip_prefix(dir.as_bytes())
+            .is_some_and(|rest| matches!(rest.first(), None | Some(b'/')))
+    };
+    Some(if ABSENT.iter().any(is_below) {
+        libc::ENOENT
+    } else {
+        call(&format!("{name}({path:?})"), Resource::File)
+    })
 }

@@ -33,7 +33,11 @@ const THREAD_SWITCH: Duration = Duration::from_micros(10);
 
 /// Blocks the calling thread of the node until `at`. If that is the runtime's thread, all tasks wait.
 pub(crate) fn blocks_until(at: LocalInstant) {
-    if jobs::is_job() { _ = jobs::block(Wait::until(at)) } else { turn::advance_to(at) }
+    if jobs::is_job() {
+        _ = jobs::block(Wait::until(at))
+    } else {
+        turn::advance_to(at)
+    }
 }
 
 /// A node's runtime and blocking jobs. Their destructors run as the node's code.
@@ -44,7 +48,9 @@ struct Own {
 
 impl Own {
     fn get(&self) -> &tokio::runtime::Runtime {
-        self.runtime.as_ref().expect("the runtime is only taken at the end")
+        self.runtime
+            .as_ref()
+            .expect("the runtime is only taken at the end")
     }
 
     fn end(&mut self) {
@@ -67,11 +73,14 @@ impl Drop for Own {
 
 fn runtime() -> Result<tokio::runtime::Runtime, String> {
     let mut builder = tokio::runtime::Builder::new_current_thread();
-    builder.enable_time().on_thread_park(|| DRIVER.set(Driver::Parking)).on_thread_unpark(|| {
-        if DRIVER.get() == Driver::Parking {
-            DRIVER.set(Driver::Running);
-        }
-    });
+    builder
+        .enable_time()
+        .on_thread_park(|| DRIVER.set(Driver::Parking))
+        .on_thread_unpark(|| {
+            if DRIVER.get() == Driver::Parking {
+                DRIVER.set(Driver::Running);
+            }
+        });
     #[cfg(tokio_unstable)]
     {
         use rand_chacha::rand_core::Rng;
@@ -80,7 +89,9 @@ fn runtime() -> Result<tokio::runtime::Runtime, String> {
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed));
     }
     let _as_node = As::node();
-    builder.build().map_err(|e| format!("no tokio runtime: {e}"))
+    builder
+        .build()
+        .map_err(|e| format!("no tokio runtime: {e}"))
 }
 
 /// Ends the process if the node has panicked. Never returns if the process is dead.
@@ -102,11 +113,19 @@ async fn stop_if_dead() {
 ///
 /// # Panics
 /// Outside of a simulated process.
-#[allow(clippy::disallowed_methods, reason = "these timers belong to the simulated runtime")]
-pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'static) -> Result<T, String> {
+#[allow(
+    clippy::disallowed_methods,
+    reason = "these timers belong to the simulated runtime"
+)]
+pub async fn run<T: Send + 'static>(
+    main: impl Future<Output = T> + Send + 'static,
+) -> Result<T, String> {
     crate::environment::hide_if_requested();
     let (runtime, bell) = (runtime()?, Arc::new(Bell::default()));
-    let mut own = Own { pool: Pool::new(runtime.handle().clone(), bell.clone()), runtime: Some(runtime) };
+    let mut own = Own {
+        pool: Pool::new(runtime.handle().clone(), bell.clone()),
+        runtime: Some(runtime),
+    };
     // With a timer, tokio's driver always waits with a timeout. It would retry a wait without one.
     drop(own.get().spawn(async {
         loop {
@@ -122,9 +141,16 @@ pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'stat
             let (_within, _entered, _as_node) = (Within::of(&bell), own.pool.enter(), As::node());
             let is_over = |cx: &Context<'_>| {
                 set_turn_waker(cx.waker());
-                matches!(DRIVER.get(), Driver::Parked(_) | Driver::Busy) || !on_machine(Process::current_is_alive)
+                matches!(DRIVER.get(), Driver::Parked(_) | Driver::Busy)
+                    || !on_machine(Process::current_is_alive)
             };
-            own.get().block_on(poll_fn(|cx| if is_over(cx) { Poll::Ready(()) } else { Poll::Pending }));
+            own.get().block_on(poll_fn(|cx| {
+                if is_over(cx) {
+                    Poll::Ready(())
+                } else {
+                    Poll::Pending
+                }
+            }));
         }
         let (driver, ahead) = turn::end();
         was_busy = driver == Driver::Busy;
@@ -144,19 +170,31 @@ pub async fn run<T: Send + 'static>(main: impl Future<Output = T> + Send + 'stat
             SimEnv::sleep(if was_busy { GRANULARITY } else { THREAD_SWITCH }).await;
             continue;
         }
-        let (Driver::Parked(until), None) = (driver, ahead) else { continue };
+        let (Driver::Parked(until), None) = (driver, ahead) else {
+            continue;
+        };
         // The last turn's timer is reused if it stands for the same timer of tokio, which is the common case.
-        let is_same = |at: LocalInstant| until.is_some_and(|until| at.since(until).max(until.since(at)) < GRANULARITY);
-        due = due.filter(|(at, _)| is_same(*at)).or_else(|| until.map(|at| (at, SimEnv::sleep_until(at))));
+        let is_same = |at: LocalInstant| {
+            until.is_some_and(|until| at.since(until).max(until.since(at)) < GRANULARITY)
+        };
+        due = due
+            .filter(|(at, _)| is_same(*at))
+            .or_else(|| until.map(|at| (at, SimEnv::sleep_until(at))));
         let mut job_due = own.pool.deadline().map(SimEnv::sleep_until);
         let mut waits = false;
         let is_due = poll_fn(|cx| {
             let rang = std::mem::replace(&mut waits, true) && bell.rang();
-            if rang || job_due.as_mut().is_some_and(|due| Pin::new(due).poll(cx).is_ready()) {
+            if rang
+                || job_due
+                    .as_mut()
+                    .is_some_and(|due| Pin::new(due).poll(cx).is_ready())
+            {
                 return Poll::Ready(false);
             }
             bell.is_answered_by(cx.waker());
-            due.as_mut().map_or(Poll::Pending, |(_, due)| Pin::new(due).poll(cx).map(|()| true))
+            due.as_mut().map_or(Poll::Pending, |(_, due)| {
+                Pin::new(due).poll(cx).map(|()| true)
+            })
         });
         if is_due.await {
             due = None;

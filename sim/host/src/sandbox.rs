@@ -47,9 +47,11 @@ static INITIALIZE: extern "C" fn() = {
 
 /// Runs a thread of a simulation with all traps in place. They last until the thread exits.
 fn run_thread(work: &mut dyn FnMut()) {
-    let failure = install_traps()
-        .err()
-        .or_else(|| VDSO_ERROR.get().map(|error| format!("cannot patch the vDSO ({error}), so clocks read through rustix are real")));
+    let failure = install_traps().err().or_else(|| {
+        VDSO_ERROR.get().map(|error| {
+            format!("cannot patch the vDSO ({error}), so clocks read through rustix are real")
+        })
+    });
     if let Some(failure) = failure {
         static WARNED: Once = Once::new();
         WARNED.call_once(|| eprintln!("warning: {failure}"));
@@ -79,14 +81,30 @@ fn install_traps() -> Result<(), String> {
         let trampoline = action.sa_restorer.map_or(0, |restorer| restorer as usize);
         // A blocked SIGSYS or SIGSEGV would kill the process.
         libc::sigemptyset(&raw mut action.sa_mask);
-        FAULTS.into_iter().chain([libc::SIGSYS]).for_each(|signal| _ = libc::sigaddset(&raw mut action.sa_mask, signal));
+        FAULTS
+            .into_iter()
+            .chain([libc::SIGSYS])
+            .for_each(|signal| _ = libc::sigaddset(&raw mut action.sa_mask, signal));
         libc::pthread_sigmask(libc::SIG_UNBLOCK, &raw const action.sa_mask, null_mut());
-        if libc::prctl(PR_SET_SYSCALL_USER_DISPATCH, PR_SYS_DISPATCH_ON, trampoline, TRAMPOLINE_LENGTH, inside::selector()) != 0 {
-            return Err(unavailable(format!("Syscall User Dispatch needs Linux 5.11: {}", io::Error::last_os_error())));
+        if libc::prctl(
+            PR_SET_SYSCALL_USER_DISPATCH,
+            PR_SYS_DISPATCH_ON,
+            trampoline,
+            TRAMPOLINE_LENGTH,
+            inside::selector(),
+        ) != 0
+        {
+            return Err(unavailable(format!(
+                "Syscall User Dispatch needs Linux 5.11: {}",
+                io::Error::last_os_error()
+            )));
         }
     }
     if !trap_rdtsc(true) {
-        return Err(format!("rdtsc is not trapped ({}), so quanta's clock is real", io::Error::last_os_error()));
+        return Err(format!(
+            "rdtsc is not trapped ({}), so quanta's clock is real",
+            io::Error::last_os_error()
+        ));
     }
     Ok(())
 }
@@ -94,7 +112,16 @@ fn install_traps() -> Result<(), String> {
 /// Returns whether the kernel made the change.
 fn trap_rdtsc(on: bool) -> bool {
     // SAFETY: it affects only this thread, and `on_fault` emulates the instruction.
-    unsafe { libc::prctl(libc::PR_SET_TSC, (if on { libc::PR_TSC_SIGSEGV } else { libc::PR_TSC_ENABLE }) as c_ulong) == 0 }
+    unsafe {
+        libc::prctl(
+            libc::PR_SET_TSC,
+            (if on {
+                libc::PR_TSC_SIGSEGV
+            } else {
+                libc::PR_TSC_ENABLE
+            }) as c_ulong,
+        ) == 0
+    }
 }
 
 type Handler = unsafe extern "C" fn(c_int, *mut siginfo_t, *mut c_void);
@@ -122,12 +149,23 @@ unsafe extern "C" fn on_syscall(signal: c_int, info: *mut siginfo_t, context: *m
         }
         let registers = &mut (*context.cast::<ucontext_t>()).uc_mcontext.gregs;
         let number: c_long = registers[libc::REG_RAX as usize];
-        let args = [libc::REG_RDI, libc::REG_RSI, libc::REG_RDX, libc::REG_R10, libc::REG_R8, libc::REG_R9].map(|r| registers[r as usize]);
+        let args = [
+            libc::REG_RDI,
+            libc::REG_RSI,
+            libc::REG_RDX,
+            libc::REG_R10,
+            libc::REG_R8,
+            libc::REG_R9,
+        ]
+        .map(|r| registers[r as usize]);
         let errno = *libc::__errno_location();
         // libc's own locks, such as those of `malloc`, are contended by real threads at unpredictable times.
         let is_real = number == libc::SYS_futex && syscalls::is_untimed_wait(args);
-        registers[libc::REG_RAX as usize] =
-            if is_real { on_machine(|| raw_syscall(number, args)) } else { syscalls::dispatch(number, args) };
+        registers[libc::REG_RAX as usize] = if is_real {
+            on_machine(|| raw_syscall(number, args))
+        } else {
+            syscalls::dispatch(number, args)
+        };
         *libc::__errno_location() = errno;
     }
 }
@@ -135,7 +173,12 @@ unsafe extern "C" fn on_syscall(signal: c_int, info: *mut siginfo_t, context: *m
 /// Emulates `rdtsc`, or reports the crash of a node.
 unsafe extern "C" fn on_fault(signal: c_int, info: *mut siginfo_t, context: *mut c_void) {
     // SAFETY: the kernel passes the signal's details and the interrupted registers.
-    let (code, registers) = unsafe { ((*info).si_code, &mut (*context.cast::<ucontext_t>()).uc_mcontext.gregs) };
+    let (code, registers) = unsafe {
+        (
+            (*info).si_code,
+            &mut (*context.cast::<ucontext_t>()).uc_mcontext.gregs,
+        )
+    };
     // SAFETY: with this code, the instruction was fetched and then rejected.
     if signal == libc::SIGSEGV && code == libc::SI_KERNEL && unsafe { emulate_rdtsc(registers) } {
         return;
@@ -149,9 +192,14 @@ unsafe extern "C" fn on_fault(signal: c_int, info: *mut siginfo_t, context: *mut
     };
     Process::abandon(why.into());
     // No node is running. The fault repeats, and goes to the previous handler.
-    let previous = FAULTS.iter().zip(PREVIOUS.get().into_iter().flatten()).find(|(fault, _)| **fault == signal);
+    let previous = FAULTS
+        .iter()
+        .zip(PREVIOUS.get().into_iter().flatten())
+        .find(|(fault, _)| **fault == signal);
     // SAFETY: that action was installed before.
-    previous.into_iter().for_each(|(_, action)| _ = unsafe { libc::sigaction(signal, action, null_mut()) });
+    previous
+        .into_iter()
+        .for_each(|(_, action)| _ = unsafe { libc::sigaction(signal, action, null_mut()) });
 }
 
 /// Returns false if the instruction is neither `rdtsc` nor `rdtscp`. In a node, the counter is its monotonic clock in nanoseconds.
@@ -160,7 +208,12 @@ unsafe extern "C" fn on_fault(signal: c_int, info: *mut siginfo_t, context: *mut
 /// The instruction pointer in `registers` points to an instruction.
 unsafe fn emulate_rdtsc(registers: &mut [i64; 23]) -> bool {
     let instruction = registers[libc::REG_RIP as usize] as *const u8;
-    let is = |bytes: &[u8]| bytes.iter().enumerate().all(|(i, byte)| unsafe { *instruction.add(i) } == *byte);
+    let is = |bytes: &[u8]| {
+        bytes
+            .iter()
+            .enumerate()
+            .all(|(i, byte)| unsafe { *instruction.add(i) } == *byte)
+    };
     if is(&[0x0f, 0x31]) {
         registers[libc::REG_RIP as usize] += 2;
     } else if is(&[0x0f, 0x01, 0xf9]) {
@@ -178,6 +231,9 @@ unsafe fn emulate_rdtsc(registers: &mut [i64; 23]) -> bool {
         trap_rdtsc(true);
         ticks
     };
-    (registers[libc::REG_RAX as usize], registers[libc::REG_RDX as usize]) = ((ticks & 0xffff_ffff) as i64, (ticks >> 32) as i64);
+    (
+        registers[libc::REG_RAX as usize],
+        registers[libc::REG_RDX as usize],
+    ) = ((ticks & 0xffff_ffff) as i64, (ticks >> 32) as i64);
     true
 }

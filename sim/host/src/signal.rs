@@ -23,8 +23,18 @@ pub mod unix {
     pub fn signal(kind: SignalKind) -> io::Result<Signal> {
         let number = kind.as_raw_value();
         // As those that tokio refuses.
-        if [libc::SIGKILL, libc::SIGSTOP, libc::SIGILL, libc::SIGFPE, libc::SIGSEGV].contains(&number) {
-            return Err(io::Error::other(format!("Refusing to register signal {number}")));
+        if [
+            libc::SIGKILL,
+            libc::SIGSTOP,
+            libc::SIGILL,
+            libc::SIGFPE,
+            libc::SIGSEGV,
+        ]
+        .contains(&number)
+        {
+            return Err(io::Error::other(format!(
+                "Refusing to register signal {number}"
+            )));
         }
         Ok(Signal(on_machine(|| SignalListener::new(number))))
     }

@@ -41,10 +41,30 @@ pub(crate) fn has_overflowed(stack_pointer: usize) -> bool {
 fn map() -> *mut c_void {
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE | libc::MAP_STACK;
     // SAFETY: neither call replaces an existing mapping.
-    let map_at = |address: usize, flags| unsafe { libc::mmap(address as _, MAPPING, libc::PROT_READ | libc::PROT_WRITE, flags, -1, 0) };
-    let mut slots = (0..4_096).map(|slot| map_at(FIRST_ADDRESS + slot * MAPPING, flags | libc::MAP_FIXED_NOREPLACE));
-    let base = slots.find(|base| *base != libc::MAP_FAILED).unwrap_or_else(|| map_at(0, flags));
-    assert!(base != libc::MAP_FAILED, "cannot map a stack: {}", io::Error::last_os_error());
+    let map_at = |address: usize, flags| unsafe {
+        libc::mmap(
+            address as _,
+            MAPPING,
+            libc::PROT_READ | libc::PROT_WRITE,
+            flags,
+            -1,
+            0,
+        )
+    };
+    let mut slots = (0..4_096).map(|slot| {
+        map_at(
+            FIRST_ADDRESS + slot * MAPPING,
+            flags | libc::MAP_FIXED_NOREPLACE,
+        )
+    });
+    let base = slots
+        .find(|base| *base != libc::MAP_FAILED)
+        .unwrap_or_else(|| map_at(0, flags));
+    assert!(
+        base != libc::MAP_FAILED,
+        "cannot map a stack: {}",
+        io::Error::last_os_error()
+    );
     base
 }
 
@@ -64,14 +84,32 @@ pub(crate) fn run_on_fixed_stack(work: &mut dyn FnMut()) {
     // SAFETY: all addresses are within the mapping, which is in use only until `swapcontext` returns. That happens once, when `enter`
     // returns to `uc_link`. The contexts do not move meanwhile, and no panic crosses the switch.
     unsafe {
-        let (mut caller, mut callee) = (MaybeUninit::<libc::ucontext_t>::zeroed(), MaybeUninit::<libc::ucontext_t>::zeroed());
+        let (mut caller, mut callee) = (
+            MaybeUninit::<libc::ucontext_t>::zeroed(),
+            MaybeUninit::<libc::ucontext_t>::zeroed(),
+        );
         let (caller, callee) = (caller.as_mut_ptr(), callee.as_mut_ptr());
         let mut previous = MaybeUninit::<libc::stack_t>::zeroed();
         let failed = libc::mprotect(base.byte_add(SIGNAL_STACK), GUARD, libc::PROT_NONE)
-            | libc::sigaltstack(&libc::stack_t { ss_sp: base, ss_flags: 0, ss_size: SIGNAL_STACK }, previous.as_mut_ptr())
+            | libc::sigaltstack(
+                &libc::stack_t {
+                    ss_sp: base,
+                    ss_flags: 0,
+                    ss_size: SIGNAL_STACK,
+                },
+                previous.as_mut_ptr(),
+            )
             | libc::getcontext(callee);
-        assert!(failed == 0, "cannot set up a stack: {}", io::Error::last_os_error());
-        (*callee).uc_stack = libc::stack_t { ss_sp: base.byte_add(SIGNAL_STACK + GUARD), ss_flags: 0, ss_size: STACK };
+        assert!(
+            failed == 0,
+            "cannot set up a stack: {}",
+            io::Error::last_os_error()
+        );
+        (*callee).uc_stack = libc::stack_t {
+            ss_sp: base.byte_add(SIGNAL_STACK + GUARD),
+            ss_flags: 0,
+            ss_size: STACK,
+        };
         (*callee).uc_link = caller;
         libc::makecontext(callee, enter, 0);
         libc::swapcontext(caller, callee);

@@ -57,7 +57,10 @@ const REJECTED: [(Calls, Resource); 5] = [
         ),
         Resource::File,
     ),
-    (calls!(SYS_connect SYS_bind SYS_listen SYS_accept SYS_accept4 SYS_sendto SYS_sendmsg SYS_recvfrom SYS_recvmsg), Resource::Tcp),
+    (
+        calls!(SYS_connect SYS_bind SYS_listen SYS_accept SYS_accept4 SYS_sendto SYS_sendmsg SYS_recvfrom SYS_recvmsg),
+        Resource::Tcp,
+    ),
     (calls!(SYS_socketpair), Resource::OtherSocket),
     (
         calls!(
@@ -66,11 +69,17 @@ const REJECTED: [(Calls, Resource); 5] = [
         ),
         Resource::Poller,
     ),
-    (calls!(SYS_fork SYS_vfork SYS_execve SYS_execveat SYS_wait4), Resource::Process),
+    (
+        calls!(SYS_fork SYS_vfork SYS_execve SYS_execveat SYS_wait4),
+        Resource::Process,
+    ),
 ];
 
 fn name(calls: Calls, number: c_long) -> Option<&'static str> {
-    calls.iter().find(|(known, _)| *known == number).map(|(_, name)| name.trim_start_matches("SYS_"))
+    calls
+        .iter()
+        .find(|(known, _)| *known == number)
+        .map(|(_, name)| name.trim_start_matches("SYS_"))
 }
 
 /// Makes a system call on behalf of a node. Returns its result, or a negated error number.
@@ -86,7 +95,11 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
     }
     for (calls, path) in [(PATH_FIRST, a), (PATH_SECOND, b), (PATH_THIRD, c)] {
         if let Some(name) = name(calls, number) {
-            let path = if path == 0 { c"" } else { unsafe { CStr::from_ptr(path as *const c_char) } };
+            let path = if path == 0 {
+                c""
+            } else {
+                unsafe { CStr::from_ptr(path as *const c_char) }
+            };
             return reject::path(name, path).map_or_else(real, fail);
         }
     }
@@ -96,16 +109,24 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
         libc::SYS_gettimeofday => unsafe { clock::gettimeofday(a as _, b as _) }.into(),
         libc::SYS_time => unsafe { clock::time(a as _) },
         libc::SYS_nanosleep => unsafe { clock::nanosleep(a as _, b as _) }.into(),
-        libc::SYS_clock_nanosleep => unsafe { clock::clock_nanosleep(a as _, b as _, c as _, d as _) }.into(),
+        libc::SYS_clock_nanosleep => {
+            unsafe { clock::clock_nanosleep(a as _, b as _, c as _, d as _) }.into()
+        }
         libc::SYS_sched_yield => {
-            clock::sleep(if jobs::is_job() { YIELD } else { Duration::ZERO });
+            clock::sleep(if jobs::is_job() {
+                YIELD
+            } else {
+                Duration::ZERO
+            });
             clock::read();
             0
         }
         libc::SYS_getrandom => {
             if a != 0 && b > 0 {
                 let _as_machine = As::machine();
-                SimEnv::rng().fill_bytes(unsafe { std::slice::from_raw_parts_mut(a as *mut u8, b as usize) });
+                SimEnv::rng().fill_bytes(unsafe {
+                    std::slice::from_raw_parts_mut(a as *mut u8, b as usize)
+                });
             }
             b
         }
@@ -124,25 +145,48 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
         }
         libc::SYS_socket => fail(reject::call("socket", Resource::of_socket(a as _, b as _))),
         libc::SYS_clone | libc::SYS_clone3 => {
-            let flags = if number == libc::SYS_clone { a } else { unsafe { *(a as *const c_long) } };
-            fail(reject::call("clone", if flags & c_long::from(libc::CLONE_THREAD) == 0 { Resource::Process } else { Resource::Thread }))
+            let flags = if number == libc::SYS_clone {
+                a
+            } else {
+                unsafe { *(a as *const c_long) }
+            };
+            fail(reject::call(
+                "clone",
+                if flags & c_long::from(libc::CLONE_THREAD) == 0 {
+                    Resource::Process
+                } else {
+                    Resource::Thread
+                },
+            ))
         }
-        libc::SYS_exit | libc::SYS_exit_group | libc::SYS_kill | libc::SYS_tkill | libc::SYS_tgkill => {
+        libc::SYS_exit
+        | libc::SYS_exit_group
+        | libc::SYS_kill
+        | libc::SYS_tkill
+        | libc::SYS_tgkill => {
             let why = "_exit, kill, raise or a failed C assertion would end the whole simulation. To end one node, return from its future \
                        or call std::process::exit";
             on_machine(|| Process::abandon(why.into()));
             fail(libc::EPERM)
         }
-        _ => fail(match REJECTED.iter().find_map(|(calls, resource)| Some((name(calls, number)?, *resource))) {
-            Some((name, resource)) => reject::call(name, resource),
-            None => reject::call(&format!("system call {number}"), Resource::Kernel),
-        }),
+        _ => fail(
+            match REJECTED
+                .iter()
+                .find_map(|(calls, resource)| Some((name(calls, number)?, *resource)))
+            {
+                Some((name, resource)) => reject::call(name, resource),
+                None => reject::call(&format!("system call {number}"), Resource::Kernel),
+            },
+        ),
     }
 }
 
 /// Returns whether these arguments of `futex` ask for a wait without a timeout.
 pub(crate) fn is_untimed_wait([_, operation, _, timeout, ..]: [c_long; 6]) -> bool {
-    matches!(operation as c_int & libc::FUTEX_CMD_MASK, libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET) && timeout == 0
+    matches!(
+        operation as c_int & libc::FUTEX_CMD_MASK,
+        libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET
+    ) && timeout == 0
 }
 
 /// Simulates a wait on a futex. Returns `None` if the real call must be made.
@@ -157,18 +201,27 @@ unsafe fn futex([address, operation, value, timeout, ..]: [c_long; 6]) -> Option
         _ => return None,
     };
     // SAFETY: the futex outlives the wait, and this is only called during it.
-    let has_changed = move || unsafe { &*(address as *const AtomicU32) }.load(Ordering::SeqCst) != value as u32;
+    let has_changed =
+        move || unsafe { &*(address as *const AtomicU32) }.load(Ordering::SeqCst) != value as u32;
     if has_changed() {
         return Some((-libc::EAGAIN).into());
     }
-    let deadline = unsafe { (timeout as *const libc::timespec).as_ref() }.map(|time| match (duration(*time), is_absolute) {
-        (time, false) => turn::now() + time,
-        (time, true) if operation & libc::FUTEX_CLOCK_REALTIME == 0 => LocalInstant(0) + time,
-        (time, true) => turn::now() + time.saturating_sub(clock::shown(libc::CLOCK_REALTIME).unwrap_or_default()),
+    let deadline = unsafe { (timeout as *const libc::timespec).as_ref() }.map(|time| {
+        match (duration(*time), is_absolute) {
+            (time, false) => turn::now() + time,
+            (time, true) if operation & libc::FUTEX_CLOCK_REALTIME == 0 => LocalInstant(0) + time,
+            (time, true) => {
+                turn::now()
+                    + time.saturating_sub(clock::shown(libc::CLOCK_REALTIME).unwrap_or_default())
+            }
+        }
     });
     if turn::is_parking() {
         turn::park(deadline);
-    } else if !jobs::block(Wait { deadline, is_woken: Box::new(has_changed) }) {
+    } else if !jobs::block(Wait {
+        deadline,
+        is_woken: Box::new(has_changed),
+    }) {
         // Another run in this process may hold the lock, such as that of standard output. If not, the watchdog reports the deadlock.
         return None;
     } else if deadline.is_none_or(|deadline| turn::now() < deadline) {

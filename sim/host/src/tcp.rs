@@ -19,7 +19,11 @@ pub struct Keepalive {
 
 impl Default for Keepalive {
     fn default() -> Keepalive {
-        Keepalive { idle: Duration::from_secs(7200), interval: Duration::from_secs(75), retries: 9 }
+        Keepalive {
+            idle: Duration::from_secs(7200),
+            interval: Duration::from_secs(75),
+            retries: 9,
+        }
     }
 }
 
@@ -57,8 +61,11 @@ pub fn set_keepalive(stream: &TcpStream, settings: Option<Keepalive>) -> io::Res
     let stream = match stream.socket() {
         crate::net::Socket::Simulated(stream) => {
             let whole = |time: Duration| Duration::from_secs(time.as_secs());
-            let settings =
-                settings.map(|it| squall_machine::Keepalive { idle: whole(it.idle), interval: whole(it.interval), retries: it.retries });
+            let settings = settings.map(|it| squall_machine::Keepalive {
+                idle: whole(it.idle),
+                interval: whole(it.interval),
+                retries: it.retries,
+            });
             return crate::inside::on_machine(|| stream.set_keepalive(settings));
         }
         crate::net::Socket::Real(stream) => stream,
@@ -66,6 +73,11 @@ pub fn set_keepalive(stream: &TcpStream, settings: Option<Keepalive>) -> io::Res
     let socket = SockRef::from(stream);
     match settings {
         None => socket.set_keepalive(false),
-        Some(it) => socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(it.idle).with_interval(it.interval).with_retries(it.retries)),
+        Some(it) => socket.set_tcp_keepalive(
+            &TcpKeepalive::new()
+                .with_time(it.idle)
+                .with_interval(it.interval)
+                .with_retries(it.retries),
+        ),
     }
 }

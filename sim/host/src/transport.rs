@@ -17,13 +17,27 @@ macro_rules! transport {
             type ConnectInfo = TcpConnectInfo;
 
             fn connect_info(&self) -> TcpConnectInfo {
-                TcpConnectInfo { local_addr: self.local_addr().ok(), remote_addr: self.peer_addr().ok() }
+                TcpConnectInfo {
+                    local_addr: self.local_addr().ok(),
+                    remote_addr: self.peer_addr().ok(),
+                }
             }
         }
 
-        async fn connect_to(uri: Uri, keepalive: Option<Keepalive>) -> io::Result<TokioIo<TcpStream>> {
-            let default_port = if uri.scheme_str() == Some("https") { 443 } else { 80 };
-            let stream = TcpStream::connect((uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(default_port))).await?;
+        async fn connect_to(
+            uri: Uri,
+            keepalive: Option<Keepalive>,
+        ) -> io::Result<TokioIo<TcpStream>> {
+            let default_port = if uri.scheme_str() == Some("https") {
+                443
+            } else {
+                80
+            };
+            let stream = TcpStream::connect((
+                uri.host().unwrap_or_default(),
+                uri.port_u16().unwrap_or(default_port),
+            ))
+            .await?;
             // tonic also ignores invalid settings, which leave keepalive enabled with the kernel's defaults.
             if keepalive.is_some() && set_keepalive(&stream, keepalive).is_err() {
                 set_keepalive(&stream, Some(Keepalive::default()))?;
@@ -34,7 +48,9 @@ macro_rules! transport {
         /// Connects when it is first used, as [`Endpoint::connect_lazy`] does.
         pub fn connect_lazy(endpoint: Endpoint) -> Channel {
             let keepalive = $keepalive_of(&endpoint);
-            endpoint.connect_with_connector_lazy(tower::service_fn(move |uri| connect_to(uri, keepalive)))
+            endpoint.connect_with_connector_lazy(tower::service_fn(move |uri| {
+                connect_to(uri, keepalive)
+            }))
         }
 
         /// Connects, as [`Endpoint::connect`] does.
@@ -43,14 +59,19 @@ macro_rules! transport {
         /// As tonic's.
         pub async fn connect(endpoint: Endpoint) -> Result<Channel, $tonic::transport::Error> {
             let keepalive = $keepalive_of(&endpoint);
-            endpoint.connect_with_connector(tower::service_fn(move |uri| connect_to(uri, keepalive))).await
+            endpoint
+                .connect_with_connector(tower::service_fn(move |uri| connect_to(uri, keepalive)))
+                .await
         }
 
         /// Serves, as [`Router::serve`] does.
         ///
         /// # Errors
         /// When it cannot listen there, or tonic gives up.
-        pub async fn serve(router: Router, addr: SocketAddr) -> Result<(), Box<dyn Error + Send + Sync>> {
+        pub async fn serve(
+            router: Router,
+            addr: SocketAddr,
+        ) -> Result<(), Box<dyn Error + Send + Sync>> {
             serve_with_shutdown(router, addr, std::future::pending()).await
         }
 
@@ -68,7 +89,9 @@ macro_rules! transport {
                 let accepted = listener.accept().await.map(|(stream, _)| stream);
                 Some((accepted, listener))
             });
-            Ok(router.serve_with_incoming_shutdown(incoming, signal).await?)
+            Ok(router
+                .serve_with_incoming_shutdown(incoming, signal)
+                .await?)
         }
     };
 }

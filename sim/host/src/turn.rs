@@ -66,7 +66,9 @@ pub(crate) fn now() -> LocalInstant {
 
 /// Returns how far the node's clock has advanced in this turn.
 pub(crate) fn elapsed() -> Duration {
-    BEGAN.get().map_or(Duration::ZERO, |began| now().since(began))
+    BEGAN
+        .get()
+        .map_or(Duration::ZERO, |began| now().since(began))
 }
 
 /// Advances the node's clock to `at`, unless it is later already.

@@ -10,7 +10,12 @@ use std::{fs::OpenOptions, io, os::unix::fs::FileExt};
 /// If the kernel does not let a process write to its own code.
 pub(crate) fn redirect_clocks() -> io::Result<()> {
     // SAFETY: the name is a C string, and nothing is loaded.
-    let vdso = unsafe { libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD) };
+    let vdso = unsafe {
+        libc::dlopen(
+            c"linux-vdso.so.1".as_ptr(),
+            libc::RTLD_LAZY | libc::RTLD_NOLOAD,
+        )
+    };
     if vdso.is_null() {
         return Ok(());
     }

@@ -1,7 +1,11 @@
 //! What works inside a node, and what does not: each row of `docs/reference/host.md` is a test here.
 
 #![cfg(madsim)]
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "what services use is what is tried here")]
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "what services use is what is tried here"
+)]
 
 mod ports;
 mod support;
@@ -44,7 +48,11 @@ fn timers_tasks_and_channels_are_tokios_own() {
             sum += i;
         }
         set.join_all().await;
-        assert!(tokio::time::timeout(ms(5), std::future::pending::<()>()).await.is_err());
+        assert!(
+            tokio::time::timeout(ms(5), std::future::pending::<()>())
+                .await
+                .is_err()
+        );
         let mut every = tokio::time::interval(ms(20));
         for _ in 0..3 {
             every.tick().await;
@@ -77,9 +85,14 @@ fn every_clock_is_the_nodes_own() {
     let told = shown.clone();
     let (std_, tokio_, wall, really) = on_machine(7, move |machine| async move {
         let run = move || async move {
-            let (std_, tokio_, wall) = (Instant::now(), tokio::time::Instant::now(), SystemTime::now());
+            let (std_, tokio_, wall) = (
+                Instant::now(),
+                tokio::time::Instant::now(),
+                SystemTime::now(),
+            );
             tokio::time::sleep(ms(5_500)).await;
-            *told.lock().unwrap() = Some((std_.elapsed(), tokio_.elapsed(), wall.elapsed().unwrap()));
+            *told.lock().unwrap() =
+                Some((std_.elapsed(), tokio_.elapsed(), wall.elapsed().unwrap()));
         };
         support::boot(&machine, 1, run);
         // A tenth too fast.
@@ -91,7 +104,10 @@ fn every_clock_is_the_nodes_own() {
         let (std_, tokio_, wall) = shown.lock().unwrap().unwrap();
         (std_, tokio_, wall, machine.now().since(began))
     });
-    assert!((ms(4_995)..ms(5_010)).contains(&really), "5.5 s of its clock are 5 s: {really:?}");
+    assert!(
+        (ms(4_995)..ms(5_010)).contains(&really),
+        "5.5 s of its clock are 5 s: {really:?}"
+    );
     for clock in [std_, tokio_, wall] {
         assert!((ms(5_499)..ms(5_503)).contains(&clock), "{clock:?}");
     }
@@ -174,7 +190,9 @@ fn a_blocking_job_runs_beside_the_tasks() {
         let writer = task::spawn_blocking(move || {
             let mut file = fs::File::create("log").unwrap();
             while let Some(byte) = inbox.blocking_recv() {
-                file.write_all(&[byte]).and_then(|()| file.sync_all()).unwrap();
+                file.write_all(&[byte])
+                    .and_then(|()| file.sync_all())
+                    .unwrap();
             }
         });
         for byte in 1..=3 {
@@ -183,7 +201,10 @@ fn a_blocking_job_runs_beside_the_tasks() {
         }
         drop(requests);
         writer.await.unwrap();
-        assert_eq!((fs::read("log").unwrap(), task::block_in_place(|| 7)), (vec![1, 2, 3], 7));
+        assert_eq!(
+            (fs::read("log").unwrap(), task::block_in_place(|| 7)),
+            (vec![1, 2, 3], 7)
+        );
         assert!(began.elapsed() < ms(100));
         sleeper.await.unwrap();
         began.elapsed()
@@ -241,10 +262,21 @@ fn randomness_is_the_nodes_own_and_the_same_in_each_run() {
                 let mut by_number = [0_u8; 16];
                 #[allow(unsafe_code, reason = "as getrandom 0.2 asks")]
                 // SAFETY: a buffer of this length.
-                let got = unsafe { libc::syscall(libc::SYS_getrandom, by_number.as_mut_ptr(), by_number.len(), 0) };
+                let got = unsafe {
+                    libc::syscall(
+                        libc::SYS_getrandom,
+                        by_number.as_mut_ptr(),
+                        by_number.len(),
+                        0,
+                    )
+                };
                 assert_eq!(got, 16);
                 let map: std::collections::HashMap<u32, u32> = (0..50).map(|i| (i, i)).collect();
-                (by_number, rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap(), map.into_keys().collect::<Vec<_>>())
+                (
+                    by_number,
+                    rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap(),
+                    map.into_keys().collect::<Vec<_>>(),
+                )
             })
             .await
         })
@@ -272,10 +304,24 @@ fn connections_by_name_and_on_every_address() {
             }
         });
         support::result_of(&machine, 2, || async {
-            let known: Vec<String> = net::lookup_host("n1:7000").await.unwrap().map(|addr| addr.to_string()).collect();
+            let known: Vec<String> = net::lookup_host("n1:7000")
+                .await
+                .unwrap()
+                .map(|addr| addr.to_string())
+                .collect();
             assert_eq!(known, ["10.0.0.1:7000"]);
-            assert_eq!(net::lookup_host("nobody:1").await.err().unwrap().kind(), std::io::ErrorKind::NotFound);
-            assert_eq!(net::TcpStream::connect(("n1", 7001)).await.err().unwrap().kind(), std::io::ErrorKind::ConnectionRefused);
+            assert_eq!(
+                net::lookup_host("nobody:1").await.err().unwrap().kind(),
+                std::io::ErrorKind::NotFound
+            );
+            assert_eq!(
+                net::TcpStream::connect(("n1", 7001))
+                    .await
+                    .err()
+                    .unwrap()
+                    .kind(),
+                std::io::ErrorKind::ConnectionRefused
+            );
             let stream = net::TcpStream::connect("n1:7000").await.unwrap();
             stream.set_nodelay(true).unwrap();
             assert_eq!(stream.peer_addr().unwrap().to_string(), "10.0.0.1:7000");
@@ -295,14 +341,19 @@ fn connections_by_name_and_on_every_address() {
 fn tonics_own_client_and_server_talk_over_the_machines_network() {
     let (before, cut, healed) = on_machine(7, |machine| async move {
         support::boot(&machine, 1, || async {
-            let router = tonic::transport::Server::builder().add_routes(tonic::service::Routes::default());
-            rpc::serve(router, "10.0.0.1:7000".parse().unwrap()).await.unwrap();
+            let router =
+                tonic::transport::Server::builder().add_routes(tonic::service::Routes::default());
+            rpc::serve(router, "10.0.0.1:7000".parse().unwrap())
+                .await
+                .unwrap();
         });
         let (n1, n2) = (n(&machine, 1), n(&machine, 2));
         let told = Arc::new(Mutex::new(vec![]));
         let tells = told.clone();
         support::boot(&machine, 2, move || async move {
-            let endpoint = tonic::transport::Endpoint::from_static("http://n1:7000").connect_timeout(ms(200)).timeout(ms(500));
+            let endpoint = tonic::transport::Endpoint::from_static("http://n1:7000")
+                .connect_timeout(ms(200))
+                .timeout(ms(500));
             let mut client = tonic::client::Grpc::new(rpc::connect_lazy(endpoint));
             loop {
                 let code = match client.ready().await {
@@ -310,7 +361,11 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
                     Ok(()) => {
                         let codec = tonic_prost::ProstCodec::<(), ()>::default();
                         let path = http::uri::PathAndQuery::from_static("/nobody.Serves/This");
-                        client.unary(tonic::Request::new(()), path, codec).await.unwrap_err().code()
+                        client
+                            .unary(tonic::Request::new(()), path, codec)
+                            .await
+                            .unwrap_err()
+                            .code()
                     }
                 };
                 tells.lock().unwrap().push(code);
@@ -329,19 +384,36 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
         (before, cut, last())
     });
     // Nobody serves it: the server said so.
-    assert_eq!((before, healed), (tonic::Code::Unimplemented, tonic::Code::Unimplemented));
-    assert!(matches!(cut, tonic::Code::Cancelled | tonic::Code::DeadlineExceeded | tonic::Code::Unavailable), "{cut:?}");
+    assert_eq!(
+        (before, healed),
+        (tonic::Code::Unimplemented, tonic::Code::Unimplemented)
+    );
+    assert!(
+        matches!(
+            cut,
+            tonic::Code::Cancelled | tonic::Code::DeadlineExceeded | tonic::Code::Unavailable
+        ),
+        "{cut:?}"
+    );
 }
 
 #[test]
 fn tonic_0_13_talks_too_and_a_server_ends_by_its_signal() {
     let connected = on_machine(7, |machine| async move {
         support::boot(&machine, 1, || async {
-            let router = tonic_0_13::transport::Server::builder().add_routes(tonic_0_13::service::Routes::default());
-            rpc_0_13::serve_with_shutdown(router, "10.0.0.1:7000".parse().unwrap(), tokio::time::sleep(ms(500))).await.unwrap();
+            let router = tonic_0_13::transport::Server::builder()
+                .add_routes(tonic_0_13::service::Routes::default());
+            rpc_0_13::serve_with_shutdown(
+                router,
+                "10.0.0.1:7000".parse().unwrap(),
+                tokio::time::sleep(ms(500)),
+            )
+            .await
+            .unwrap();
         });
         let connects = || async {
-            let endpoint = tonic_0_13::transport::Endpoint::from_static("http://n1:7000").connect_timeout(ms(200));
+            let endpoint = tonic_0_13::transport::Endpoint::from_static("http://n1:7000")
+                .connect_timeout(ms(200));
             rpc_0_13::connect(endpoint).await.is_ok()
         };
         support::result_of(&machine, 2, move || async move {
@@ -359,12 +431,22 @@ fn tonic_0_13_talks_too_and_a_server_ends_by_its_signal() {
 fn a_client_of_a_cluster_that_really_runs_has_the_originals() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let addr = listener.local_addr().unwrap();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
     runtime.block_on(async {
         let by_name = format!("localhost:{}", addr.port());
-        assert!(net::lookup_host(&by_name).await.unwrap().any(|found| found == addr));
+        assert!(
+            net::lookup_host(&by_name)
+                .await
+                .unwrap()
+                .any(|found| found == addr)
+        );
         net::TcpStream::connect(&by_name).await.unwrap();
-        rpc::connect(tonic::transport::Endpoint::from_shared(format!("http://{by_name}")).unwrap()).await.unwrap();
+        rpc::connect(tonic::transport::Endpoint::from_shared(format!("http://{by_name}")).unwrap())
+            .await
+            .unwrap();
         let refused = net::TcpListener::bind("127.0.0.1:0").await.unwrap_err();
         assert_eq!(refused.kind(), std::io::ErrorKind::Unsupported);
     });
@@ -376,7 +458,12 @@ fn a_client_of_a_cluster_that_really_runs_has_the_originals() {
 fn files_are_read_written_renamed_and_listed() {
     on_node(|| async {
         fs::create_dir_all("/data/wal").unwrap();
-        let mut file = fs::OpenOptions::new().create(true).read(true).append(true).open("data/wal/log").unwrap();
+        let mut file = fs::OpenOptions::new()
+            .create(true)
+            .read(true)
+            .append(true)
+            .open("data/wal/log")
+            .unwrap();
         file.write_all(b"one two three").unwrap();
         file.seek(SeekFrom::Start(4)).unwrap();
         let mut text = String::new();
@@ -386,23 +473,47 @@ fn files_are_read_written_renamed_and_listed() {
         assert_eq!(fs::read("./data/wal/log").unwrap(), b"one two");
         fs::rename("data/wal/log", "data/wal/old").unwrap();
         fs::write("data/wal/new", "x").unwrap();
-        let names: Vec<_> = fs::read_dir("data/wal").unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        let names: Vec<_> = fs::read_dir("data/wal")
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+            .collect();
         assert_eq!(names, ["new", "old"]);
-        assert!(fs::metadata("data").unwrap().is_dir() && fs::metadata("data/wal/old").unwrap().len() == 7);
+        assert!(
+            fs::metadata("data").unwrap().is_dir()
+                && fs::metadata("data/wal/old").unwrap().len() == 7
+        );
         fs::remove_file("data/wal/new").unwrap();
         assert!(!fs::exists("data/wal/new").unwrap());
-        assert_eq!(fs::File::open("nothing").err().unwrap().kind(), std::io::ErrorKind::NotFound);
-        assert_eq!(fs::File::create_new("data/wal/old").err().unwrap().kind(), std::io::ErrorKind::AlreadyExists);
+        assert_eq!(
+            fs::File::open("nothing").err().unwrap().kind(),
+            std::io::ErrorKind::NotFound
+        );
+        assert_eq!(
+            fs::File::create_new("data/wal/old").err().unwrap().kind(),
+            std::io::ErrorKind::AlreadyExists
+        );
         let mut read_only = fs::File::open("data/wal/old").unwrap();
         assert_eq!(read_only.write(b"x").err().unwrap().raw_os_error(), Some(9));
 
-        let mut file = tokio_fs::OpenOptions::new().read(true).write(true).create(true).open("data/async").await.unwrap();
+        let mut file = tokio_fs::OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create(true)
+            .open("data/async")
+            .await
+            .unwrap();
         file.write_all(b"hello world").await.unwrap();
         file.seek(SeekFrom::Start(6)).await.unwrap();
         let mut text = String::new();
         file.read_to_string(&mut text).await.unwrap();
-        assert_eq!((text.as_str(), file.metadata().await.unwrap().len()), ("world", 11));
-        assert_eq!(tokio_fs::read_to_string("data/async").await.unwrap(), "hello world");
+        assert_eq!(
+            (text.as_str(), file.metadata().await.unwrap().len()),
+            ("world", 11)
+        );
+        assert_eq!(
+            tokio_fs::read_to_string("data/async").await.unwrap(),
+            "hello world"
+        );
     });
 }
 
@@ -414,15 +525,26 @@ fn what_was_not_synced_is_lost_with_the_power() {
             fs::File::open(".").unwrap().sync_all().unwrap();
             fs::write("d/synced", "kept").unwrap();
             fs::File::open("d/synced").unwrap().sync_all().unwrap();
-            tokio_fs::File::open("d").await.unwrap().sync_all().await.unwrap();
+            tokio_fs::File::open("d")
+                .await
+                .unwrap()
+                .sync_all()
+                .await
+                .unwrap();
             fs::write("d/not", "lost").unwrap();
             fs::write("d/unnamed", "synced, but its name is not").unwrap();
             fs::File::open("d/unnamed").unwrap().sync_all().unwrap();
         })
         .await;
         machine.end(n(&machine, 1), Some(PowerLoss::Everything));
-        support::result_of(&machine, 1, || async { (fs::read("d/synced").ok(), fs::read("d/not").ok(), fs::exists("d/unnamed").unwrap()) })
-            .await
+        support::result_of(&machine, 1, || async {
+            (
+                fs::read("d/synced").ok(),
+                fs::read("d/not").ok(),
+                fs::exists("d/unnamed").unwrap(),
+            )
+        })
+        .await
     });
     assert_eq!(synced.as_deref(), Some(&b"kept"[..]));
     assert_eq!((not, named), (None, false));
@@ -439,7 +561,11 @@ fn a_sync_takes_its_time_of_the_node_or_of_the_task() {
                 counts.fetch_add(1, Ordering::Relaxed);
             }
         });
-        let mut file = fs::OpenOptions::new().create(true).append(true).open("log").unwrap();
+        let mut file = fs::OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open("log")
+            .unwrap();
         tokio::time::sleep(ms(10)).await;
         let (began, before) = (Instant::now(), ticks.load(Ordering::Relaxed));
         for _ in 0..10 {
@@ -453,11 +579,22 @@ fn a_sync_takes_its_time_of_the_node_or_of_the_task() {
         for _ in 0..10 {
             file.sync_data().await.unwrap();
         }
-        (blocking, meanwhile, began.elapsed(), ticks.load(Ordering::Relaxed) - before)
+        (
+            blocking,
+            meanwhile,
+            began.elapsed(),
+            ticks.load(Ordering::Relaxed) - before,
+        )
     });
     // A sync of this disk takes 2 ms.
-    assert!((ms(20)..ms(22)).contains(&blocking) && meanwhile == 0, "{blocking:?}, meanwhile {meanwhile}");
-    assert!((ms(20)..ms(24)).contains(&waiting) && others > 5, "{waiting:?}, meanwhile {others}");
+    assert!(
+        (ms(20)..ms(22)).contains(&blocking) && meanwhile == 0,
+        "{blocking:?}, meanwhile {meanwhile}"
+    );
+    assert!(
+        (ms(20)..ms(24)).contains(&waiting) && others > 5,
+        "{waiting:?}, meanwhile {others}"
+    );
 }
 
 #[test]
@@ -479,7 +616,10 @@ fn a_panic_anywhere_ends_the_node() {
         tokio::spawn(async { panic!("in a task that nobody waits for") });
         tokio::time::sleep(ms(10)).await;
     });
-    assert!(why.starts_with("in a task that nobody waits for at probes.rs:"), "{why}");
+    assert!(
+        why.starts_with("in a task that nobody waits for at probes.rs:"),
+        "{why}"
+    );
 }
 
 #[allow(unsafe_code, reason = "C libraries make these calls")]
@@ -505,12 +645,25 @@ fn a_real_file_aborts_the_run() {
         |path| _ = unsafe { libc::fopen(c(path).as_ptr(), c"w".as_ptr()) },
         |path| _ = unsafe { libc::creat(c(path).as_ptr(), 0o600) },
         |path| _ = unsafe { libc::mkfifo(c(path).as_ptr(), 0o600) },
-        |path| _ = raw_syscall(libc::SYS_open, [c(path).as_ptr() as i64, (libc::O_CREAT | libc::O_RDWR).into(), 0o600]),
+        |path| {
+            _ = raw_syscall(
+                libc::SYS_open,
+                [
+                    c(path).as_ptr() as i64,
+                    (libc::O_CREAT | libc::O_RDWR).into(),
+                    0o600,
+                ],
+            )
+        },
     ];
     for call in calls {
         let file = path.clone();
         let why = aborts_with(move || async move { call(&file) });
-        assert!(why.contains(&format!("({path:?}) would use the real disk")) && why.contains("squall_host::fs"), "{why}");
+        assert!(
+            why.contains(&format!("({path:?}) would use the real disk"))
+                && why.contains("squall_host::fs"),
+            "{why}"
+        );
     }
     assert!(path.symlink_metadata().is_err());
 }
@@ -536,29 +689,58 @@ fn any_other_system_call_aborts_the_run() {
 #[test]
 fn time_zone_files_are_absent() {
     on_node(|| async {
-        assert_eq!(std::fs::read_link("/etc/localtime").unwrap_err().kind(), std::io::ErrorKind::NotFound);
-        assert_eq!(std::fs::read("/usr/share/zoneinfo/Etc/UTC").unwrap_err().kind(), std::io::ErrorKind::NotFound);
+        assert_eq!(
+            std::fs::read_link("/etc/localtime").unwrap_err().kind(),
+            std::io::ErrorKind::NotFound
+        );
+        assert_eq!(
+            std::fs::read("/usr/share/zoneinfo/Etc/UTC")
+                .unwrap_err()
+                .kind(),
+            std::io::ErrorKind::NotFound
+        );
     });
 }
 
-#[allow(unsafe_code, reason = "rustix, quanta and C libraries make these calls")]
+#[allow(
+    unsafe_code,
+    reason = "rustix, quanta and C libraries make these calls"
+)]
 #[test]
 fn clocks_and_randomness_that_bypass_std_are_simulated() {
     type Clock = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -> i32;
     let vdso_clock: Clock = unsafe {
-        let vdso = libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD);
+        let vdso = libc::dlopen(
+            c"linux-vdso.so.1".as_ptr(),
+            libc::RTLD_LAZY | libc::RTLD_NOLOAD,
+        );
         std::mem::transmute(libc::dlsym(vdso, c"__vdso_clock_gettime".as_ptr()))
     };
     let probe = move || async move {
         let wall = SystemTime::UNIX_EPOCH.elapsed().unwrap();
-        let (mut vdso, mut random) = (libc::timespec { tv_sec: 0, tv_nsec: 0 }, [0_u8; 8]);
+        let (mut vdso, mut random) = (
+            libc::timespec {
+                tv_sec: 0,
+                tv_nsec: 0,
+            },
+            [0_u8; 8],
+        );
         unsafe { vdso_clock(libc::CLOCK_REALTIME, &raw mut vdso) };
         assert_eq!(Duration::new(vdso.tv_sec as u64, vdso.tv_nsec as u32), wall);
-        assert_eq!([unsafe { libc::time(std::ptr::null_mut()) }, raw_syscall(libc::SYS_time, [0; 3])], [vdso.tv_sec; 2]);
+        assert_eq!(
+            [
+                unsafe { libc::time(std::ptr::null_mut()) },
+                raw_syscall(libc::SYS_time, [0; 3])
+            ],
+            [vdso.tv_sec; 2]
+        );
         let before = unsafe { std::arch::x86_64::_rdtsc() };
         std::thread::sleep(ms(3));
         assert_eq!(unsafe { std::arch::x86_64::_rdtsc() } - before, 3_000_000);
-        assert_eq!(raw_syscall(libc::SYS_getrandom, [random.as_mut_ptr() as i64, 8, 0]), 8);
+        assert_eq!(
+            raw_syscall(libc::SYS_getrandom, [random.as_mut_ptr() as i64, 8, 0]),
+            8
+        );
         random
     };
     let random = on_node(probe);
@@ -570,7 +752,12 @@ fn std_resolves_the_names_of_simulated_hosts() {
     use std::net::ToSocketAddrs;
     on_node(|| async {
         for name in ["n3:80", "localhost:80"] {
-            assert!(name.to_socket_addrs().unwrap().eq(net::lookup_host(name).await.unwrap()), "{name}");
+            assert!(
+                name.to_socket_addrs()
+                    .unwrap()
+                    .eq(net::lookup_host(name).await.unwrap()),
+                "{name}"
+            );
         }
         assert!("n9:80".to_socket_addrs().is_err());
     });
@@ -613,11 +800,32 @@ fn exit_and_abort_end_only_the_node() {
         sleep(&machine, 10).await;
         support::result_of(&machine, 1, || async { fs::exists("destructor").unwrap() }).await
     };
-    let (destructor_wrote, _) = squall_machine::Machine::run_watched(squall_machine::MachineConfig::bare(7), seen.clone(), body).unwrap();
-    let errors: Vec<_> =
-        seen.all().into_iter().map(|(.., saw)| saw).filter(|saw| matches!(saw, Refused { .. } | Panicked { .. })).collect();
-    let exit = |code: u8| Refused { why: format!("called process::exit({code})") };
-    assert_eq!(errors, [exit(0), exit(3), Panicked { message: "called process::abort".to_string() }, exit(4)]);
+    let (destructor_wrote, _) = squall_machine::Machine::run_watched(
+        squall_machine::MachineConfig::bare(7),
+        seen.clone(),
+        body,
+    )
+    .unwrap();
+    let errors: Vec<_> = seen
+        .all()
+        .into_iter()
+        .map(|(.., saw)| saw)
+        .filter(|saw| matches!(saw, Refused { .. } | Panicked { .. }))
+        .collect();
+    let exit = |code: u8| Refused {
+        why: format!("called process::exit({code})"),
+    };
+    assert_eq!(
+        errors,
+        [
+            exit(0),
+            exit(3),
+            Panicked {
+                message: "called process::abort".to_string()
+            },
+            exit(4)
+        ]
+    );
     assert!(!destructor_wrote);
 }
 
@@ -631,7 +839,8 @@ fn time_passes_for_a_node_that_spins() {
         support::result_of(&machine, 1, || async {
             let listener = net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
             let began = Instant::now();
-            (0..1_000).for_each(|_| assert_eq!(Instant::now(), began, "ordinary reads take no time"));
+            (0..1_000)
+                .for_each(|_| assert_eq!(Instant::now(), began, "ordinary reads take no time"));
             while began.elapsed() < ms(2) {}
             let spun = began.elapsed();
             let timer = tokio::spawn(tokio::time::sleep(ms(20)));
@@ -647,7 +856,10 @@ fn time_passes_for_a_node_that_spins() {
         })
         .await
     });
-    assert!((ms(2)..ms(3)).contains(&spun) && (ms(22)..ms(28)).contains(&yielded), "{spun:?}, {yielded:?}");
+    assert!(
+        (ms(2)..ms(3)).contains(&spun) && (ms(22)..ms(28)).contains(&yielded),
+        "{spun:?}, {yielded:?}"
+    );
     assert!((ms(50)..ms(100)).contains(&received), "{received:?}");
 }
 
@@ -713,7 +925,10 @@ fn what_outlives_its_node_writes_nothing_and_does_not_panic() {
         let held = kept.lock().unwrap().take();
         let text = format!("{held:?}");
         drop(held);
-        (text, support::result_of(&machine, 1, || async { fs::exists("saved").unwrap() }).await)
+        (
+            text,
+            support::result_of(&machine, 1, || async { fs::exists("saved").unwrap() }).await,
+        )
     });
     assert!(held.contains("File") && !exists, "{held}");
 }
@@ -744,7 +959,13 @@ fn to_wait_for_another_thread_for_a_while_blocks_the_node() {
         let (_tx, rx) = std::sync::mpsc::channel::<()>();
         assert!(rx.recv_timeout(ms(200)).is_err());
         let pair = (std::sync::Mutex::new(()), std::sync::Condvar::new());
-        assert!(pair.1.wait_timeout(pair.0.lock().unwrap(), ms(100)).unwrap().1.timed_out());
+        assert!(
+            pair.1
+                .wait_timeout(pair.0.lock().unwrap(), ms(100))
+                .unwrap()
+                .1
+                .timed_out()
+        );
         began.elapsed()
     });
     assert!((ms(300)..ms(302)).contains(&waited), "{waited:?}");
@@ -777,7 +998,10 @@ fn tokios_own_sockets_say_what_to_use() {
 #[test]
 fn tokios_own_signals_say_what_to_use() {
     let why = ends_with(|| async { drop(tokio::signal::ctrl_c().await) });
-    assert!(why.contains("squall_host::signal") || why.contains("IO is disabled"), "{why}");
+    assert!(
+        why.contains("squall_host::signal") || why.contains("IO is disabled"),
+        "{why}"
+    );
 }
 
 // ---- Signals.
@@ -836,7 +1060,11 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
             let log = Arc::new(Mutex::new(vec![]));
             let serve = || async {
                 fs::create_dir_all("data").unwrap();
-                let mut file = fs::OpenOptions::new().create(true).append(true).open("data/log").unwrap();
+                let mut file = fs::OpenOptions::new()
+                    .create(true)
+                    .append(true)
+                    .open("data/log")
+                    .unwrap();
                 fs::File::open("data").unwrap().sync_all().unwrap();
                 let listener = net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
                 loop {
@@ -859,7 +1087,8 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
                     loop {
                         let ask = async {
                             let mut stream = net::TcpStream::connect("n1:7000").await?;
-                            let number = rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap();
+                            let number =
+                                rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap();
                             stream.write_all(&number.to_be_bytes()).await?;
                             let kept = stream.read_u64().await?;
                             std::io::Result::Ok(format!("{number}: {kept}"))
@@ -869,7 +1098,9 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
                             Ok(Err(e)) => e.kind().to_string(),
                             Err(late) => late.to_string(),
                         };
-                        log.lock().unwrap().push((i, began.elapsed().as_nanos() as u64, said));
+                        log.lock()
+                            .unwrap()
+                            .push((i, began.elapsed().as_nanos() as u64, said));
                         tokio::time::sleep(ms(7)).await;
                     }
                 });
@@ -886,7 +1117,10 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
     }
     let (one, again, other) = (run(11), run(11), run(12));
     assert!(one.len() > 100, "{}", one.len());
-    assert!(one.iter().any(|(_, _, said)| said.contains("deadline")) && one.iter().any(|(_, _, said)| said.contains(": ")));
+    assert!(
+        one.iter().any(|(_, _, said)| said.contains("deadline"))
+            && one.iter().any(|(_, _, said)| said.contains(": "))
+    );
     assert_eq!(one, again);
     assert_ne!(one, other);
 }
@@ -899,17 +1133,25 @@ fn each_row_of_the_page_names_a_test_and_each_test_has_a_row() {
     let page = page.split("## Hangs and crashes").next().unwrap();
     let tests = include_str!("probes.rs");
     // Each table starts with a header and a separator.
-    let rows = page.split("\n\n").flat_map(|block| block.lines().filter(|line| line.starts_with("| ")).skip(2));
+    let rows = page
+        .split("\n\n")
+        .flat_map(|block| block.lines().filter(|line| line.starts_with("| ")).skip(2));
     let mut named: Vec<&str> = Vec::new();
     for row in rows {
         let last_cell = row.rsplit(" | ").next().unwrap();
         assert!(last_cell.contains('`'), "this row names no test: {row}");
         named.extend(last_cell.split('`').skip(1).step_by(2));
     }
-    let mut there: Vec<&str> = tests.split("#[test]\nfn ").skip(1).filter_map(|rest| rest.split('(').next()).collect();
+    let mut there: Vec<&str> = tests
+        .split("#[test]\nfn ")
+        .skip(1)
+        .filter_map(|rest| rest.split('(').next())
+        .collect();
     there.retain(|test| !test.starts_with("each_row_of_the_page"));
     assert_eq!(named.len(), there.len(), "{named:?}");
-    there.iter().for_each(|test| assert!(named.contains(test), "no row of the page names {test}"));
+    there
+        .iter()
+        .for_each(|test| assert!(named.contains(test), "no row of the page names {test}"));
 }
 
 // ---- The rest of the world, and places with names.
@@ -931,15 +1173,26 @@ fn a_node_lists_no_variables_and_its_process_keeps_them() {
         assert!(std::env::vars().count() > 0);
         assert_eq!(on_node(|| async { std::env::vars().count() }), 0);
         assert_eq!(std::env::var(CHILD).as_deref(), Ok("1"));
-        assert!(std::env::var("SQUALL_PROBE").is_err(), "a name that another one begins with");
+        assert!(
+            std::env::var("SQUALL_PROBE").is_err(),
+            "a name that another one begins with"
+        );
         let child = std::process::Command::new("env").output().unwrap();
         assert!(String::from_utf8_lossy(&child.stdout).contains(CHILD));
         return;
     }
     let this = std::env::current_exe().unwrap();
     let test = "a_node_lists_no_variables_and_its_process_keeps_them";
-    let child = std::process::Command::new(this).args(["--exact", test, "--nocapture"]).env(CHILD, "1").output().unwrap();
-    assert!(child.status.success(), "{}", String::from_utf8_lossy(&child.stderr));
+    let child = std::process::Command::new(this)
+        .args(["--exact", test, "--nocapture"])
+        .env(CHILD, "1")
+        .output()
+        .unwrap();
+    assert!(
+        child.status.success(),
+        "{}",
+        String::from_utf8_lossy(&child.stderr)
+    );
 }
 
 #[test]
@@ -952,11 +1205,16 @@ fn places_with_names_are_found_planted_struck_and_told() {
             }
             told.fetch_add(1, Ordering::Relaxed);
             squall_host::sometimes!("probe-place");
-            squall_host::failpoint!("probe-seam").await.expect("nothing is armed");
+            squall_host::failpoint!("probe-seam")
+                .await
+                .expect("nothing is armed");
             tokio::time::sleep(ms(100)).await;
         }
     }
-    let found: Vec<_> = places().into_iter().map(|place| (place.kind, place.name, place.about)).collect();
+    let found: Vec<_> = places()
+        .into_iter()
+        .map(|place| (place.kind, place.name, place.about))
+        .collect();
     let all = [
         (PlaceKind::Bug, "probe-bug", "it counts twice"),
         (PlaceKind::Failpoint, "probe-seam", ""),
@@ -973,17 +1231,34 @@ fn places_with_names_are_found_planted_struck_and_told() {
             support::boot(&machine, 1, move || served(count));
             sleep(&machine, 450).await;
             let strike = squall_effect::Strike::Kill;
-            let armed = squall_effect::Armed { point: "probe-seam".to_string(), skip: 0, times: 1, strike, restart_after: None };
-            machine.arm(n(&machine, 1), &squall_history::FaultRef { id: "f".to_string(), kind: "failpoint".to_string() }, armed);
+            let armed = squall_effect::Armed {
+                point: "probe-seam".to_string(),
+                skip: 0,
+                times: 1,
+                strike,
+                restart_after: None,
+            };
+            machine.arm(
+                n(&machine, 1),
+                &squall_history::FaultRef {
+                    id: "f".to_string(),
+                    kind: "failpoint".to_string(),
+                },
+                armed,
+            );
             sleep(&machine, 550).await;
             machine.is_running(n(&machine, 1))
         };
-        let (runs, _) = squall_machine::Machine::run_watched(config, seen.clone(), body).expect("no panic");
+        let (runs, _) =
+            squall_machine::Machine::run_watched(config, seen.clone(), body).expect("no panic");
         assert!(!runs, "it is killed at the failpoint");
         // Of five rounds and the one in which it dies.
         assert_eq!(told.load(Ordering::Relaxed), if planted { 12 } else { 6 });
-        let reached =
-            seen.all().into_iter().filter(|(_, _, saw)| *saw == squall_history::Observation::Reached { place: "probe-place".to_string() });
+        let reached = seen.all().into_iter().filter(|(_, _, saw)| {
+            *saw == squall_history::Observation::Reached {
+                place: "probe-place".to_string(),
+            }
+        });
         assert_eq!(reached.count(), 6);
     }
 }

@@ -25,7 +25,9 @@ impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Refused::NoCheckout(dir) => Error::NoCheckout(dir.clone()).fmt(f),
-            Refused::NotEmpty(dir) => write!(f, "{} is not empty. Pass a new directory", dir.display()),
+            Refused::NotEmpty(dir) => {
+                write!(f, "{} is not empty. Pass a new directory", dir.display())
+            }
             Refused::Io(path, error) => write!(f, "{}: {error}", path.display()),
         }
     }
@@ -38,10 +40,12 @@ impl std::error::Error for Refused {}
 #[doc(hidden)]
 pub fn init(dir: &Path, squall: Option<&Path>) -> Result<String, Refused> {
     let source = squall.map_or_else(|| Source::git(None, None), Source::path);
-    source.and_then(|source| crate::create(dir, &source)).map_err(|error| match error {
-        Error::NoCheckout(dir) => Refused::NoCheckout(dir),
-        Error::NotEmpty(_) | Error::Exists(_) => Refused::NotEmpty(dir.to_path_buf()),
-        Error::Io(path, error) => Refused::Io(path, error),
-        other => Refused::Io(dir.to_path_buf(), io::Error::other(other)),
-    })
+    source
+        .and_then(|source| crate::create(dir, &source))
+        .map_err(|error| match error {
+            Error::NoCheckout(dir) => Refused::NoCheckout(dir),
+            Error::NotEmpty(_) | Error::Exists(_) => Refused::NotEmpty(dir.to_path_buf()),
+            Error::Io(path, error) => Refused::Io(path, error),
+            other => Refused::Io(dir.to_path_buf(), io::Error::other(other)),
+        })
 }

@@ -41,22 +41,38 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     let layout = layout_of(dir)?;
     let root = resolve(dir)?;
     let files = template::render(layout, &root, source);
-    if let Some(file) = files.iter().find(|file| file.path.symlink_metadata().is_ok()) {
+    if let Some(file) = files
+        .iter()
+        .find(|file| file.path.symlink_metadata().is_ok())
+    {
         return Err(Error::Exists(file.path.clone()));
     }
     let edits: Vec<File> = match layout {
-        Layout::NewProject => existing::exclude_from_workspace(&root)?.into_iter().collect(),
-        Layout::ExistingProject => {
-            existing::add_alias(&root)?.into_iter().chain(existing::exclude_from_workspace(&root.join("harness"))?).collect()
-        }
+        Layout::NewProject => existing::exclude_from_workspace(&root)?
+            .into_iter()
+            .collect(),
+        Layout::ExistingProject => existing::add_alias(&root)?
+            .into_iter()
+            .chain(existing::exclude_from_workspace(&root.join("harness"))?)
+            .collect(),
     };
     let mut summary = format!("Wrote {} files to {}\n", files.len(), root.display());
     for edit in &edits {
-        summary += &format!("{} {}\n", if edit.path.exists() { "Updated" } else { "Created" }, edit.path.display());
+        summary += &format!(
+            "{} {}\n",
+            if edit.path.exists() {
+                "Updated"
+            } else {
+                "Created"
+            },
+            edit.path.display()
+        );
     }
     for File { path, contents } in files.iter().chain(&edits) {
         let parent = path.parent().unwrap_or(&root);
-        fs::create_dir_all(parent).and_then(|()| fs::write(path, contents)).map_err(Error::io(path))?;
+        fs::create_dir_all(parent)
+            .and_then(|()| fs::write(path, contents))
+            .map_err(Error::io(path))?;
     }
     for note in source.notes() {
         summary += &format!("Note: {note}\n");
@@ -65,7 +81,9 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
         name if name == "." => String::new(),
         name => format!("    cd {}\n", squall_build::shell_quote(&name)),
     };
-    Ok(format!("{summary}Next:\n{change_dir}    cargo harness run scenarios/faults.yaml"))
+    Ok(format!(
+        "{summary}Next:\n{change_dir}    cargo harness run scenarios/faults.yaml"
+    ))
 }
 
 fn layout_of(dir: &Path) -> Result<Layout, Error> {
@@ -74,10 +92,12 @@ fn layout_of(dir: &Path) -> Result<Layout, Error> {
     }
     match fs::read_dir(dir) {
         // A fresh `git init` counts as empty.
-        Ok(mut entries) => match entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == ".git")) {
-            true => Ok(Layout::NewProject),
-            false => Err(Error::NotEmpty(dir.to_path_buf())),
-        },
+        Ok(mut entries) => {
+            match entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == ".git")) {
+                true => Ok(Layout::NewProject),
+                false => Err(Error::NotEmpty(dir.to_path_buf())),
+            }
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Layout::NewProject),
         Err(error) => Err(Error::io(dir)(error)),
     }
@@ -86,9 +106,15 @@ fn layout_of(dir: &Path) -> Result<Layout, Error> {
 /// Returns the canonical form of a path whose last components may not exist yet.
 fn resolve(path: &Path) -> Result<PathBuf, Error> {
     let absolute = std::path::absolute(path).map_err(Error::io(path))?;
-    match (absolute.canonicalize(), absolute.parent(), absolute.file_name()) {
+    match (
+        absolute.canonicalize(),
+        absolute.parent(),
+        absolute.file_name(),
+    ) {
         (Ok(canonical), ..) => Ok(canonical),
-        (Err(error), Some(parent), Some(name)) if error.kind() == io::ErrorKind::NotFound => Ok(resolve(parent)?.join(name)),
+        (Err(error), Some(parent), Some(name)) if error.kind() == io::ErrorKind::NotFound => {
+            Ok(resolve(parent)?.join(name))
+        }
         (Err(error), ..) => Err(Error::io(path)(error)),
     }
 }

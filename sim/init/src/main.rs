@@ -10,7 +10,9 @@ fn main() -> ExitCode {
     let (dir, source) = match &args[..] {
         [dir, ..] if dir.to_string_lossy().starts_with('-') => return fail(USAGE),
         [dir] => (dir, Source::git(None, None)),
-        [dir, flag, url] if flag == "--git" => (dir, Source::git(Some(&url.to_string_lossy()), None)),
+        [dir, flag, url] if flag == "--git" => {
+            (dir, Source::git(Some(&url.to_string_lossy()), None))
+        }
         [dir, flag, checkout] if flag == "--path" => (dir, Source::path(Path::new(checkout))),
         _ => return fail(USAGE),
     };

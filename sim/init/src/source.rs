@@ -24,16 +24,27 @@ impl Source {
     /// # Errors
     /// Fails if a value is malformed, or if it is missing and this build has no default for it.
     pub fn git(url: Option<&str>, commit: Option<&str>) -> Result<Source, Error> {
-        let url = url.or(Some(ORIGIN_URL).filter(|url| !url.is_empty())).ok_or(Error::UnknownUrl)?;
-        let commit = commit.or(Some(ORIGIN_COMMIT).filter(|commit| !commit.is_empty())).ok_or(Error::UnknownCommit)?;
+        let url = url
+            .or(Some(ORIGIN_URL).filter(|url| !url.is_empty()))
+            .ok_or(Error::UnknownUrl)?;
+        let commit = commit
+            .or(Some(ORIGIN_COMMIT).filter(|commit| !commit.is_empty()))
+            .ok_or(Error::UnknownCommit)?;
         if commit.len() != 40 || !commit.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(Error::InvalidCommit(commit.to_string()));
         }
-        let remote = Path::new(url).canonicalize().map_or(url.to_string(), |dir| dir.display().to_string());
+        let remote = Path::new(url)
+            .canonicalize()
+            .map_or(url.to_string(), |dir| dir.display().to_string());
         // A query or fragment would be confused with the one that cargo appends in the lock file.
         let is_usable = |url: &String| !url.contains(['?', '#']) && !url.contains(char::is_control);
-        let url = squall_build::portable_url(&remote).filter(is_usable).ok_or_else(|| Error::InvalidUrl(url.to_string()))?;
-        Ok(Source(Location::Git { url, commit: commit.to_ascii_lowercase() }))
+        let url = squall_build::portable_url(&remote)
+            .filter(is_usable)
+            .ok_or_else(|| Error::InvalidUrl(url.to_string()))?;
+        Ok(Source(Location::Git {
+            url,
+            commit: commit.to_ascii_lowercase(),
+        }))
     }
 
     /// Returns a local checkout.
@@ -41,16 +52,30 @@ impl Source {
     /// # Errors
     /// Fails if `dir` is not the top directory of Squall's sources.
     pub fn path(dir: &Path) -> Result<Source, Error> {
-        let checkout = dir.canonicalize().ok().filter(|dir| dir.join("sim/harness/Cargo.toml").is_file());
-        checkout.map(|dir| Source(Location::Checkout(dir))).ok_or_else(|| Error::NoCheckout(dir.to_path_buf()))
+        let checkout = dir
+            .canonicalize()
+            .ok()
+            .filter(|dir| dir.join("sim/harness/Cargo.toml").is_file());
+        checkout
+            .map(|dir| Source(Location::Checkout(dir)))
+            .ok_or_else(|| Error::NoCheckout(dir.to_path_buf()))
     }
 
     /// Returns the keys that locate the crate at `crate_dir` of Squall, for a manifest in `manifest_dir`.
     pub(crate) fn dependency(&self, crate_dir: &str, manifest_dir: &Path) -> String {
         match &self.0 {
-            Location::Git { url, commit } => format!("git = {}, rev = \"{commit}\"", Value::from(url)),
+            Location::Git { url, commit } => {
+                format!("git = {}, rev = \"{commit}\"", Value::from(url))
+            }
             Location::Checkout(dir) => {
-                format!("path = {}", Value::from(relative(&dir.join(crate_dir), manifest_dir).to_string_lossy().as_ref()))
+                format!(
+                    "path = {}",
+                    Value::from(
+                        relative(&dir.join(crate_dir), manifest_dir)
+                            .to_string_lossy()
+                            .as_ref()
+                    )
+                )
             }
         }
     }
@@ -58,7 +83,10 @@ impl Source {
     /// Returns the `source` line of a Squall crate in a lock file. Path dependencies have none.
     pub(crate) fn lock_line(&self) -> String {
         match &self.0 {
-            Location::Git { url, commit } => format!("source = {}\n", Value::from(format!("git+{url}?rev={commit}#{commit}"))),
+            Location::Git { url, commit } => format!(
+                "source = {}\n",
+                Value::from(format!("git+{url}?rev={commit}#{commit}"))
+            ),
             Location::Checkout(_) => String::new(),
         }
     }
@@ -85,7 +113,14 @@ impl Source {
 
 /// Returns the path from the directory `base` to `target`. Both must be canonical.
 fn relative(target: &Path, base: &Path) -> PathBuf {
-    let shared = target.components().zip(base.components()).take_while(|(a, b)| a == b).count();
-    let up = base.components().skip(shared).map(|_| std::path::Component::ParentDir);
+    let shared = target
+        .components()
+        .zip(base.components())
+        .take_while(|(a, b)| a == b)
+        .count();
+    let up = base
+        .components()
+        .skip(shared)
+        .map(|_| std::path::Component::ParentDir);
     up.chain(target.components().skip(shared)).collect()
 }

@@ -13,20 +13,51 @@ pub(crate) enum Layout {
 }
 
 /// The `cargo harness` alias, which builds with the simulator's flags without setting them for the project.
-pub(crate) const ALIAS: &str = "run --release --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml --";
+pub(crate) const ALIAS: &str =
+    "run --release --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml --";
 
 const EVERY_PROJECT: &[(&str, &str)] = &[
-    ("harness/Cargo.toml", include_str!("../template/harness.toml")),
-    ("harness/Cargo.lock", include_str!("../template/harness.lock")),
-    (HARNESS_CONFIG, include_str!("../template/harness-config.toml")),
+    (
+        "harness/Cargo.toml",
+        include_str!("../template/harness.toml"),
+    ),
+    (
+        "harness/Cargo.lock",
+        include_str!("../template/harness.lock"),
+    ),
+    (
+        HARNESS_CONFIG,
+        include_str!("../template/harness-config.toml"),
+    ),
     ("harness/.gitignore", "/target\n"),
-    ("harness/rustfmt.toml", include_str!("../template/rustfmt.toml")),
-    ("harness/src/main.rs", include_str!("../template/harness/src/main.rs")),
-    ("@SERVICE@/Cargo.toml", include_str!("../template/service.toml")),
-    ("@SERVICE@/src/lib.rs", include_str!("../template/service/src/lib.rs")),
-    ("scenarios/faults.yaml", include_str!("../template/scenarios/faults.yaml")),
-    ("scenarios/bites.yaml", include_str!("../template/scenarios/bites.yaml")),
-    (".github/workflows/squall.yml", include_str!("../template/ci.yml")),
+    (
+        "harness/rustfmt.toml",
+        include_str!("../template/rustfmt.toml"),
+    ),
+    (
+        "harness/src/main.rs",
+        include_str!("../template/harness/src/main.rs"),
+    ),
+    (
+        "@SERVICE@/Cargo.toml",
+        include_str!("../template/service.toml"),
+    ),
+    (
+        "@SERVICE@/src/lib.rs",
+        include_str!("../template/service/src/lib.rs"),
+    ),
+    (
+        "scenarios/faults.yaml",
+        include_str!("../template/scenarios/faults.yaml"),
+    ),
+    (
+        "scenarios/bites.yaml",
+        include_str!("../template/scenarios/bites.yaml"),
+    ),
+    (
+        ".github/workflows/squall.yml",
+        include_str!("../template/ci.yml"),
+    ),
 ];
 
 const NEW_PROJECT: &[(&str, &str)] = &[
@@ -38,7 +69,8 @@ const NEW_PROJECT: &[(&str, &str)] = &[
     ("README.md", include_str!("../template/README.md")),
 ];
 
-const EXISTING_PROJECT: &[(&str, &str)] = &[("harness/README.md", include_str!("../template/README.md"))];
+const EXISTING_PROJECT: &[(&str, &str)] =
+    &[("harness/README.md", include_str!("../template/README.md"))];
 
 /// Returns the files of a project whose top directory is `root`.
 pub(crate) fn render(layout: Layout, root: &Path, source: &Source) -> Vec<File> {
@@ -51,13 +83,27 @@ pub(crate) fn render(layout: Layout, root: &Path, source: &Source) -> Vec<File> 
         ("@SERVICE_FROM_HARNESS@", service_from_harness.to_string()),
         ("@ALIAS@", ALIAS.to_string()),
         ("@BUILD@", BUILD_COMMAND.to_string()),
-        ("@SQUALL_HARNESS@", source.dependency("sim/harness", &root.join("harness"))),
-        ("@SQUALL_HOST@", source.dependency("sim/host", &root.join(service))),
+        (
+            "@SQUALL_HARNESS@",
+            source.dependency("sim/harness", &root.join("harness")),
+        ),
+        (
+            "@SQUALL_HOST@",
+            source.dependency("sim/host", &root.join(service)),
+        ),
     ];
-    let fill = |text: &str| values.iter().fold(text.to_string(), |text, (name, value)| text.replace(name, value));
+    let fill = |text: &str| {
+        values.iter().fold(text.to_string(), |text, (name, value)| {
+            text.replace(name, value)
+        })
+    };
     let file = |(name, text): &(&str, &str)| File {
         path: root.join(fill(name)),
-        contents: if name.ends_with("Cargo.lock") { pin(text, source) } else { fill(text) },
+        contents: if name.ends_with("Cargo.lock") {
+            pin(text, source)
+        } else {
+            fill(text)
+        },
     };
     EVERY_PROJECT.iter().chain(extra).map(file).collect()
 }

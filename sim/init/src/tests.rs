@@ -23,15 +23,28 @@ fn a_git_source_is_pinned_in_manifests_and_lock_files() {
     create(dir.path(), &git()).unwrap();
     let url = "ssh://git@example.org/team/squall.git";
     for manifest in ["harness/Cargo.toml", "service/Cargo.toml"] {
-        assert!(read(dir.path(), manifest).contains(&format!("git = \"{url}\", rev = \"{COMMIT}\"")), "{manifest}");
+        assert!(
+            read(dir.path(), manifest).contains(&format!("git = \"{url}\", rev = \"{COMMIT}\"")),
+            "{manifest}"
+        );
     }
     for lock in ["Cargo.lock", "harness/Cargo.lock"] {
         let lock: toml_edit::DocumentMut = read(dir.path(), lock).parse().unwrap();
         let packages = lock["package"].as_array_of_tables().unwrap();
-        let host = packages.iter().find(|package| package["name"].as_str() == Some("squall-host")).unwrap();
-        assert_eq!(host["source"].as_str().unwrap(), format!("git+{url}?rev={COMMIT}#{COMMIT}"));
-        let mut local = packages.iter().filter(|package| !package.contains_key("source"));
-        assert!(local.all(|package| matches!(package["name"].as_str(), Some("harness" | "ledger"))));
+        let host = packages
+            .iter()
+            .find(|package| package["name"].as_str() == Some("squall-host"))
+            .unwrap();
+        assert_eq!(
+            host["source"].as_str().unwrap(),
+            format!("git+{url}?rev={COMMIT}#{COMMIT}")
+        );
+        let mut local = packages
+            .iter()
+            .filter(|package| !package.contains_key("source"));
+        assert!(
+            local.all(|package| matches!(package["name"].as_str(), Some("harness" | "ledger")))
+        );
     }
 }
 
@@ -47,20 +60,47 @@ fn only_the_harness_has_the_simulators_flags() {
 fn a_checkout_is_referenced_by_a_relative_path() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "my squall/sim/harness/Cargo.toml", "");
-    create(&dir.path().join("apps/new"), &Source::path(&dir.path().join("my squall")).unwrap()).unwrap();
-    assert!(read(dir.path(), "apps/new/harness/Cargo.toml").contains("path = \"../../../my squall/sim/harness\""));
+    create(
+        &dir.path().join("apps/new"),
+        &Source::path(&dir.path().join("my squall")).unwrap(),
+    )
+    .unwrap();
+    assert!(
+        read(dir.path(), "apps/new/harness/Cargo.toml")
+            .contains("path = \"../../../my squall/sim/harness\"")
+    );
     assert!(!read(dir.path(), "apps/new/harness/Cargo.lock").contains("git+"));
 }
 
 #[test]
 fn an_existing_workspace_keeps_its_settings() {
     let dir = tempfile::tempdir().unwrap();
-    write(dir.path(), "Cargo.toml", "# Our crates.\n[workspace]\nmembers = [\"*\"]\n");
-    write(dir.path(), ".cargo/config.toml", "[alias]\nb = \"build\" # short\n");
+    write(
+        dir.path(),
+        "Cargo.toml",
+        "# Our crates.\n[workspace]\nmembers = [\"*\"]\n",
+    );
+    write(
+        dir.path(),
+        ".cargo/config.toml",
+        "[alias]\nb = \"build\" # short\n",
+    );
     create(dir.path(), &git()).unwrap();
-    assert_eq!(read(dir.path(), "Cargo.toml"), "# Our crates.\n[workspace]\nmembers = [\"*\"]\nexclude = [\"harness\"]\n");
-    assert_eq!(read(dir.path(), ".cargo/config.toml"), format!("[alias]\nb = \"build\" # short\nharness = \"{}\"\n", template::ALIAS));
-    assert!(dir.path().join("harness/service/src/lib.rs").exists() && !dir.path().join("service").exists());
+    assert_eq!(
+        read(dir.path(), "Cargo.toml"),
+        "# Our crates.\n[workspace]\nmembers = [\"*\"]\nexclude = [\"harness\"]\n"
+    );
+    assert_eq!(
+        read(dir.path(), ".cargo/config.toml"),
+        format!(
+            "[alias]\nb = \"build\" # short\nharness = \"{}\"\n",
+            template::ALIAS
+        )
+    );
+    assert!(
+        dir.path().join("harness/service/src/lib.rs").exists()
+            && !dir.path().join("service").exists()
+    );
 }
 
 #[test]
@@ -71,14 +111,25 @@ fn a_workspace_is_edited_only_if_a_pattern_matches_the_new_directory() {
     create(&dir.path().join("chaos"), &git()).unwrap();
     assert_eq!(read(dir.path(), "Cargo.toml"), manifest);
     create(&dir.path().join("crates/chaos"), &git()).unwrap();
-    assert_eq!(read(dir.path(), "Cargo.toml"), format!("{manifest}exclude = [\"crates/chaos\"]\n"));
+    assert_eq!(
+        read(dir.path(), "Cargo.toml"),
+        format!("{manifest}exclude = [\"crates/chaos\"]\n")
+    );
 }
 
 #[test]
 fn a_conflict_leaves_the_project_untouched() {
     for (name, contents, message) in [
-        ("scenarios/faults.yaml", "mine", "faults.yaml already exists"),
-        (".cargo/config.toml", "[alias]\nharness = \"test\"\n", "already defined"),
+        (
+            "scenarios/faults.yaml",
+            "mine",
+            "faults.yaml already exists",
+        ),
+        (
+            ".cargo/config.toml",
+            "[alias]\nharness = \"test\"\n",
+            "already defined",
+        ),
         (".cargo/config.toml", "[alias\n", "line 1"),
     ] {
         let dir = tempfile::tempdir().unwrap();
@@ -95,11 +146,30 @@ fn a_conflict_leaves_the_project_untouched() {
 fn invalid_arguments_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "notes.txt", "");
-    assert!(matches!(create(dir.path(), &git()), Err(Error::NotEmpty(_))));
-    assert!(matches!(Source::path(dir.path()), Err(Error::NoCheckout(_))));
-    assert!(matches!(Source::git(Some("https://example.org/s"), Some("main")), Err(Error::InvalidCommit(_))));
-    for url in ["no-such-repository", "https://example.org/s?rev=1", "https://example.org/a\nb"] {
-        assert!(matches!(Source::git(Some(url), Some(COMMIT)), Err(Error::InvalidUrl(_))), "{url}");
+    assert!(matches!(
+        create(dir.path(), &git()),
+        Err(Error::NotEmpty(_))
+    ));
+    assert!(matches!(
+        Source::path(dir.path()),
+        Err(Error::NoCheckout(_))
+    ));
+    assert!(matches!(
+        Source::git(Some("https://example.org/s"), Some("main")),
+        Err(Error::InvalidCommit(_))
+    ));
+    for url in [
+        "no-such-repository",
+        "https://example.org/s?rev=1",
+        "https://example.org/a\nb",
+    ] {
+        assert!(
+            matches!(
+                Source::git(Some(url), Some(COMMIT)),
+                Err(Error::InvalidUrl(_))
+            ),
+            "{url}"
+        );
     }
 }
 
@@ -109,7 +179,17 @@ fn the_released_function_still_works() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "squall/sim/harness/Cargo.toml", "");
     let (checkout, project) = (dir.path().join("squall"), dir.path().join("new"));
-    assert!(init(&project, Some(&checkout)).unwrap().contains("cargo harness run"));
-    assert!(matches!(init(&project, Some(&checkout)), Err(Refused::NotEmpty(_))));
-    assert!(matches!(init(&project, Some(&project)), Err(Refused::NoCheckout(_))));
+    assert!(
+        init(&project, Some(&checkout))
+            .unwrap()
+            .contains("cargo harness run")
+    );
+    assert!(matches!(
+        init(&project, Some(&checkout)),
+        Err(Refused::NotEmpty(_))
+    ));
+    assert!(matches!(
+        init(&project, Some(&project)),
+        Err(Refused::NoCheckout(_))
+    ));
 }

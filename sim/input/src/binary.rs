@@ -31,13 +31,19 @@ impl Binary {
             // The magic is followed by a 32-bit version number.
             [b'J', b'E', b'P', b'S', b'E', b'N', 0, ..] => Binary::Jepsen,
             // Fressian has no magic. These are the codes for a map, a tagged struct and a list, and none of them is valid UTF-8.
-            [0xC0, 0xE4..=0xEE, ..] | [0xEF, 0xDA..=0xE3, ..] | [0xE5..=0xEE, 0xC0 | 0xEF, ..] => Binary::Fressian,
+            [0xC0, 0xE4..=0xEE, ..] | [0xEF, 0xDA..=0xE3, ..] | [0xE5..=0xEE, 0xC0 | 0xEF, ..] => {
+                Binary::Fressian
+            }
             [b'P', b'K', 3, 4, ..] | [b'P', b'K', 5, 6, ..] => Binary::Zip,
             [0x28, 0xB5, 0x2F, 0xFD, ..] => Binary::Zstd,
             [0xFD, b'7', b'z', b'X', b'Z', 0, ..] => Binary::Xz,
             [b'B', b'Z', b'h', b'1'..=b'9', 0x31, 0x41, 0x59, 0x26, ..] => Binary::Bzip2,
             [0x04, 0x22, 0x4D, 0x18, ..] => Binary::Lz4,
-            _ if matches!(bytes.get(257..263), Some(b"ustar\0" | b"ustar ")) && bytes[..257].contains(&0) => Binary::Tar,
+            _ if matches!(bytes.get(257..263), Some(b"ustar\0" | b"ustar "))
+                && bytes[..257].contains(&0) =>
+            {
+                Binary::Tar
+            }
             _ => return None,
         })
     }
@@ -60,7 +66,9 @@ impl Binary {
     /// How to get text from this format.
     pub fn fix(self) -> &'static str {
         match self {
-            Binary::Jepsen | Binary::Fressian => "use the history.edn that Jepsen writes to the same directory",
+            Binary::Jepsen | Binary::Fressian => {
+                "use the history.edn that Jepsen writes to the same directory"
+            }
             Binary::Zip => "extract the file with `unzip` first",
             Binary::Tar => "extract the file with `tar -xf` first",
             Binary::Zstd => "decompress it with `zstd -d` first",

@@ -30,7 +30,11 @@ pub fn decode(bytes: Vec<u8>, gzip_limit: u64) -> Result<String, Error> {
     let text = decode_with(bytes, gzip_limit, |error| {
         let (bytes, valid) = (error.as_bytes(), error.utf8_error().valid_up_to());
         let (line, column) = position(&String::from_utf8_lossy(&bytes[..valid]), valid);
-        Err(Error::InvalidUtf8 { byte: bytes[valid], line, column })
+        Err(Error::InvalidUtf8 {
+            byte: bytes[valid],
+            line,
+            column,
+        })
     })?;
     Ok(normalize_owned(text))
 }
@@ -48,25 +52,43 @@ pub fn decode_lossy(bytes: Vec<u8>, gzip_limit: u64) -> Result<LossyText, Error>
     Ok(LossyText { text, replaced })
 }
 
-fn decode_with(bytes: Vec<u8>, gzip_limit: u64, invalid: impl FnOnce(FromUtf8Error) -> Result<String, Error>) -> Result<String, Error> {
-    let mut bytes = if bytes.starts_with(&[0x1F, 0x8B]) { gunzip(bytes, gzip_limit)? } else { bytes };
+fn decode_with(
+    bytes: Vec<u8>,
+    gzip_limit: u64,
+    invalid: impl FnOnce(FromUtf8Error) -> Result<String, Error>,
+) -> Result<String, Error> {
+    let mut bytes = if bytes.starts_with(&[0x1F, 0x8B]) {
+        gunzip(bytes, gzip_limit)?
+    } else {
+        bytes
+    };
     if let Some(format) = Binary::by_signature(&bytes) {
         return Err(Error::Binary(format));
     }
     if let Some(wide) = Wide::detect(&bytes) {
         return wide.decode(&bytes);
     }
-    let marks = bytes.chunks_exact(3).take_while(|mark| *mark == [0xEF, 0xBB, 0xBF]).count();
+    let marks = bytes
+        .chunks_exact(3)
+        .take_while(|mark| *mark == [0xEF, 0xBB, 0xBF])
+        .count();
     bytes.drain(..3 * marks);
     String::from_utf8(bytes).or_else(|error| {
         let has_nul = error.as_bytes().iter().take(SAMPLE).any(|&byte| byte == 0);
-        if has_nul && error.utf8_error().valid_up_to() < SAMPLE { Err(Error::Binary(Binary::Other)) } else { invalid(error) }
+        if has_nul && error.utf8_error().valid_up_to() < SAMPLE {
+            Err(Error::Binary(Binary::Other))
+        } else {
+            invalid(error)
+        }
     })
 }
 
 fn gunzip(compressed: Vec<u8>, limit: u64) -> Result<Vec<u8>, Error> {
     let mut bytes = Vec::new();
-    MultiGzDecoder::new(&compressed[..]).take(limit.saturating_add(1)).read_to_end(&mut bytes).map_err(Error::Gzip)?;
+    MultiGzDecoder::new(&compressed[..])
+        .take(limit.saturating_add(1))
+        .read_to_end(&mut bytes)
+        .map_err(Error::Gzip)?;
     if bytes.len() as u64 > limit {
         return Err(Error::TooLarge { limit });
     }
@@ -86,19 +108,34 @@ impl Wide {
     /// Detects the encoding by its byte order mark, or else by a sample that is mostly ASCII and has no NUL character.
     fn detect(bytes: &[u8]) -> Option<Wide> {
         // UTF-32 comes first, because its little-endian mark starts with that of UTF-16.
-        let all = [(4, false), (4, true), (2, false), (2, true)].map(|(width, big_endian)| Wide { width, big_endian });
+        let all = [(4, false), (4, true), (2, false), (2, true)]
+            .map(|(width, big_endian)| Wide { width, big_endian });
         let sample = &bytes[..bytes.len().min(SAMPLE)];
         let mostly_ascii = |wide: &Wide| {
-            let ascii = wide.units(sample).filter(|unit| matches!(unit, 0x09..=0x0D | 0x20..=0x7E)).count();
-            4 * ascii > sample.len() / wide.width && wide.units(sample).all(|unit| (1..=0x10_FFFF).contains(&unit))
+            let ascii = wide
+                .units(sample)
+                .filter(|unit| matches!(unit, 0x09..=0x0D | 0x20..=0x7E))
+                .count();
+            4 * ascii > sample.len() / wide.width
+                && wide
+                    .units(sample)
+                    .all(|unit| (1..=0x10_FFFF).contains(&unit))
         };
-        let marked = all.into_iter().find(|wide| wide.units(sample).next() == Some(0xFEFF));
+        let marked = all
+            .into_iter()
+            .find(|wide| wide.units(sample).next() == Some(0xFEFF));
         marked.or_else(|| all.into_iter().find(mostly_ascii))
     }
 
     fn units(self, bytes: &[u8]) -> impl Iterator<Item = u32> {
         let push = |unit: u32, byte: &u8| unit << 8 | u32::from(*byte);
-        bytes.chunks_exact(self.width).map(move |unit| if self.big_endian { unit.iter().fold(0, push) } else { unit.iter().rfold(0, push) })
+        bytes.chunks_exact(self.width).map(move |unit| {
+            if self.big_endian {
+                unit.iter().fold(0, push)
+            } else {
+                unit.iter().rfold(0, push)
+            }
+        })
     }
 
     fn decode(self, bytes: &[u8]) -> Result<String, Error> {
@@ -113,7 +150,11 @@ impl Wide {
             return Ok(text);
         }
         let (line, column) = position(&text, text.len());
-        Err(Error::InvalidWide { encoding: if self.width == 2 { "UTF-16" } else { "UTF-32" }, line, column })
+        Err(Error::InvalidWide {
+            encoding: if self.width == 2 { "UTF-16" } else { "UTF-32" },
+            line,
+            column,
+        })
     }
 }
 
@@ -138,14 +179,21 @@ mod tests {
 
     #[test]
     fn every_encoding_and_line_end_gives_the_same_text() {
-        for (mark, line_end) in ["", "\u{feff}"].into_iter().flat_map(|mark| ["\n", "\r\n", "\r"].map(|end| (mark, end))) {
+        for (mark, line_end) in ["", "\u{feff}"]
+            .into_iter()
+            .flat_map(|mark| ["\n", "\r\n", "\r"].map(|end| (mark, end)))
+        {
             let text = format!("{mark}{}", TEXT.replace('\n', line_end));
             let encodings: [Vec<u8>; 5] = [
                 text.clone().into_bytes(),
                 text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
                 text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-                text.chars().flat_map(|c| u32::from(c).to_le_bytes()).collect(),
-                text.chars().flat_map(|c| u32::from(c).to_be_bytes()).collect(),
+                text.chars()
+                    .flat_map(|c| u32::from(c).to_le_bytes())
+                    .collect(),
+                text.chars()
+                    .flat_map(|c| u32::from(c).to_be_bytes())
+                    .collect(),
             ];
             for bytes in encodings {
                 assert_eq!(decode(gzip(&bytes), LIMIT).unwrap(), TEXT, "{bytes:?}");
@@ -167,21 +215,39 @@ mod tests {
 
     #[test]
     fn gzip_members_are_joined_and_limited() {
-        assert_eq!(decode([gzip(b"a\n"), gzip(b"b\n")].concat(), 4).unwrap(), "a\nb\n");
+        assert_eq!(
+            decode([gzip(b"a\n"), gzip(b"b\n")].concat(), 4).unwrap(),
+            "a\nb\n"
+        );
         let large = decode(gzip(&[b'a'; 2049]), 2048).unwrap_err().to_string();
         assert!(large.contains("more than the limit of 2 KiB"), "{large}");
         let whole = gzip(TEXT.as_bytes());
         for length in 2..whole.len() {
-            assert!(error(&whole[..length]).starts_with("the gzip data is truncated"), "{length}");
+            assert!(
+                error(&whole[..length]).starts_with("the gzip data is truncated"),
+                "{length}"
+            );
         }
     }
 
     #[test]
     fn invalid_characters_have_a_position() {
-        assert!(error(b"\xef\xbb\xbfa\r\n\xc3\xa9 \xe9").starts_with("line 2, column 3: byte 0xE9 is not valid UTF-8"));
-        assert!(error(b"\xff\xfea\0\n\0\x00\xd8b\0").starts_with("line 2, column 1: the file is UTF-16"));
+        assert!(
+            error(b"\xef\xbb\xbfa\r\n\xc3\xa9 \xe9")
+                .starts_with("line 2, column 3: byte 0xE9 is not valid UTF-8")
+        );
+        assert!(
+            error(b"\xff\xfea\0\n\0\x00\xd8b\0")
+                .starts_with("line 2, column 1: the file is UTF-16")
+        );
         assert!(error(b"\xff\xfea\0b").starts_with("line 1, column 2: the file is UTF-16"));
-        assert_eq!(decode_lossy(b"a\xe9\r".to_vec(), LIMIT).unwrap(), LossyText { text: "a\u{fffd}\r".into(), replaced: true });
+        assert_eq!(
+            decode_lossy(b"a\xe9\r".to_vec(), LIMIT).unwrap(),
+            LossyText {
+                text: "a\u{fffd}\r".into(),
+                replaced: true
+            }
+        );
     }
 
     #[test]

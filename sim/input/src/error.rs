@@ -23,7 +23,9 @@ pub enum Error {
     #[error("this is {}, not text; {}", .0.name(), .0.fix())]
     Binary(Binary),
     /// A byte is not part of a valid UTF-8 sequence.
-    #[error("byte 0x{byte:02X} is not valid UTF-8; the file may be Latin-1 or Windows-1252, so save it as UTF-8")]
+    #[error(
+        "byte 0x{byte:02X} is not valid UTF-8; the file may be Latin-1 or Windows-1252, so save it as UTF-8"
+    )]
     InvalidUtf8 {
         /// The first invalid byte.
         byte: u8,
@@ -48,18 +50,28 @@ impl Error {
     /// The line and column of the error, both counted from 1, if it has a position.
     pub fn position(&self) -> Option<(usize, usize)> {
         match self {
-            Error::InvalidUtf8 { line, column, .. } | Error::InvalidWide { line, column, .. } => Some((*line, *column)),
+            Error::InvalidUtf8 { line, column, .. } | Error::InvalidWide { line, column, .. } => {
+                Some((*line, *column))
+            }
             Error::Io(_) | Error::Gzip(_) | Error::TooLarge { .. } | Error::Binary(_) => None,
         }
     }
 
     /// The message, preceded by `line L, column C: ` if the error has a position.
     pub fn with_position(&self) -> String {
-        self.position().map_or_else(|| self.to_string(), |(line, column)| format!("line {line}, column {column}: {self}"))
+        self.position().map_or_else(
+            || self.to_string(),
+            |(line, column)| format!("line {line}, column {column}: {self}"),
+        )
     }
 }
 
 fn size(bytes: u64) -> String {
-    let unit = [(30, "GiB"), (20, "MiB"), (10, "KiB")].into_iter().find(|(shift, _)| bytes > 0 && bytes.is_multiple_of(1 << shift));
-    unit.map_or_else(|| format!("{bytes} bytes"), |(shift, name)| format!("{} {name}", bytes >> shift))
+    let unit = [(30, "GiB"), (20, "MiB"), (10, "KiB")]
+        .into_iter()
+        .find(|(shift, _)| bytes > 0 && bytes.is_multiple_of(1 << shift));
+    unit.map_or_else(
+        || format!("{bytes} bytes"),
+        |(shift, name)| format!("{} {name}", bytes >> shift),
+    )
 }

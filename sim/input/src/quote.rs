@@ -7,7 +7,8 @@ const EXCERPT_CHARS: usize = 100;
 
 /// Whether a character could break a line, control a terminal, reorder the text around it, or be invisible.
 pub fn needs_escape(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
+    c.is_control()
+        || matches!(c, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
 }
 
 /// Replaces each character that [needs an escape](needs_escape) with `\n`, `\r`, `\t` or `\uXXXX`. Other text is not copied.
@@ -42,7 +43,10 @@ mod tests {
 
     #[test]
     fn excerpts_are_short_and_stay_on_one_line() {
-        assert_eq!(excerpt("a\n\u{1b}[2J\u{202e}é\u{85}"), "a\\n\\u001b[2J\\u202eé\\u0085");
+        assert_eq!(
+            excerpt("a\n\u{1b}[2J\u{202e}é\u{85}"),
+            "a\\n\\u001b[2J\\u202eé\\u0085"
+        );
         assert_eq!(excerpt(&"é".repeat(100)), "é".repeat(100));
         assert_eq!(excerpt(&"é".repeat(5000)), "é".repeat(100) + "…");
     }

@@ -31,10 +31,14 @@ fn is_stream(op: &Op) -> bool {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let Some((max_gap, until)) = promise(view) else { return Verdict::Unknown("the scenario does not set `available`".to_string()) };
+    let Some((max_gap, until)) = promise(view) else {
+        return Verdict::Unknown("the scenario does not set `available`".to_string());
+    };
     // A node without a quorum can still open a stream, which must not hide an outage of the other operations.
     match check_ops(view, max_gap, until, |op| !is_stream(op)) {
-        Verdict::Valid | Verdict::Unknown(_) if view.asks().any(is_stream) => check_ops(view, max_gap, until, |_| true),
+        Verdict::Valid | Verdict::Unknown(_) if view.asks().any(is_stream) => {
+            check_ops(view, max_gap, until, |_| true)
+        }
         verdict => verdict,
     }
 }
@@ -57,25 +61,43 @@ impl Outage {
     }
 
     fn describe(&self, max_gap: Duration, has_ended: bool) -> String {
-        let (start, end, at_least) = (self.start.unwrap_or(self.end), self.end, if has_ended { "" } else { "at least " });
-        let idle = if end.since(start) > self.waited { ", not counting time without a pending request" } else { "" };
+        let (start, end, at_least) = (
+            self.start.unwrap_or(self.end),
+            self.end,
+            if has_ended { "" } else { "at least " },
+        );
+        let idle = if end.since(start) > self.waited {
+            ", not counting time without a pending request"
+        } else {
+            ""
+        };
         let (waited, max_gap) = (in_words(self.waited), in_words(max_gap));
-        format!("no operation succeeded for {at_least}{waited} (from {start} to {end}{idle}); `available.max_gap` is {max_gap}")
+        format!(
+            "no operation succeeded for {at_least}{waited} (from {start} to {end}{idle}); `available.max_gap` is {max_gap}"
+        )
     }
 }
 
 /// Checks the operations that `include` selects.
-fn check_ops(view: &View<'_>, max_gap: Duration, until: Until, include: fn(&Op) -> bool) -> Verdict {
+fn check_ops(
+    view: &View<'_>,
+    max_gap: Duration,
+    until: Until,
+    include: fn(&Op) -> bool,
+) -> Verdict {
     let opened: LookupSet<OpId> = view.heard().map(|(_, _, op, _)| op).collect();
     // The operations whose duration counts as waiting, and those whose first response is still to come.
     let (mut counted, mut unserved) = (LookupSet::default(), LookupSet::default());
     for op in view.ops().iter().filter(|op| include(&op.ask)) {
         unserved.insert(op.id);
-        if op.ask.max_duration().is_zero() || (matches!(op.end, OpEnd::Fail(_)) && !opened.contains(&op.id)) {
+        if op.ask.max_duration().is_zero()
+            || (matches!(op.end, OpEnd::Fail(_)) && !opened.contains(&op.id))
+        {
             counted.insert(op.id);
         }
     }
-    let (mut pending, mut served, mut before, mut outage) = (0u32, false, SimTime(0), Outage::default());
+    let (mut pending, mut served, mut before, mut outage) =
+        (0u32, false, SimTime(0), Outage::default());
     for (_, entry) in view.entries() {
         if pending > 0 {
             outage.extend(before, entry.t);
@@ -87,17 +109,28 @@ fn check_ops(view: &View<'_>, max_gap: Duration, until: Until, include: fn(&Op) 
         match (&entry.what, until) {
             (EntryKind::Invoke { op, .. }, _) => pending += u32::from(counted.contains(op)),
             // A stream is served when it first receives something. Its end only means that its time is up.
-            (EntryKind::Ok { op, .. } | EntryKind::Heard { op, .. }, _) if unserved.contains(op) => {
+            (EntryKind::Ok { op, .. } | EntryKind::Heard { op, .. }, _)
+                if unserved.contains(op) =>
+            {
                 if let Some(at) = outage.exceeded {
-                    return Verdict::invalid("too-long-unavailable", at, outage.describe(max_gap, true));
+                    return Verdict::invalid(
+                        "too-long-unavailable",
+                        at,
+                        outage.describe(max_gap, true),
+                    );
                 }
                 unserved.remove(op);
                 pending = pending.saturating_sub(counted.remove(op).into());
                 (outage, served) = (Outage::default(), true);
             }
-            (EntryKind::Fail { op, .. } | EntryKind::Info { op, .. }, _) => pending = pending.saturating_sub(counted.remove(op).into()),
+            (EntryKind::Fail { op, .. } | EntryKind::Info { op, .. }, _) => {
+                pending = pending.saturating_sub(counted.remove(op).into())
+            }
             // An outage that is already too long is followed to its end.
-            (EntryKind::Healed { .. }, Until::Heal) | (EntryKind::FinalReads, Until::FinalReads) if outage.exceeded.is_none() => {
+            (EntryKind::Healed { .. }, Until::Heal)
+            | (EntryKind::FinalReads, Until::FinalReads)
+                if outage.exceeded.is_none() =>
+            {
                 return match served {
                     true => Verdict::Valid,
                     false if outage.waited > max_gap => {
@@ -112,7 +145,9 @@ fn check_ops(view: &View<'_>, max_gap: Duration, until: Until, include: fn(&Op) 
     }
     match outage.exceeded {
         Some(at) => Verdict::invalid("too-long-unavailable", at, outage.describe(max_gap, false)),
-        None => Verdict::Unknown("the history ends before the period that `available` covers".to_string()),
+        None => Verdict::Unknown(
+            "the history ends before the period that `available` covers".to_string(),
+        ),
     }
 }
 
@@ -123,16 +158,42 @@ mod tests {
 
     /// Operations as (asked, answered); an answer of 0 never comes.
     fn verdict(promised: Option<u64>, ops: &[(u64, u64)], until: Until) -> &'static str {
-        let line = |t, what| Entry { t: SimTime(t), what };
-        let mut history: Vec<Entry> = promised.map(|max_gap| line(0, EntryKind::Available { max_gap, until })).into_iter().collect();
+        let line = |t, what| Entry {
+            t: SimTime(t),
+            what,
+        };
+        let mut history: Vec<Entry> = promised
+            .map(|max_gap| line(0, EntryKind::Available { max_gap, until }))
+            .into_iter()
+            .collect();
         for (i, (asked, answered)) in ops.iter().enumerate() {
             let op = OpId(i as u64 + 1);
-            history.push(line(*asked, EntryKind::Invoke { client: ClientId(1), op, ask: Untyped("get".into()).into() }));
+            history.push(line(
+                *asked,
+                EntryKind::Invoke {
+                    client: ClientId(1),
+                    op,
+                    ask: Untyped("get".into()).into(),
+                },
+            ));
             if *answered > 0 {
-                history.push(line(*answered, EntryKind::Ok { op, output: Untyped("got".into()).into(), position: None }));
+                history.push(line(
+                    *answered,
+                    EntryKind::Ok {
+                        op,
+                        output: Untyped("got".into()).into(),
+                        position: None,
+                    },
+                ));
             }
         }
-        history.push(line(100, EntryKind::Healed { within: 1, nodes: vec![] }));
+        history.push(line(
+            100,
+            EntryKind::Healed {
+                within: 1,
+                nodes: vec![],
+            },
+        ));
         history.push(line(160, EntryKind::FinalReads));
         history.sort_by_key(|e| e.t);
         check(&View::new(&history)).word()
@@ -140,15 +201,48 @@ mod tests {
 
     #[test]
     fn legal_and_illegal_gaps() {
-        assert_eq!(verdict(Some(40), &[(10, 30), (30, 60), (60, 90)], Until::Heal), "valid");
-        assert_eq!(verdict(Some(40), &[(10, 30), (30, 75)], Until::Heal), "invalid");
-        assert_eq!(verdict(Some(40), &[(10, 30), (31, 0)], Until::Heal), "invalid", "asked, and never answered");
-        assert_eq!(verdict(Some(40), &[(10, 30), (80, 90)], Until::Heal), "valid", "nobody asked in between");
-        assert_eq!(verdict(Some(40), &[(10, 30)], Until::FinalReads), "valid", "nor after");
-        assert_eq!(verdict(Some(40), &[(10, 30), (95, 0)], Until::FinalReads), "invalid");
-        assert_eq!(verdict(Some(40), &[(10, 90)], Until::Heal), "valid", "it begins with the first success");
-        assert_eq!(verdict(Some(40), &[(10, 0)], Until::Heal), "invalid", "never");
-        assert_eq!(verdict(Some(40), &[], Until::Heal), "unknown", "nobody asked");
+        assert_eq!(
+            verdict(Some(40), &[(10, 30), (30, 60), (60, 90)], Until::Heal),
+            "valid"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 30), (30, 75)], Until::Heal),
+            "invalid"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 30), (31, 0)], Until::Heal),
+            "invalid",
+            "asked, and never answered"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 30), (80, 90)], Until::Heal),
+            "valid",
+            "nobody asked in between"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 30)], Until::FinalReads),
+            "valid",
+            "nor after"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 30), (95, 0)], Until::FinalReads),
+            "invalid"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 90)], Until::Heal),
+            "valid",
+            "it begins with the first success"
+        );
+        assert_eq!(
+            verdict(Some(40), &[(10, 0)], Until::Heal),
+            "invalid",
+            "never"
+        );
+        assert_eq!(
+            verdict(Some(40), &[], Until::Heal),
+            "unknown",
+            "nobody asked"
+        );
         assert_eq!(verdict(None, &[(1, 2)], Until::Heal), "unknown");
         assert!(!(CHECKER.applies)(&View::new(&[])));
     }
@@ -179,22 +273,63 @@ mod tests {
     /// Operations as (verb, invoked, ended, outcome) in seconds, after one successful put. The limit is 3 s and the heal is at 20 s.
     /// The outcome `opened` is a stream that receives something at once and later ends normally.
     fn check_story(ops: &[(&'static str, u64, u64, &str)]) -> Verdict {
-        let line = |t: u64, what| Entry { t: SimTime(t * 1_000_000_000), what };
-        let mut history = vec![line(0, EntryKind::Available { max_gap: 3_000_000_000, until: Until::Heal })];
-        for (i, &(verb, invoked, ended, outcome)) in (1..).zip([("put", 0, 1, "ok")].iter().chain(ops)) {
+        let line = |t: u64, what| Entry {
+            t: SimTime(t * 1_000_000_000),
+            what,
+        };
+        let mut history = vec![line(
+            0,
+            EntryKind::Available {
+                max_gap: 3_000_000_000,
+                until: Until::Heal,
+            },
+        )];
+        for (i, &(verb, invoked, ended, outcome)) in
+            (1..).zip([("put", 0, 1, "ok")].iter().chain(ops))
+        {
             let op = OpId(i);
-            history.push(line(invoked, EntryKind::Invoke { client: ClientId(i as u32), op, ask: Op::new(Request(verb)) }));
+            history.push(line(
+                invoked,
+                EntryKind::Invoke {
+                    client: ClientId(i as u32),
+                    op,
+                    ask: Op::new(Request(verb)),
+                },
+            ));
             if outcome == "opened" {
-                history.push(line(invoked, EntryKind::Heard { op, heard: StreamEvent::new(Untyped("created".into())) }));
+                history.push(line(
+                    invoked,
+                    EntryKind::Heard {
+                        op,
+                        heard: StreamEvent::new(Untyped("created".into())),
+                    },
+                ));
             }
             let end = match outcome {
-                "fail" => EntryKind::Fail { op, code: "unavailable".into(), why: String::new() },
-                "info" => EntryKind::Info { op, why: String::new() },
-                _ => EntryKind::Ok { op, output: Untyped("done".into()).into(), position: None },
+                "fail" => EntryKind::Fail {
+                    op,
+                    code: "unavailable".into(),
+                    why: String::new(),
+                },
+                "info" => EntryKind::Info {
+                    op,
+                    why: String::new(),
+                },
+                _ => EntryKind::Ok {
+                    op,
+                    output: Untyped("done".into()).into(),
+                    position: None,
+                },
             };
             history.push(line(ended, end));
         }
-        history.push(line(20, EntryKind::Healed { within: 1, nodes: vec![] }));
+        history.push(line(
+            20,
+            EntryKind::Healed {
+                within: 1,
+                nodes: vec![],
+            },
+        ));
         history.sort_by_key(|entry| entry.t);
         check(&View::new(&history))
     }
@@ -208,9 +343,23 @@ mod tests {
             (&[("lock", 2, 8, "info"), ("put", 3, 7, "info")], "invalid"),
             (&[("watch", 2, 9, "opened")], "valid"),
             (&[("watch", 2, 9, "fail")], "invalid"),
-            (&[("watch", 2, 9, "fail"), ("put", 3, 4, "ok"), ("put", 6, 7, "ok")], "valid"),
+            (
+                &[
+                    ("watch", 2, 9, "fail"),
+                    ("put", 3, 4, "ok"),
+                    ("put", 6, 7, "ok"),
+                ],
+                "valid",
+            ),
             // Watches that open and end do not hide an outage of writes.
-            (&[("put", 2, 8, "info"), ("watch", 3, 4, "opened"), ("watch", 6, 7, "opened")], "invalid"),
+            (
+                &[
+                    ("put", 2, 8, "info"),
+                    ("watch", 3, 4, "opened"),
+                    ("watch", 6, 7, "opened"),
+                ],
+                "invalid",
+            ),
         ] {
             assert_eq!(check_story(ops).word(), expect, "{ops:?}");
         }
@@ -218,8 +367,15 @@ mod tests {
 
     #[test]
     fn the_message_gives_the_whole_outage() {
-        for (last, expect) in [("ok", "for 20 s (from 2.000000s to 22.000000s);"), ("info", "for at least 20 s")] {
-            let Verdict::Invalid(witness) = check_story(&[("put", 2, 6, "info"), ("put", 6, 22, last)]) else { panic!("an outage") };
+        for (last, expect) in [
+            ("ok", "for 20 s (from 2.000000s to 22.000000s);"),
+            ("info", "for at least 20 s"),
+        ] {
+            let Verdict::Invalid(witness) =
+                check_story(&[("put", 2, 6, "info"), ("put", 6, 22, last)])
+            else {
+                panic!("an outage")
+            };
             assert!(witness.summary.contains(expect), "{}", witness.summary);
             assert_eq!(witness.at, SimTime(6_000_000_000));
         }

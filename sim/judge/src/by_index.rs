@@ -16,8 +16,13 @@ impl<V> ByIndex<V> {
     /// Where an index stands, or would stand.
     #[inline]
     fn find(&self, index: u64) -> Result<usize, usize> {
-        let Some(behind) = self.0.back().and_then(|(last, _)| last.checked_sub(index)) else { return Err(self.0.len()) };
-        match usize::try_from(behind).ok().and_then(|behind| (self.0.len() - 1).checked_sub(behind)) {
+        let Some(behind) = self.0.back().and_then(|(last, _)| last.checked_sub(index)) else {
+            return Err(self.0.len());
+        };
+        match usize::try_from(behind)
+            .ok()
+            .and_then(|behind| (self.0.len() - 1).checked_sub(behind))
+        {
             Some(at) if self.0[at].0 == index => Ok(at),
             _ => self.0.binary_search_by_key(&index, |(index, _)| *index),
         }
@@ -48,7 +53,9 @@ impl<V> ByIndex<V> {
 
     /// The values from an index on, in order.
     pub fn values_from(&self, index: u64) -> impl Iterator<Item = &V> {
-        self.0.range(self.find(index).unwrap_or_else(|at| at)..).map(|(_, value)| value)
+        self.0
+            .range(self.find(index).unwrap_or_else(|at| at)..)
+            .map(|(_, value)| value)
     }
 
     /// Removes this index and all higher ones.
@@ -58,7 +65,8 @@ impl<V> ByIndex<V> {
 
     /// Removes this index and all lower ones.
     pub fn purge(&mut self, upto: u64) {
-        self.0.drain(..self.find(upto).map_or_else(|at| at, |at| at + 1));
+        self.0
+            .drain(..self.find(upto).map_or_else(|at| at, |at| at + 1));
     }
 }
 
@@ -84,10 +92,19 @@ mod tests {
                     tree.retain(|kept, _| *kept > index);
                 }
                 2..20 => assert_eq!(ours.get(index), tree.get(&index)),
-                _ => assert_eq!(ours.get_or_insert(index, value), tree.entry(index).or_insert(value)),
+                _ => assert_eq!(
+                    ours.get_or_insert(index, value),
+                    tree.entry(index).or_insert(value)
+                ),
             }
-            assert_eq!(ours.last().map(|(index, value)| (index, value)), tree.last_key_value());
-            assert!(ours.values_from(index).eq(tree.range(index..).map(|(_, value)| value)));
+            assert_eq!(
+                ours.last().map(|(index, value)| (index, value)),
+                tree.last_key_value()
+            );
+            assert!(
+                ours.values_from(index)
+                    .eq(tree.range(index..).map(|(_, value)| value))
+            );
         }
     }
 }

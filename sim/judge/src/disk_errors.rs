@@ -15,13 +15,21 @@ pub(crate) struct DiskErrors {
 impl DiskErrors {
     pub(crate) fn observe(&mut self, node: NodeId, saw: &Observation) {
         match saw {
-            Observation::Disk { disk: DiskHealth::Damaged } => _ = self.damaged.insert(node),
-            Observation::Disk { disk: DiskHealth::Failing } => {
+            Observation::Disk {
+                disk: DiskHealth::Damaged,
+            } => _ = self.damaged.insert(node),
+            Observation::Disk {
+                disk: DiskHealth::Failing,
+            } => {
                 self.failing.insert(node);
                 self.failed.insert(node);
             }
-            Observation::Disk { disk: DiskHealth::Sound } => _ = self.failing.remove(&node),
-            Observation::Booted { .. } if !self.failing.contains(&node) => _ = self.failed.remove(&node),
+            Observation::Disk {
+                disk: DiskHealth::Sound,
+            } => _ = self.failing.remove(&node),
+            Observation::Booted { .. } if !self.failing.contains(&node) => {
+                _ = self.failed.remove(&node)
+            }
             _ => {}
         }
     }

@@ -20,15 +20,31 @@ pub struct Judged {
 pub fn judge(history: &[Entry], only: &[String], own: &'static [Checker]) -> Judged {
     let view = View::new(history);
     let mut verdicts = check_all(&view, only, own);
-    let wanted = |checker: &&Checker| only.is_empty() || only.iter().any(|name| name == checker.name);
+    let wanted =
+        |checker: &&Checker| only.is_empty() || only.iter().any(|name| name == checker.name);
     let idle = |checker: &&Checker| !(checker.applies)(&view);
-    let mut not_applicable: Vec<&'static str> = every(own).filter(wanted).filter(idle).map(|checker| checker.name).collect();
-    not_applicable.retain(|name| !verdicts.iter().any(|(judged, verdict)| judged == name && matches!(verdict, Verdict::Invalid(_))));
-    match verdicts.iter().all(|(name, _)| not_applicable.contains(name)) {
+    let mut not_applicable: Vec<&'static str> = every(own)
+        .filter(wanted)
+        .filter(idle)
+        .map(|checker| checker.name)
+        .collect();
+    not_applicable.retain(|name| {
+        !verdicts
+            .iter()
+            .any(|(judged, verdict)| judged == name && matches!(verdict, Verdict::Invalid(_)))
+    });
+    match verdicts
+        .iter()
+        .all(|(name, _)| not_applicable.contains(name))
+    {
         true => not_applicable.retain(|name| verdicts.iter().all(|(judged, _)| judged != name)),
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
     }
-    Judged { verdicts, not_applicable, facts: Facts::of(history) }
+    Judged {
+        verdicts,
+        not_applicable,
+        facts: Facts::of(history),
+    }
 }
 
 impl Judged {
@@ -39,17 +55,29 @@ impl Judged {
 
     /// The checkers that found a violation.
     pub fn violated(&self) -> Vec<&'static str> {
-        self.verdicts.iter().filter(|(_, verdict)| matches!(verdict, Verdict::Invalid(_))).map(|(name, _)| *name).collect()
+        self.verdicts
+            .iter()
+            .filter(|(_, verdict)| matches!(verdict, Verdict::Invalid(_)))
+            .map(|(name, _)| *name)
+            .collect()
     }
 
     /// The history had to be cut off: nobody knows what is missing.
     pub fn is_cut_off(&mut self) {
-        self.verdicts.push(("history", Verdict::Unknown("the history had to be cut off: it was too long".into())));
+        self.verdicts.push((
+            "history",
+            Verdict::Unknown("the history had to be cut off: it was too long".into()),
+        ));
     }
 
     /// The run was stopped at its first violation: what is undecided is so for that.
     pub fn is_stopped(&mut self) {
-        let undecided = self.verdicts.iter_mut().filter(|(_, verdict)| matches!(verdict, Verdict::Unknown(_)));
-        undecided.for_each(|(_, verdict)| *verdict = Verdict::Unknown("the run was stopped at its first violation".into()));
+        let undecided = self
+            .verdicts
+            .iter_mut()
+            .filter(|(_, verdict)| matches!(verdict, Verdict::Unknown(_)));
+        undecided.for_each(|(_, verdict)| {
+            *verdict = Verdict::Unknown("the run was stopped at its first violation".into())
+        });
     }
 }

@@ -4,9 +4,19 @@ use squall_history::{Observation, Role, View};
 
 /// A clause to append to a violation's message if nodes reported their roles and none was ever the leader. Otherwise empty.
 pub(crate) fn never_had_a_leader(view: &View<'_>) -> &'static str {
-    let roles = || view.observations().filter_map(|(_, _, saw)| if let Observation::Role { role, .. } = saw { Some(*role) } else { None });
+    let roles = || {
+        view.observations().filter_map(|(_, _, saw)| {
+            if let Observation::Role { role, .. } = saw {
+                Some(*role)
+            } else {
+                None
+            }
+        })
+    };
     match roles().next().is_some() && roles().all(|role| role != Role::Leader) {
-        true => ": the cluster never elected a leader. Check that the election timeout is well above a round trip plus a disk sync",
+        true => {
+            ": the cluster never elected a leader. Check that the election timeout is well above a round trip plus a disk sync"
+        }
         false => "",
     }
 }
@@ -18,10 +28,31 @@ mod tests {
 
     #[test]
     fn only_a_cluster_with_roles_and_no_leader_is_reported() {
-        for (roles, reported) in [(&[][..], false), (&[Role::Candidate], true), (&[Role::Leader, Role::Candidate], false)] {
-            let what = |role: &Role| EntryKind::Node { node: NodeId(1), saw: Observation::Role { term: 1, role: *role, leader: None } };
-            let history: Vec<Entry> = roles.iter().map(|role| Entry { t: SimTime(1), what: what(role) }).collect();
-            assert_eq!(never_had_a_leader(&View::new(&history)).contains("never elected a leader"), reported, "{roles:?}");
+        for (roles, reported) in [
+            (&[][..], false),
+            (&[Role::Candidate], true),
+            (&[Role::Leader, Role::Candidate], false),
+        ] {
+            let what = |role: &Role| EntryKind::Node {
+                node: NodeId(1),
+                saw: Observation::Role {
+                    term: 1,
+                    role: *role,
+                    leader: None,
+                },
+            };
+            let history: Vec<Entry> = roles
+                .iter()
+                .map(|role| Entry {
+                    t: SimTime(1),
+                    what: what(role),
+                })
+                .collect();
+            assert_eq!(
+                never_had_a_leader(&View::new(&history)).contains("never elected a leader"),
+                reported,
+                "{roles:?}"
+            );
         }
     }
 }

@@ -54,10 +54,22 @@ where
             OpEnd::Ok(_, output) => (Some(answer(output)?), op.ended_at),
             OpEnd::Open | OpEnd::Fail(_) => (None, NEVER),
         };
-        Some(Call { id: CallId(op.id.0), input: input(&op.ask)?, output, invoked: op.invoked_at, returned })
+        Some(Call {
+            id: CallId(op.id.0),
+            input: input(&op.ask)?,
+            output,
+            invoked: op.invoked_at,
+            returned,
+        })
     };
-    let may_have_happened = ops.iter().copied().filter(|op| !matches!(op.end, OpEnd::Fail(_)));
-    let Some(calls) = may_have_happened.map(call).collect::<Option<Vec<CallOf<M>>>>() else {
+    let may_have_happened = ops
+        .iter()
+        .copied()
+        .filter(|op| !matches!(op.end, OpEnd::Fail(_)));
+    let Some(calls) = may_have_happened
+        .map(call)
+        .collect::<Option<Vec<CallOf<M>>>>()
+    else {
         return Verdict::Unknown("the history contains operations of another service".to_string());
     };
     judged(ops, &Case::new(model, calls), VISITS_MAX)
@@ -67,20 +79,43 @@ fn judged(ops: &[&CompletedOp], case: &Case<'_>, visits_max: u64) -> Verdict {
     let mut may_go_on = |progress: Progress| progress.visits < visits_max;
     let stuck = match case.decide(false, &mut may_go_on) {
         Decision::Linearizable(_) => return Verdict::Valid,
-        Decision::Unknown { events, .. } => return Verdict::Unknown(format!("the search exceeded its budget after {events} events")),
+        Decision::Unknown { events, .. } => {
+            return Verdict::Unknown(format!(
+                "the search exceeded its budget after {events} events"
+            ));
+        }
         Decision::Stuck(stuck) => stuck,
     };
-    let effort = if IS_EXPLAINED.get() { Effort::Brief } else { Effort::Nothing };
+    let effort = if IS_EXPLAINED.get() {
+        Effort::Brief
+    } else {
+        Effort::Nothing
+    };
     let why = case.explain(&stuck, effort, &mut may_go_on);
     let culprit = ops.iter().copied().find(|op| op.id.0 == why.call.0);
-    let at = culprit.map_or(SimTime(0), |op| if let OpEnd::Ok(at, _) = &op.end { *at } else { op.invoked });
+    let at = culprit.map_or(SimTime(0), |op| {
+        if let OpEnd::Ok(at, _) = &op.end {
+            *at
+        } else {
+            op.invoked
+        }
+    });
     let said = culprit.map_or(String::new(), |op| {
-        let answer = op.output().map_or("nothing".to_string(), ToString::to_string);
+        let answer = op
+            .output()
+            .map_or("nothing".to_string(), ToString::to_string);
         format!("{} by {} returned {answer}, but ", op.ask, op.client)
     });
     let summary = format!("{said}no order of the operations allows that");
     let ops = why.minimal.iter().map(|id| OpId(id.0)).collect();
-    Verdict::Invalid(Box::new(Witness { kind: "no-order", summary, details: why.why, at, ops, surviving: why.surviving }))
+    Verdict::Invalid(Box::new(Witness {
+        kind: "no-order",
+        summary,
+        details: why.why,
+        at,
+        ops,
+        surviving: why.surviving,
+    }))
 }
 
 #[cfg(test)]
@@ -101,7 +136,9 @@ mod tests {
         }
         fn step(&self, log: &Vec<u64>, added: &u64, place: Option<&usize>) -> Option<Vec<u64>> {
             let longer = log.iter().copied().chain([*added]).collect();
-            place.is_none_or(|place| *place == log.len()).then_some(longer)
+            place
+                .is_none_or(|place| *place == log.len())
+                .then_some(longer)
         }
         fn show_state(&self, log: &Vec<u64>) -> String {
             format!("{log:?}")
@@ -124,7 +161,9 @@ mod tests {
             position: None,
         };
         let first = (0..at_once).map(|i| op(i, i, (i, at_once + i)));
-        first.chain([op(at_once, 0, (2 * at_once, 2 * at_once + 1))]).collect()
+        first
+            .chain([op(at_once, 0, (2 * at_once, 2 * at_once + 1))])
+            .collect()
     }
 
     fn case(ops: &[CompletedOp]) -> Case<'static> {
@@ -143,23 +182,40 @@ mod tests {
     fn what_shows_a_violation_is_looked_for_unless_nobody_wants_to_know() {
         let ops = taken_twice(3);
         let told = |verdict: Verdict| {
-            let Verdict::Invalid(witness) = verdict else { panic!("{verdict:?}") };
+            let Verdict::Invalid(witness) = verdict else {
+                panic!("{verdict:?}")
+            };
             (witness.summary, witness.ops)
         };
-        let judge = || told(judged(&ops.iter().collect::<Vec<_>>(), &case(&ops), VISITS_MAX));
+        let judge = || {
+            told(judged(
+                &ops.iter().collect::<Vec<_>>(),
+                &case(&ops),
+                VISITS_MAX,
+            ))
+        };
         let (explained, unexplained) = (judge(), unexplained(judge));
         assert_eq!(explained.0, unexplained.0);
-        assert_eq!((explained.1, unexplained.1), (vec![OpId(2), OpId(3)], vec![]));
-        assert!(!judge().1.is_empty(), "only that one was not to be explained");
+        assert_eq!(
+            (explained.1, unexplained.1),
+            (vec![OpId(2), OpId(3)], vec![])
+        );
+        assert!(
+            !judge().1.is_empty(),
+            "only that one was not to be explained"
+        );
     }
 
     #[test]
     fn a_search_ends_where_it_was_told_to() {
         let mut ops = taken_twice(7);
         // Nobody knows whether any of them happened: there are 13,700 ways in which they may have.
-        ops[..7].iter_mut().for_each(|op| (op.end, op.ended_at) = (OpEnd::Open, NEVER));
+        ops[..7]
+            .iter_mut()
+            .for_each(|op| (op.end, op.ended_at) = (OpEnd::Open, NEVER));
         ops[7].end = OpEnd::Ok(SimTime(15), Untyped(8.into()).into());
-        let by = |visits_max| judged(&ops.iter().collect::<Vec<_>>(), &case(&ops), visits_max).word();
+        let by =
+            |visits_max| judged(&ops.iter().collect::<Vec<_>>(), &case(&ops), visits_max).word();
         assert_eq!((by(1), by(VISITS_MAX)), ("unknown", "invalid"));
     }
 }

@@ -21,9 +21,15 @@ fn check(view: &View<'_>) -> Verdict {
     for (at, node, saw) in view.observations() {
         disks.observe(node, saw);
         match saw {
-            Observation::Panicked { message } => return Verdict::invalid("panic", at, format!("{node} panicked: {message}")),
+            Observation::Panicked { message } => {
+                return Verdict::invalid("panic", at, format!("{node} panicked: {message}"));
+            }
             Observation::Refused { why } if !disks.excuse(node) => {
-                return Verdict::invalid("refusal", at, format!("{node} exited with an error: {why}"));
+                return Verdict::invalid(
+                    "refusal",
+                    at,
+                    format!("{node} exited with an error: {why}"),
+                );
             }
             _ => {}
         }
@@ -39,7 +45,13 @@ mod tests {
     fn verdict(all: &[(u32, Observation)]) -> &'static str {
         let history: Vec<Entry> = all
             .iter()
-            .map(|(node, saw)| Entry { t: SimTime(1), what: EntryKind::Node { node: NodeId(*node), saw: saw.clone() } })
+            .map(|(node, saw)| Entry {
+                t: SimTime(1),
+                what: EntryKind::Node {
+                    node: NodeId(*node),
+                    saw: saw.clone(),
+                },
+            })
             .collect();
         check(&View::new(&history)).word()
     }
@@ -48,7 +60,12 @@ mod tests {
     fn a_panic_and_a_refusal_are_violations_and_a_stop_is_not() {
         for (saw, expect) in [
             (Observation::Stopped, "valid"),
-            (Observation::Panicked { message: "m".into() }, "invalid"),
+            (
+                Observation::Panicked {
+                    message: "m".into(),
+                },
+                "invalid",
+            ),
             (Observation::Refused { why: "w".into() }, "invalid"),
         ] {
             assert_eq!(verdict(&[(1, saw)]), expect);
@@ -59,15 +76,56 @@ mod tests {
     fn a_node_may_refuse_a_disk_that_is_damaged_or_was_failing_since_it_started() {
         let refused = || Observation::Refused { why: "w".into() };
         let disk = |disk| Observation::Disk { disk };
-        let boot = || Observation::Booted { incarnation: 2, data: BootData::Kept };
+        let boot = || Observation::Booted {
+            incarnation: 2,
+            data: BootData::Kept,
+        };
         for (all, expect) in [
-            (vec![(1, disk(DiskHealth::Damaged)), (1, boot()), (1, refused())], "valid"),
-            (vec![(2, disk(DiskHealth::Damaged)), (1, refused())], "invalid"),
-            (vec![(1, disk(DiskHealth::Failing)), (1, refused())], "valid"),
-            (vec![(1, disk(DiskHealth::Failing)), (1, disk(DiskHealth::Sound)), (1, refused())], "valid"),
-            (vec![(1, disk(DiskHealth::Failing)), (1, boot()), (1, refused())], "valid"),
-            (vec![(1, disk(DiskHealth::Failing)), (1, disk(DiskHealth::Sound)), (1, boot()), (1, refused())], "invalid"),
-            (vec![(1, disk(DiskHealth::Damaged)), (1, Observation::Panicked { message: "m".into() })], "invalid"),
+            (
+                vec![(1, disk(DiskHealth::Damaged)), (1, boot()), (1, refused())],
+                "valid",
+            ),
+            (
+                vec![(2, disk(DiskHealth::Damaged)), (1, refused())],
+                "invalid",
+            ),
+            (
+                vec![(1, disk(DiskHealth::Failing)), (1, refused())],
+                "valid",
+            ),
+            (
+                vec![
+                    (1, disk(DiskHealth::Failing)),
+                    (1, disk(DiskHealth::Sound)),
+                    (1, refused()),
+                ],
+                "valid",
+            ),
+            (
+                vec![(1, disk(DiskHealth::Failing)), (1, boot()), (1, refused())],
+                "valid",
+            ),
+            (
+                vec![
+                    (1, disk(DiskHealth::Failing)),
+                    (1, disk(DiskHealth::Sound)),
+                    (1, boot()),
+                    (1, refused()),
+                ],
+                "invalid",
+            ),
+            (
+                vec![
+                    (1, disk(DiskHealth::Damaged)),
+                    (
+                        1,
+                        Observation::Panicked {
+                            message: "m".into(),
+                        },
+                    ),
+                ],
+                "invalid",
+            ),
         ] {
             assert_eq!(verdict(&all), expect, "{all:?}");
         }

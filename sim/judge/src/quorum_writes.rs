@@ -7,7 +7,10 @@
 //! violation needs more than a gap between writes: after the bound, a write must have failed at every member of a majority.
 
 use crate::{Checker, Verdict, Witness};
-use squall_history::{ClientId, EntryKind, Event, EventKind, NodeId, Observation, OpId, SimTime, Subject, View, in_words};
+use squall_history::{
+    ClientId, EntryKind, Event, EventKind, NodeId, Observation, OpId, SimTime, Subject, View,
+    in_words,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -21,12 +24,18 @@ pub const QUORUM_CONNECTED: Event = Event::own(&EventKind {
 });
 
 /// Recorded when the period has lasted for `quorum_writes.within`.
-pub const QUORUM_DUE: Event =
-    Event::own(&EventKind { name: "quorum-due", subject: None, about: "the connected quorum has had enough time to serve writes" });
+pub const QUORUM_DUE: Event = Event::own(&EventKind {
+    name: "quorum-due",
+    subject: None,
+    about: "the connected quorum has had enough time to serve writes",
+});
 
 /// Recorded when a fault, a restart or a membership change ends the period.
-pub const QUORUM_DISTURBED: Event =
-    Event::own(&EventKind { name: "quorum-disturbed", subject: None, about: "the connected quorum is no longer undisturbed" });
+pub const QUORUM_DISTURBED: Event = Event::own(&EventKind {
+    name: "quorum-disturbed",
+    subject: None,
+    about: "the connected quorum is no longer undisturbed",
+});
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "quorum-writes",
@@ -35,7 +44,8 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "a quorum that stays connected and healthy serves writes within `quorum_writes.within`, even while faults last",
     applies: &|view| {
         let is_due = |what: &EntryKind| matches!(what, EntryKind::Event { event, .. } if *event == QUORUM_DUE);
-        view.entries().any(|(_, entry)| is_due(&entry.what)) && view.asks().any(|op| op.is_plain_write())
+        view.entries().any(|(_, entry)| is_due(&entry.what))
+            && view.asks().any(|op| op.is_plain_write())
     },
     check: &check,
 };
@@ -63,7 +73,12 @@ struct Period {
 
 impl Period {
     /// Notes a failed attempt. Returns a violation if a majority has now failed.
-    fn attempt_failed(&mut self, op: OpId, (node, began): (NodeId, SimTime), now: SimTime) -> Option<Verdict> {
+    fn attempt_failed(
+        &mut self,
+        op: OpId,
+        (node, began): (NodeId, SimTime),
+        now: SimTime,
+    ) -> Option<Verdict> {
         let (bound, since) = (self.bound?, self.waiting_since?);
         if began >= since + bound && self.nodes.contains(&node) {
             self.failed.entry(node).or_insert(op);
@@ -71,16 +86,38 @@ impl Period {
         if self.failed.len() < self.majority {
             return None;
         }
-        let nodes = self.nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
+        let nodes = self
+            .nodes
+            .iter()
+            .map(NodeId::to_string)
+            .collect::<Vec<_>>()
+            .join(", ");
         let summary = format!(
             "No write succeeded for {}, although the quorum {nodes} had been connected and healthy since {}. The limit is {}.",
             in_words(now.since(since)),
             self.start,
             in_words(bound)
         );
-        let details = self.failed.iter().map(|(node, op)| format!("{op} failed at {node} after the limit.")).collect();
-        let ops = self.failed.values().copied().collect::<BTreeSet<_>>().into_iter().collect();
-        Some(Verdict::Invalid(Box::new(Witness { kind: "no-writes", summary, details, at: now, ops, surviving: vec![] })))
+        let details = self
+            .failed
+            .iter()
+            .map(|(node, op)| format!("{op} failed at {node} after the limit."))
+            .collect();
+        let ops = self
+            .failed
+            .values()
+            .copied()
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect();
+        Some(Verdict::Invalid(Box::new(Witness {
+            kind: "no-writes",
+            summary,
+            details,
+            at: now,
+            ops,
+            surviving: vec![],
+        })))
     }
 }
 
@@ -94,28 +131,62 @@ fn check(view: &View<'_>) -> Verdict {
         let now = entry.t;
         let mut failed = None;
         match &entry.what {
-            EntryKind::Node { node, saw: Observation::Booted { .. } } => _ = booted.insert(*node),
-            EntryKind::Node { saw: Observation::Members { index, voters, .. }, .. } => {
+            EntryKind::Node {
+                node,
+                saw: Observation::Booted { .. },
+            } => _ = booted.insert(*node),
+            EntryKind::Node {
+                saw: Observation::Members { index, voters, .. },
+                ..
+            } => {
                 membership = membership.max(Some((*index, voters.len())));
             }
-            EntryKind::Event { event, node: Some(node) } if *event == QUORUM_CONNECTED => {
+            EntryKind::Event {
+                event,
+                node: Some(node),
+            } if *event == QUORUM_CONNECTED => {
                 let majority = membership.map_or(booted.len(), |(_, voters)| voters) / 2 + 1;
                 let waiting_since = (!writes.is_empty()).then_some(now);
-                let new = || Period { start: now, nodes: BTreeSet::new(), majority, bound: None, waiting_since, failed: BTreeMap::new() };
+                let new = || Period {
+                    start: now,
+                    nodes: BTreeSet::new(),
+                    majority,
+                    bound: None,
+                    waiting_since,
+                    failed: BTreeMap::new(),
+                };
                 period.get_or_insert_with(new).nodes.insert(*node);
             }
-            EntryKind::Event { event, .. } if *event == QUORUM_DUE => period.iter_mut().for_each(|it| it.bound = Some(now.since(it.start))),
+            EntryKind::Event { event, .. } if *event == QUORUM_DUE => period
+                .iter_mut()
+                .for_each(|it| it.bound = Some(now.since(it.start))),
             EntryKind::Event { event, .. } if *event == QUORUM_DISTURBED => period = None,
             EntryKind::Healed { .. } => break,
             EntryKind::Invoke { client, op, ask } if ask.is_plain_write() => {
-                writes.insert(*op, Write { client: *client, invoked: now, attempt: targets.get(client).map(|node| (*node, now)) });
-                period.iter_mut().for_each(|it| _ = it.waiting_since.get_or_insert(now));
+                writes.insert(
+                    *op,
+                    Write {
+                        client: *client,
+                        invoked: now,
+                        attempt: targets.get(client).map(|node| (*node, now)),
+                    },
+                );
+                period
+                    .iter_mut()
+                    .for_each(|it| _ = it.waiting_since.get_or_insert(now));
             }
             EntryKind::Asks { client, node } => {
                 targets.insert(*client, *node);
-                if let Some((op, write)) = writes.iter_mut().rfind(|(_, write)| write.client == *client) {
+                if let Some((op, write)) = writes
+                    .iter_mut()
+                    .rfind(|(_, write)| write.client == *client)
+                {
                     // A client may also choose its node at the moment of the invocation.
-                    failed = write.attempt.replace((*node, now)).filter(|(_, began)| *began < now).map(|attempt| (*op, attempt));
+                    failed = write
+                        .attempt
+                        .replace((*node, now))
+                        .filter(|(_, began)| *began < now)
+                        .map(|attempt| (*op, attempt));
                 }
             }
             EntryKind::Ok { op, .. } => {
@@ -126,17 +197,29 @@ fn check(view: &View<'_>) -> Verdict {
             }
             EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
                 // A node that got only the rest of an operation's timeout had no chance.
-                let had_time = |write: &Write| write.attempt.filter(|(_, began)| 2 * now.since(*began) >= now.since(write.invoked));
-                failed = writes.remove(op).as_ref().and_then(had_time).map(|attempt| (*op, attempt));
+                let had_time = |write: &Write| {
+                    write
+                        .attempt
+                        .filter(|(_, began)| 2 * now.since(*began) >= now.since(write.invoked))
+                };
+                failed = writes
+                    .remove(op)
+                    .as_ref()
+                    .and_then(had_time)
+                    .map(|attempt| (*op, attempt));
             }
             _ => {}
         }
-        if let Some(violation) = failed.and_then(|(op, attempt)| period.as_mut()?.attempt_failed(op, attempt, now)) {
+        if let Some(violation) =
+            failed.and_then(|(op, attempt)| period.as_mut()?.attempt_failed(op, attempt, now))
+        {
             return violation;
         }
     }
     match targets.is_empty() {
-        true => Verdict::Unknown("the clients do not report which node they send requests to".to_string()),
+        true => Verdict::Unknown(
+            "the clients do not report which node they send requests to".to_string(),
+        ),
         false => Verdict::Valid,
     }
 }
@@ -167,33 +250,121 @@ mod tests {
 
     /// Of three nodes, n2 and n3 are connected from 10 to `end`, with a bound of 50. Each write is (invoked, node, succeeds), and takes 5.
     fn verdict(end: u64, writes: &[(u64, u32, bool)]) -> &'static str {
-        let event = |event, node: Option<u32>| EntryKind::Event { event, node: node.map(NodeId) };
-        let booted = |id| EntryKind::Node { node: NodeId(id), saw: Observation::Booted { incarnation: 1, data: BootData::Empty } };
+        let event = |event, node: Option<u32>| EntryKind::Event {
+            event,
+            node: node.map(NodeId),
+        };
+        let booted = |id| EntryKind::Node {
+            node: NodeId(id),
+            saw: Observation::Booted {
+                incarnation: 1,
+                data: BootData::Empty,
+            },
+        };
         let mut history = vec![(0, booted(1)), (0, booted(2)), (0, booted(3))];
         history.extend([2, 3].map(|node| (10, event(QUORUM_CONNECTED, Some(node)))));
-        history.extend([(60, event(QUORUM_DUE, None)), (end, event(QUORUM_DISTURBED, None))]);
+        history.extend([
+            (60, event(QUORUM_DUE, None)),
+            (end, event(QUORUM_DISTURBED, None)),
+        ]);
         for (op, &(at, node, succeeds)) in (1..).map(OpId).zip(writes) {
             let end = match succeeds {
-                true => EntryKind::Ok { op, output: Untyped("done".into()).into(), position: None },
-                false => EntryKind::Info { op, why: String::new() },
+                true => EntryKind::Ok {
+                    op,
+                    output: Untyped("done".into()).into(),
+                    position: None,
+                },
+                false => EntryKind::Info {
+                    op,
+                    why: String::new(),
+                },
             };
-            history.push((at, EntryKind::Invoke { client: ClientId(1), op, ask: Op::new(Put) }));
-            history.extend([(at, EntryKind::Asks { client: ClientId(1), node: NodeId(node) }), (at + 5, end)]);
+            history.push((
+                at,
+                EntryKind::Invoke {
+                    client: ClientId(1),
+                    op,
+                    ask: Op::new(Put),
+                },
+            ));
+            history.extend([
+                (
+                    at,
+                    EntryKind::Asks {
+                        client: ClientId(1),
+                        node: NodeId(node),
+                    },
+                ),
+                (at + 5, end),
+            ]);
         }
         history.sort_by_key(|(at, _)| *at);
-        let history: Vec<Entry> = history.into_iter().map(|(at, what)| Entry { t: SimTime(at), what }).collect();
+        let history: Vec<Entry> = history
+            .into_iter()
+            .map(|(at, what)| Entry {
+                t: SimTime(at),
+                what,
+            })
+            .collect();
         check(&View::new(&history)).word()
     }
 
     #[test]
     fn a_violation_needs_failures_at_a_majority_after_the_bound() {
-        assert_eq!(verdict(200, &[(20, 2, false), (80, 2, false), (90, 3, false)]), "invalid");
-        assert_eq!(verdict(200, &[(20, 2, true), (100, 2, false), (160, 2, false), (170, 3, false)]), "invalid", "a later outage");
-        assert_eq!(verdict(200, &[(20, 2, false), (50, 2, false), (90, 3, false)]), "valid", "n2 failed within the bound");
-        assert_eq!(verdict(200, &[(20, 2, false), (80, 2, false), (90, 2, false)]), "valid", "n3 was never tried");
-        assert_eq!(verdict(200, &[(20, 2, false), (80, 1, false), (90, 3, false)]), "valid", "n1 is outside the quorum");
-        assert_eq!(verdict(200, &[(20, 2, false), (70, 1, true), (80, 2, false), (90, 3, false)]), "valid", "a write succeeded");
-        assert_eq!(verdict(200, &[(80, 2, false), (90, 3, false)]), "valid", "the bound starts with the first write");
-        assert_eq!(verdict(85, &[(20, 2, false), (75, 2, false), (90, 3, false)]), "valid", "the quorum was disturbed");
+        assert_eq!(
+            verdict(200, &[(20, 2, false), (80, 2, false), (90, 3, false)]),
+            "invalid"
+        );
+        assert_eq!(
+            verdict(
+                200,
+                &[
+                    (20, 2, true),
+                    (100, 2, false),
+                    (160, 2, false),
+                    (170, 3, false)
+                ]
+            ),
+            "invalid",
+            "a later outage"
+        );
+        assert_eq!(
+            verdict(200, &[(20, 2, false), (50, 2, false), (90, 3, false)]),
+            "valid",
+            "n2 failed within the bound"
+        );
+        assert_eq!(
+            verdict(200, &[(20, 2, false), (80, 2, false), (90, 2, false)]),
+            "valid",
+            "n3 was never tried"
+        );
+        assert_eq!(
+            verdict(200, &[(20, 2, false), (80, 1, false), (90, 3, false)]),
+            "valid",
+            "n1 is outside the quorum"
+        );
+        assert_eq!(
+            verdict(
+                200,
+                &[
+                    (20, 2, false),
+                    (70, 1, true),
+                    (80, 2, false),
+                    (90, 3, false)
+                ]
+            ),
+            "valid",
+            "a write succeeded"
+        );
+        assert_eq!(
+            verdict(200, &[(80, 2, false), (90, 3, false)]),
+            "valid",
+            "the bound starts with the first write"
+        );
+        assert_eq!(
+            verdict(85, &[(20, 2, false), (75, 2, false), (90, 3, false)]),
+            "valid",
+            "the quorum was disturbed"
+        );
     }
 }

@@ -13,7 +13,10 @@ pub(crate) const CHECKER: Checker = Checker {
     client_side: false,
     prefix: true,
     about: "after the same log index every replica holds the same state",
-    applies: &|view| view.observations().any(|(_, _, saw)| matches!(saw, Observation::Apply { .. } | Observation::Final { .. })),
+    applies: &|view| {
+        view.observations()
+            .any(|(_, _, saw)| matches!(saw, Observation::Apply { .. } | Observation::Final { .. }))
+    },
     check: &check,
 };
 
@@ -34,7 +37,11 @@ impl Seen {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    view.groups().into_iter().map(|group| check_group(view, group)).find(|verdict| *verdict != Verdict::Valid).unwrap_or(Verdict::Valid)
+    view.groups()
+        .into_iter()
+        .map(|group| check_group(view, group))
+        .find(|verdict| *verdict != Verdict::Valid)
+        .unwrap_or(Verdict::Valid)
 }
 
 fn check_group(view: &View<'_>, group: u64) -> Verdict {
@@ -42,12 +49,11 @@ fn check_group(view: &View<'_>, group: u64) -> Verdict {
     let mut finals: Lookup<u64, (u64, NodeId)> = Lookup::default();
     for (at, node, saw) in view.observations_of(group) {
         let found = match saw {
-            Observation::Apply { first, state } => {
-                (0..).zip(state).find_map(|(i, state)| seen.state(at, node, first.saturating_add(i), *state))
-            }
-            Observation::SnapshotInstalled { index, state, .. } | Observation::Restored { index, state, .. } => {
-                seen.state(at, node, *index, *state)
-            }
+            Observation::Apply { first, state } => (0..)
+                .zip(state)
+                .find_map(|(i, state)| seen.state(at, node, first.saturating_add(i), *state)),
+            Observation::SnapshotInstalled { index, state, .. }
+            | Observation::Restored { index, state, .. } => seen.state(at, node, *index, *state),
             Observation::Final { applied, hash } => {
                 let (first, by) = *finals.entry(*applied).or_insert((*hash, node));
                 (first != *hash).then(|| {
@@ -73,22 +79,54 @@ mod tests {
     use squall_history::{Entry, EntryKind};
 
     fn verdict(saws: &[(u32, Observation)]) -> &'static str {
-        let entry =
-            |(node, saw): &(u32, Observation)| Entry { t: SimTime(1), what: EntryKind::Node { node: NodeId(*node), saw: saw.clone() } };
+        let entry = |(node, saw): &(u32, Observation)| Entry {
+            t: SimTime(1),
+            what: EntryKind::Node {
+                node: NodeId(*node),
+                saw: saw.clone(),
+            },
+        };
         let history: Vec<Entry> = saws.iter().map(entry).collect();
         check(&View::new(&history)).word()
     }
 
     #[test]
     fn legal_and_illegal_states() {
-        let apply = |first, state: &[u32]| Observation::Apply { first, state: state.to_vec() };
-        let installed = |index, state| Observation::SnapshotInstalled { index, term: 1, state };
+        let apply = |first, state: &[u32]| Observation::Apply {
+            first,
+            state: state.to_vec(),
+        };
+        let installed = |index, state| Observation::SnapshotInstalled {
+            index,
+            term: 1,
+            state,
+        };
         let last = |applied, hash| Observation::Final { applied, hash };
-        assert_eq!(verdict(&[(1, apply(0, &[7, 8, 9])), (2, apply(0, &[7, 8])), (2, apply(2, &[9]))]), "valid");
-        assert_eq!(verdict(&[(1, apply(0, &[7, 8, 9])), (2, apply(1, &[5]))]), "invalid");
-        assert_eq!(verdict(&[(1, apply(0, &[7, 8, 9])), (2, installed(2, 9))]), "valid");
-        assert_eq!(verdict(&[(1, apply(0, &[7, 8, 9])), (2, installed(2, 8))]), "invalid");
-        assert_eq!(verdict(&[(1, apply(0, &[7])), (1, apply(0, &[6]))]), "invalid", "an applied entry is applied again, otherwise");
+        assert_eq!(
+            verdict(&[
+                (1, apply(0, &[7, 8, 9])),
+                (2, apply(0, &[7, 8])),
+                (2, apply(2, &[9]))
+            ]),
+            "valid"
+        );
+        assert_eq!(
+            verdict(&[(1, apply(0, &[7, 8, 9])), (2, apply(1, &[5]))]),
+            "invalid"
+        );
+        assert_eq!(
+            verdict(&[(1, apply(0, &[7, 8, 9])), (2, installed(2, 9))]),
+            "valid"
+        );
+        assert_eq!(
+            verdict(&[(1, apply(0, &[7, 8, 9])), (2, installed(2, 8))]),
+            "invalid"
+        );
+        assert_eq!(
+            verdict(&[(1, apply(0, &[7])), (1, apply(0, &[6]))]),
+            "invalid",
+            "an applied entry is applied again, otherwise"
+        );
         assert_eq!(verdict(&[(1, last(5, 1)), (2, last(6, 2))]), "valid");
         assert_eq!(verdict(&[(1, last(5, 1)), (2, last(5, 2))]), "invalid");
     }

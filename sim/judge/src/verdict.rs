@@ -34,7 +34,14 @@ pub enum Verdict {
 impl Verdict {
     /// A broken promise, shown by no operation.
     pub fn invalid(kind: &'static str, at: SimTime, summary: String) -> Verdict {
-        Verdict::Invalid(Box::new(Witness { kind, summary, details: vec![], at, ops: vec![], surviving: vec![] }))
+        Verdict::Invalid(Box::new(Witness {
+            kind,
+            summary,
+            details: vec![],
+            at,
+            ops: vec![],
+            surviving: vec![],
+        }))
     }
 
     /// Without the reasons.
@@ -66,7 +73,9 @@ pub enum Judgement {
 impl Judgement {
     /// The one of this word.
     pub fn named(word: &str) -> Option<Judgement> {
-        [Judgement::Valid, Judgement::Unknown, Judgement::Invalid].into_iter().find(|judgement| judgement.word() == word)
+        [Judgement::Valid, Judgement::Unknown, Judgement::Invalid]
+            .into_iter()
+            .find(|judgement| judgement.word() == word)
     }
 
     /// As reports have it.
@@ -87,7 +96,11 @@ impl std::fmt::Display for Judgement {
 
 /// The worst of several; of none: unknown.
 pub fn merge<'v>(verdicts: impl IntoIterator<Item = &'v Verdict>) -> Judgement {
-    verdicts.into_iter().map(Verdict::judgement).max().unwrap_or(Judgement::Unknown)
+    verdicts
+        .into_iter()
+        .map(Verdict::judgement)
+        .max()
+        .unwrap_or(Judgement::Unknown)
 }
 
 #[cfg(test)]

@@ -13,7 +13,10 @@ pub(crate) struct Bits {
 }
 
 /// The empty set.
-pub(crate) static NONE: Bits = Bits { first: 0, rest: None };
+pub(crate) static NONE: Bits = Bits {
+    first: 0,
+    rest: None,
+};
 
 impl Bits {
     #[inline]
@@ -55,7 +58,15 @@ impl Bits {
 
     #[inline]
     pub(crate) fn word(&self, at: usize) -> u64 {
-        if at == 0 { self.first } else { self.rest.as_ref().and_then(|rest| rest.get(at - 1)).copied().unwrap_or(0) }
+        if at == 0 {
+            self.first
+        } else {
+            self.rest
+                .as_ref()
+                .and_then(|rest| rest.get(at - 1))
+                .copied()
+                .unwrap_or(0)
+        }
     }
 
     /// Takes in these of the first word.
@@ -103,11 +114,18 @@ pub(crate) struct Counts(SmallVec<[(u32, u32); 3]>);
 
 impl Counts {
     pub(crate) fn get(&self, class: usize) -> u32 {
-        self.0.iter().find(|(c, _)| *c == class as u32).map_or(0, |(_, n)| *n)
+        self.0
+            .iter()
+            .find(|(c, _)| *c == class as u32)
+            .map_or(0, |(_, n)| *n)
     }
 
     pub(crate) fn add(&mut self, class: usize) {
-        let at = self.0.iter().position(|(c, _)| *c >= class as u32).unwrap_or(self.0.len());
+        let at = self
+            .0
+            .iter()
+            .position(|(c, _)| *c >= class as u32)
+            .unwrap_or(self.0.len());
         match self.0.get_mut(at) {
             Some((c, n)) if *c == class as u32 => *n += 1,
             _ => self.0.insert(at, (class as u32, 1)),
@@ -120,7 +138,10 @@ impl Counts {
             return false;
         }
         let mut its = other.0.iter();
-        self.0.iter().all(|(class, n)| its.find(|(c, _)| c >= class).is_some_and(|(c, m)| c == class && n <= m))
+        self.0.iter().all(|(class, n)| {
+            its.find(|(c, _)| c >= class)
+                .is_some_and(|(c, m)| c == class && n <= m)
+        })
     }
 }
 
@@ -138,13 +159,21 @@ impl Default for Used {
     fn default() -> Used {
         let mut ids: HashMap<Counts, u32, FxBuildHasher> = HashMap::default();
         ids.insert(Counts::default(), 0);
-        Used { all: vec![Counts::default()], ids, more: HashMap::default() }
+        Used {
+            all: vec![Counts::default()],
+            ids,
+            more: HashMap::default(),
+        }
     }
 }
 
 impl Used {
     pub(crate) fn get(&self, id: u32, class: usize) -> u32 {
-        if id == 0 { 0 } else { self.all[id as usize].get(class) }
+        if id == 0 {
+            0
+        } else {
+            self.all[id as usize].get(class)
+        }
     }
 
     /// How many are used in all.
@@ -156,7 +185,10 @@ impl Used {
     pub(crate) fn spread(&self, id: u32, classes: usize, into: &mut Vec<u32>) {
         into.clear();
         into.resize(classes, 0);
-        self.all[id as usize].0.iter().for_each(|(class, n)| into[*class as usize] = *n);
+        self.all[id as usize]
+            .0
+            .iter()
+            .for_each(|(class, n)| into[*class as usize] = *n);
     }
 
     /// One more of a class.
@@ -178,7 +210,9 @@ impl Used {
     /// Whether the one counts no more than the other, class by class.
     #[inline]
     pub(crate) fn within(&self, few: u32, many: u32) -> bool {
-        few == many || few == 0 || (many != 0 && self.all[few as usize].within(&self.all[many as usize]))
+        few == many
+            || few == 0
+            || (many != 0 && self.all[few as usize].within(&self.all[many as usize]))
     }
 
     pub(crate) fn bytes(&self) -> usize {

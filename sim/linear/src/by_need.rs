@@ -89,14 +89,31 @@ struct Search<'c, M: Model> {
 }
 
 /// Looks for an order with this many configurations at each return.
-pub(crate) fn by_need<M: Model>(model: &M, calls: &[CallOf<M>], width: usize, watchdog: Watchdog<'_>) -> Decision<M::State> {
+pub(crate) fn by_need<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    width: usize,
+    watchdog: Watchdog<'_>,
+) -> Decision<M::State> {
     let mut events: Vec<(usize, bool, u32)> = Vec::with_capacity(calls.len() * 2);
-    for (at, call) in calls.iter().enumerate().filter(|(_, call)| call.returned != NEVER) {
-        events.extend([(call.invoked, false, at as u32), (call.returned, true, at as u32)]);
+    for (at, call) in calls
+        .iter()
+        .enumerate()
+        .filter(|(_, call)| call.returned != NEVER)
+    {
+        events.extend([
+            (call.invoked, false, at as u32),
+            (call.returned, true, at as u32),
+        ]);
     }
     events.tiny_sort();
     let mut search = Search::new(Context { model, calls }, &events, width);
-    let beginning = Config { state: search.states.id(model.init()), done: Bits::default(), used: 0, last: u32::MAX };
+    let beginning = Config {
+        state: search.states.id(model.init()),
+        done: Bits::default(),
+        used: 0,
+        last: u32::MAX,
+    };
     let (mut configs, mut open, mut checkpoints) = (vec![beginning], vec![], vec![]);
     let (mut event, mut farthest, mut back, mut enough) = (0, 0, FIRST_STEP_BACK, u64::MAX);
     while let Some(&(place, returns, call)) = events.get(event) {
@@ -106,36 +123,87 @@ pub(crate) fn by_need<M: Model>(model: &M, calls: &[CallOf<M>], width: usize, wa
             event += 1;
             continue;
         }
-        checkpoints.push(Checkpoint { event, configs: configs.clone(), open: open.clone() });
+        checkpoints.push(Checkpoint {
+            event,
+            configs: configs.clone(),
+            open: open.clone(),
+        });
         thin_out(&mut checkpoints, event);
-        search.forget(checkpoints.iter_mut().flat_map(|checkpoint| &mut checkpoint.configs).chain(&mut configs));
+        search.forget(
+            checkpoints
+                .iter_mut()
+                .flat_map(|checkpoint| &mut checkpoint.configs)
+                .chain(&mut configs),
+        );
         let Some(after) = search.returned(configs, &open, (event, place, call), watchdog) else {
-            return Decision::Unknown { at: calls[call as usize].id, events: farthest };
+            return Decision::Unknown {
+                at: calls[call as usize].id,
+                events: farthest,
+            };
         };
         if !after.is_empty() {
             configs = after;
             open.retain(|other| *other != call);
             event += 1;
             if event > farthest {
-                (farthest, back, enough) = (event, FIRST_STEP_BACK, search.visits + PATIENCE * width as u64);
+                (farthest, back, enough) = (
+                    event,
+                    FIRST_STEP_BACK,
+                    search.visits + PATIENCE * width as u64,
+                );
             }
             continue;
         }
         // Whose answer could not be had; the longer it takes, the more of them.
-        let before = &events[event.saturating_sub(if back > 2 * FIRST_STEP_BACK { back / 8 } else { 0 })..event];
-        let also = if back > FIRST_STEP_BACK { &open[..] } else { &[] };
-        let asking: BTreeSet<u32> = before.iter().map(|event| event.2).chain(also.iter().copied()).chain([call]).collect_tree();
-        let classes = if back > 512 { (0..search.classes.len()).collect_tree() } else { search.classes_that_help(&asking, place) };
+        let before = &events[event.saturating_sub(if back > 2 * FIRST_STEP_BACK {
+            back / 8
+        } else {
+            0
+        })..event];
+        let also = if back > FIRST_STEP_BACK {
+            &open[..]
+        } else {
+            &[]
+        };
+        let asking: BTreeSet<u32> = before
+            .iter()
+            .map(|event| event.2)
+            .chain(also.iter().copied())
+            .chain([call])
+            .collect_tree();
+        let classes = if back > 512 {
+            (0..search.classes.len()).collect_tree()
+        } else {
+            search.classes_that_help(&asking, place)
+        };
         let from = event.saturating_sub(back);
-        search.allowed.retain(|allowed| allowed.until + 2 * LAST_STEP_BACK > event);
-        search.allowed.push(Allowed { from, until: event, classes });
+        search
+            .allowed
+            .retain(|allowed| allowed.until + 2 * LAST_STEP_BACK > event);
+        search.allowed.push(Allowed {
+            from,
+            until: event,
+            classes,
+        });
         if back > LAST_STEP_BACK || search.visits > enough {
-            return Decision::Unknown { at: calls[call as usize].id, events: farthest };
+            return Decision::Unknown {
+                at: calls[call as usize].id,
+                events: farthest,
+            };
         }
         back *= 2;
-        let at = checkpoints.iter().rposition(|checkpoint| checkpoint.event <= from).unwrap_or(0);
+        let at = checkpoints
+            .iter()
+            .rposition(|checkpoint| checkpoint.event <= from)
+            .unwrap_or(0);
         checkpoints.truncate(at + 1);
-        Checkpoint { event, configs, open } = checkpoints.pop().expect("there is one: this return's, or one before it");
+        Checkpoint {
+            event,
+            configs,
+            open,
+        } = checkpoints
+            .pop()
+            .expect("there is one: this return's, or one before it");
     }
     Decision::Linearizable(search.order(configs[0].last))
 }
@@ -150,7 +218,9 @@ fn thin_out(checkpoints: &mut Vec<Checkpoint>, now: usize) {
         .iter()
         .rev()
         .map(|checkpoint| {
-            let is_kept = now - checkpoint.event < NEAR || 8 * (next - checkpoint.event) > now - checkpoint.event || checkpoint.event == 0;
+            let is_kept = now - checkpoint.event < NEAR
+                || 8 * (next - checkpoint.event) > now - checkpoint.event
+                || checkpoint.event == 0;
             next = if is_kept { checkpoint.event } else { next };
             is_kept
         })
@@ -172,20 +242,42 @@ impl<'c, M: Model> Search<'c, M> {
                 });
             }
         }
-        let mut lost: Vec<u32> = (0..context.calls.len() as u32).filter(|call| context.calls[*call as usize].returned == NEVER).collect();
-        lost.retain(|call| context.model.nature(&context.calls[*call as usize].input, None) != Nature::Observes);
+        let mut lost: Vec<u32> = (0..context.calls.len() as u32)
+            .filter(|call| context.calls[*call as usize].returned == NEVER)
+            .collect();
+        lost.retain(|call| {
+            context
+                .model
+                .nature(&context.calls[*call as usize].input, None)
+                != Nature::Observes
+        });
         lost.tiny_sort_by_key(|call| context.calls[*call as usize].invoked);
         let mut classes: Vec<Vec<u32>> = vec![];
         let mut class_of: FxHashMap<&M::Input, usize> = FxHashMap::default();
         for call in lost {
-            let class = *class_of.entry(&context.calls[call as usize].input).or_insert(classes.len());
+            let class = *class_of
+                .entry(&context.calls[call as usize].input)
+                .or_insert(classes.len());
             if class == classes.len() {
                 classes.push(vec![]);
             }
             classes[class].push(call);
         }
-        let nature = |call: &CallOf<M>| context.model.nature(&call.input, if call.returned == NEVER { None } else { call.output.as_ref() });
-        let observes = context.calls.iter().map(|call| nature(call) == Nature::Observes).collect();
+        let nature = |call: &CallOf<M>| {
+            context.model.nature(
+                &call.input,
+                if call.returned == NEVER {
+                    None
+                } else {
+                    call.output.as_ref()
+                },
+            )
+        };
+        let observes = context
+            .calls
+            .iter()
+            .map(|call| nature(call) == Nature::Observes)
+            .collect();
         let (states, known) = (States::default(), FxHashMap::default());
         Search {
             context,
@@ -209,9 +301,22 @@ impl<'c, M: Model> Search<'c, M> {
             Some(next) => *next,
             None => {
                 let asked = &self.context.calls[call as usize];
-                let output = if asked.returned == NEVER { None } else { asked.output.as_ref() };
-                let next = self.context.model.step(&self.states[state], &asked.input, output);
-                let next = next.map_or(ILLEGAL, |next| if self.observes[call as usize] { state } else { self.states.id(next) });
+                let output = if asked.returned == NEVER {
+                    None
+                } else {
+                    asked.output.as_ref()
+                };
+                let next = self
+                    .context
+                    .model
+                    .step(&self.states[state], &asked.input, output);
+                let next = next.map_or(ILLEGAL, |next| {
+                    if self.observes[call as usize] {
+                        state
+                    } else {
+                        self.states.id(next)
+                    }
+                });
                 self.known.insert((state, call), next);
                 next
             }
@@ -266,12 +371,21 @@ impl<'c, M: Model> Search<'c, M> {
             };
             return Some(configs.into_iter().map(without).collect());
         }
-        let allowed = self.allowed.iter().filter(|allowed| (allowed.from..=allowed.until).contains(&event));
-        let classes: BTreeSet<usize> = allowed.flat_map(|allowed| allowed.classes.iter().copied()).collect_tree();
+        let allowed = self
+            .allowed
+            .iter()
+            .filter(|allowed| (allowed.from..=allowed.until).contains(&event));
+        let classes: BTreeSet<usize> = allowed
+            .flat_map(|allowed| allowed.classes.iter().copied())
+            .collect_tree();
         // By state and by who is done: the fewest calls of unknown outcome. Those that used fewest are looked at first.
         let mut seen: FxHashMap<(u32, Bits), u32> = FxHashMap::default();
         let mut turns: Vec<VecDeque<Config>> = vec![];
-        let least = configs.iter().map(|config| self.used.sum(config.used)).min().unwrap_or(0) as usize;
+        let least = configs
+            .iter()
+            .map(|config| self.used.sum(config.used))
+            .min()
+            .unwrap_or(0) as usize;
         // Most of the room is for those that used few; but some of it is for those that used more, who may be right.
         let width = self.width;
         let room = |used: usize| (width >> (used.saturating_sub(least)).min(31)).max(LEAST_ROOM);
@@ -286,7 +400,14 @@ impl<'c, M: Model> Search<'c, M> {
                     config.done.remove(slot);
                 }
                 // One that is past the return is another thing than one that is not, though they look alike.
-                let key = (config.state, if is_done { marked(&config.done, slot) } else { config.done.clone() });
+                let key = (
+                    config.state,
+                    if is_done {
+                        marked(&config.done, slot)
+                    } else {
+                        config.done.clone()
+                    },
+                );
                 let best = seen.entry(key).or_insert(u32::MAX);
                 if *best <= many {
                     continue;
@@ -297,15 +418,20 @@ impl<'c, M: Model> Search<'c, M> {
                     after.resize_with(many as usize + 1, Vec::new);
                 }
                 match is_done {
-                    true if after[many as usize].len() < room(many as usize) => after[many as usize].push(config),
+                    true if after[many as usize].len() < room(many as usize) => {
+                        after[many as usize].push(config)
+                    }
                     true => {}
                     false => turns[many as usize].push_back(config),
                 }
             }
-            while turn < turns.len() && (turns[turn].is_empty() || after[turn].len() >= room(turn)) {
+            while turn < turns.len() && (turns[turn].is_empty() || after[turn].len() >= room(turn))
+            {
                 turn += 1;
             }
-            let Some(config) = turns.get_mut(turn).and_then(VecDeque::pop_front) else { break };
+            let Some(config) = turns.get_mut(turn).and_then(VecDeque::pop_front) else {
+                break;
+            };
             // Where many calls may happen, so much more is tried.
             (self.visits, looked_at) = (self.visits + 1 + classes.len() as u64 / 8, looked_at + 1);
             if looked_at % 256 == 0 && !watchdog(self.progress(event)) {
@@ -321,14 +447,22 @@ impl<'c, M: Model> Search<'c, M> {
                 }
             }
             for &class in &classes {
-                let Some(&lost) = self.classes[class].get(self.used.get(config.used, class) as usize) else { continue };
+                let Some(&lost) =
+                    self.classes[class].get(self.used.get(config.used, class) as usize)
+                else {
+                    continue;
+                };
                 if self.context.calls[lost as usize].invoked < place
                     && let Some(state) = self.step(config.state, lost)
                     && state != config.state
                 {
                     self.steps.push((lost, config.last));
                     let last = self.steps.len() as u32 - 1;
-                    let then = Config { used: self.used.add(config.used, class), last, ..config.clone() };
+                    let then = Config {
+                        used: self.used.add(config.used, class),
+                        last,
+                        ..config.clone()
+                    };
                     next.push(self.at(then, state, open));
                 }
             }
@@ -340,7 +474,10 @@ impl<'c, M: Model> Search<'c, M> {
     fn at(&mut self, mut config: Config, state: u32, open: &[u32]) -> Config {
         config.state = state;
         for &other in open {
-            if !config.done.has(self.slot_of[other as usize]) && self.observes[other as usize] && self.step(config.state, other).is_some() {
+            if !config.done.has(self.slot_of[other as usize])
+                && self.observes[other as usize]
+                && self.step(config.state, other).is_some()
+            {
                 self.happens(&mut config, other);
             }
         }
@@ -352,19 +489,37 @@ impl<'c, M: Model> Search<'c, M> {
         let calls = self.context.calls;
         let helps = |class: &usize| {
             let lost = &calls[self.classes[*class][0] as usize];
-            let of = |asking: &u32| (&calls[*asking as usize].input, calls[*asking as usize].output.as_ref());
-            lost.invoked < place && asking.iter().any(|asking| self.context.model.goes_with((&lost.input, None), of(asking)))
+            let of = |asking: &u32| {
+                (
+                    &calls[*asking as usize].input,
+                    calls[*asking as usize].output.as_ref(),
+                )
+            };
+            lost.invoked < place
+                && asking.iter().any(|asking| {
+                    self.context
+                        .model
+                        .goes_with((&lost.input, None), of(asking))
+                })
         };
         (0..self.classes.len()).filter(helps).collect_tree()
     }
 
     fn progress(&self, events: usize) -> Progress {
-        Progress { visits: self.visits, bytes: self.steps.len() * 8 + self.used.bytes(), events }
+        Progress {
+            visits: self.visits,
+            bytes: self.steps.len() * 8 + self.used.bytes(),
+            events,
+        }
     }
 
     fn order(&self, last: u32) -> Vec<CallId> {
-        let back = std::iter::successors(self.steps.get(last as usize), |(_, before)| self.steps.get(*before as usize));
-        let mut order: Vec<CallId> = back.map(|(call, _)| self.context.calls[*call as usize].id).collect();
+        let back = std::iter::successors(self.steps.get(last as usize), |(_, before)| {
+            self.steps.get(*before as usize)
+        });
+        let mut order: Vec<CallId> = back
+            .map(|(call, _)| self.context.calls[*call as usize].id)
+            .collect();
         order.reverse();
         order
     }

@@ -60,12 +60,18 @@ fn old_verdict(verdict: crate::Found) -> Found {
         crate::Found::Linearizable(orders) => Found::Linearizable(orders),
         crate::Found::Not(counterexample) => Found::Not(counterexample),
         crate::Found::Unknown(why) => Found::Unknown(why),
-        crate::Found::Anomalies(_) => unreachable!("only transaction models report anomalies, and this module has none"),
+        crate::Found::Anomalies(_) => {
+            unreachable!("only transaction models report anomalies, and this module has none")
+        }
     }
 }
 
 fn effort(minimize: bool) -> Effort {
-    if minimize { Effort::Bounded } else { Effort::Nothing }
+    if minimize {
+        Effort::Bounded
+    } else {
+        Effort::Nothing
+    }
 }
 
 /// Runs a check with the current equivalent of old options.
@@ -73,23 +79,46 @@ fn adapt(
     options: &mut Options<'_>,
     check: impl FnOnce(&mut crate::Options<'_>) -> Result<crate::Judged, Unreadable>,
 ) -> Result<Judged, Unreadable> {
-    let (watchdog, found) = (std::cell::RefCell::new(&mut *options.watchdog), &mut *options.found);
+    let (watchdog, found) = (
+        std::cell::RefCell::new(&mut *options.watchdog),
+        &mut *options.found,
+    );
     let poll = |progress| (*watchdog.borrow_mut())(progress);
-    let mut current = crate::Options::with(poll, poll, |judged| found(&old_verdict(judged.verdict.clone())));
-    (current.reads, current.order, current.explain) = (options.reads, options.order, effort(options.explain));
-    let crate::Judged { calls, keys, verdict, .. } = check(&mut current)?;
-    Ok(Judged { calls, keys, verdict: old_verdict(verdict) })
+    let mut current = crate::Options::with(poll, poll, |judged| {
+        found(&old_verdict(judged.verdict.clone()))
+    });
+    (current.reads, current.order, current.explain) =
+        (options.reads, options.order, effort(options.explain));
+    let crate::Judged {
+        calls,
+        keys,
+        verdict,
+        ..
+    } = check(&mut current)?;
+    Ok(Judged {
+        calls,
+        keys,
+        verdict: old_verdict(verdict),
+    })
 }
 
 /// The former [`crate::judge()`], which takes one model for all keys.
 ///
 /// # Errors
 /// If `parse` rejects a call.
-pub fn judge<M>(model: &M, parse: Parse<M>, keyed: bool, history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable>
+pub fn judge<M>(
+    model: &M,
+    parse: Parse<M>,
+    keyed: bool,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable>
 where
     M: Model<State: 'static, Input: 'static, Output: 'static>,
 {
-    adapt(options, |options| crate::judge::<&M>(|_, _| vec![model], parse, keyed, history, options))
+    adapt(options, |options| {
+        crate::judge::<&M>(|_, _| vec![model], parse, keyed, history, options)
+    })
 }
 
 /// The former [`crate::explain()`], which takes a flag instead of an [`Effort`].

@@ -46,7 +46,10 @@ impl<T: Eq + 'static> Comparable for T {
 
 impl Opaque {
     pub(crate) fn of<T: Eq + Hash + 'static>(value: T) -> Opaque {
-        Opaque { hash: FxBuildHasher.hash_one(&value), value: Rc::new(value) }
+        Opaque {
+            hash: FxBuildHasher.hash_one(&value),
+            value: Rc::new(value),
+        }
     }
 
     fn get<T: 'static>(&self) -> &T {
@@ -56,12 +59,15 @@ impl Opaque {
 }
 
 fn known<T: 'static>(value: &dyn Any) -> &T {
-    value.downcast_ref().expect("a model is given what it made itself")
+    value
+        .downcast_ref()
+        .expect("a model is given what it made itself")
 }
 
 impl PartialEq for Opaque {
     fn eq(&self, other: &Opaque) -> bool {
-        self.hash == other.hash && (Rc::ptr_eq(&self.value, &other.value) || (*self.value).equals(&*other.value))
+        self.hash == other.hash
+            && (Rc::ptr_eq(&self.value, &other.value) || (*self.value).equals(&*other.value))
     }
 }
 
@@ -101,7 +107,11 @@ impl<M> Deref for Held<'_, M> {
 impl<M: Model<Input: 'static, Output: 'static>> Held<'_, M> {
     /// The calls to pass to a method that takes a whole history.
     fn history(&self, calls: &[OpaqueCall]) -> Vec<CallOf<M>> {
-        if matches!(self, Held::Plain(_)) { vec![] } else { typed(calls) }
+        if matches!(self, Held::Plain(_)) {
+            vec![]
+        } else {
+            typed(calls)
+        }
     }
 }
 
@@ -147,7 +157,10 @@ impl<T: Eq + Hash + 'static> Recent<T> {
 
     pub(crate) fn input(&mut self, value: T) -> Opaque {
         let hash = FxBuildHasher.hash_one(&value);
-        Opaque { hash, value: self.share(hash, value) }
+        Opaque {
+            hash,
+            value: self.share(hash, value),
+        }
     }
 
     pub(crate) fn answer(&mut self, value: T) -> Answer {
@@ -160,14 +173,37 @@ pub(crate) fn answer<O: 'static>(output: O) -> Answer {
 }
 
 pub(crate) fn erased<I: Eq + Hash + 'static, O: 'static>(call: Call<I, O>) -> OpaqueCall {
-    let Call { id, input, output, invoked, returned } = call;
-    Call { id, input: Opaque::of(input), output: output.map(answer), invoked, returned }
+    let Call {
+        id,
+        input,
+        output,
+        invoked,
+        returned,
+    } = call;
+    Call {
+        id,
+        input: Opaque::of(input),
+        output: output.map(answer),
+        invoked,
+        returned,
+    }
 }
 
-pub(crate) fn typed<I: Clone + 'static, O: Clone + 'static>(calls: &[OpaqueCall]) -> Vec<Call<I, O>> {
+pub(crate) fn typed<I: Clone + 'static, O: Clone + 'static>(
+    calls: &[OpaqueCall],
+) -> Vec<Call<I, O>> {
     let typed = |call: &OpaqueCall| {
-        let output = call.output.as_deref().map(|output| known::<O>(output).clone());
-        Call { id: call.id, input: call.input.get::<I>().clone(), output, invoked: call.invoked, returned: call.returned }
+        let output = call
+            .output
+            .as_deref()
+            .map(|output| known::<O>(output).clone());
+        Call {
+            id: call.id,
+            input: call.input.get::<I>().clone(),
+            output,
+            invoked: call.invoked,
+            returned: call.returned,
+        }
     };
     calls.iter().map(typed).collect()
 }
@@ -189,7 +225,12 @@ trait Methods<'m> {
     fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Erased<'m>>;
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects;
     fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright>;
-    fn without_order(&self, calls: &[OpaqueCall], last: CallId, watchdog: Watchdog<'_>) -> Option<Outright>;
+    fn without_order(
+        &self,
+        calls: &[OpaqueCall],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright>;
     fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>>;
     fn settled(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, Answer>>;
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>>;
@@ -212,7 +253,9 @@ where
         Opaque::of((**self).init())
     }
     fn step(&self, state: &Opaque, (input, output): Said<'_>) -> Option<Opaque> {
-        (**self).step(state.get(), input.get(), seen(output)).map(Opaque::of)
+        (**self)
+            .step(state.get(), input.get(), seen(output))
+            .map(Opaque::of)
     }
     fn nature(&self, (input, output): Said<'_>) -> Nature {
         (**self).nature(input.get(), seen(output))
@@ -229,7 +272,11 @@ where
     fn parts(&self, (input, output): Said<'_>) -> Option<Vec<Value>> {
         (**self).parts(input.get(), seen(output))
     }
-    fn restrict(&self, (input, output): Said<'_>, kept: &BTreeSet<Value>) -> Option<(Opaque, Option<Answer>)> {
+    fn restrict(
+        &self,
+        (input, output): Said<'_>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Opaque, Option<Answer>)> {
         let (input, output) = (**self).restrict(input.get(), seen(output), kept)?;
         Some((Opaque::of(input), output.map(answer)))
     }
@@ -242,16 +289,32 @@ where
     fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright> {
         (**self).outright(&self.history(calls))
     }
-    fn without_order(&self, calls: &[OpaqueCall], last: CallId, watchdog: Watchdog<'_>) -> Option<Outright> {
+    fn without_order(
+        &self,
+        calls: &[OpaqueCall],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright> {
         (**self).without_order(&self.history(calls), last, watchdog)
     }
     fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
         (**self).built(&self.history(calls))
     }
     fn settled(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, Answer>> {
-        let Settled { calls, pairs, scale } = (**self).settled(&self.history(calls))?;
-        let pairs = pairs.into_iter().map(|(brings, takes)| (erased(brings), erased(takes))).collect();
-        Some(Settled { calls: calls.into_iter().map(erased).collect(), pairs, scale })
+        let Settled {
+            calls,
+            pairs,
+            scale,
+        } = (**self).settled(&self.history(calls))?;
+        let pairs = pairs
+            .into_iter()
+            .map(|(brings, takes)| (erased(brings), erased(takes)))
+            .collect();
+        Some(Settled {
+            calls: calls.into_iter().map(erased).collect(),
+            pairs,
+            scale,
+        })
     }
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>> {
         (**self).groups(&self.history(calls))
@@ -293,7 +356,12 @@ impl Model for Erased<'_> {
     fn parts(&self, input: &Opaque, output: Option<&Answer>) -> Option<Vec<Value>> {
         self.0.parts((input, output))
     }
-    fn restrict(&self, input: &Opaque, output: Option<&Answer>, kept: &BTreeSet<Value>) -> Option<(Opaque, Option<Answer>)> {
+    fn restrict(
+        &self,
+        input: &Opaque,
+        output: Option<&Answer>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Opaque, Option<Answer>)> {
         self.0.restrict((input, output), kept)
     }
     fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Self> {
@@ -305,7 +373,12 @@ impl Model for Erased<'_> {
     fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright> {
         self.0.outright(calls)
     }
-    fn without_order(&self, calls: &[OpaqueCall], last: CallId, watchdog: Watchdog<'_>) -> Option<Outright> {
+    fn without_order(
+        &self,
+        calls: &[OpaqueCall],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright> {
         self.0.without_order(calls, last, watchdog)
     }
     fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
@@ -337,7 +410,10 @@ impl<'m> Case<'m> {
     where
         M: Model<State: 'static, Input: 'static, Output: 'static>,
     {
-        Case { model: Erased::lent(model), calls: calls.into_iter().map(erased).collect() }
+        Case {
+            model: Erased::lent(model),
+            calls: calls.into_iter().map(erased).collect(),
+        }
     }
 
     /// Whether there is an order; with `order`, which one.
@@ -351,7 +427,12 @@ impl<'m> Case<'m> {
     }
 
     /// Why there is none.
-    pub fn explain(&self, stuck: &Stuck<Opaque>, effort: Effort, watchdog: Watchdog<'_>) -> Counterexample {
+    pub fn explain(
+        &self,
+        stuck: &Stuck<Opaque>,
+        effort: Effort,
+        watchdog: Watchdog<'_>,
+    ) -> Counterexample {
         explain(&self.model, None, &self.calls, stuck, effort, watchdog)
     }
 }

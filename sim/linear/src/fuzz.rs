@@ -2,8 +2,9 @@
 //! state; and every proof is held against the history, which has an order from each of its places on where it has one at all.
 
 use crate::{
-    AppendKv, Bank, Call, CallId, CallOf, Counter, Decision, Model, MultiRegister, Mutex, NEVER, Progress, Queue, Register, RegisterAnswer,
-    RegisterAsk, Set, Stack, Stream, UnorderedQueue, Value, decide, decide_from,
+    AppendKv, Bank, Call, CallId, CallOf, Counter, Decision, Model, MultiRegister, Mutex, NEVER,
+    Progress, Queue, Register, RegisterAnswer, RegisterAsk, Set, Stack, Stream, UnorderedQueue,
+    Value, decide, decide_from,
     erased::{Erased, OpaqueCall, erased},
     explain::{keeps_an_order, rest},
     frontier::{Reach, decide_within, places},
@@ -44,7 +45,10 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
             let input = |draw: Draw<'_>| match draw(3) {
                 0 => RegisterAsk::Read,
                 1 => RegisterAsk::Write(draw(3) + 1),
-                _ => RegisterAsk::Cas { from: draw(4), to: draw(3) + 1 },
+                _ => RegisterAsk::Cas {
+                    from: draw(4),
+                    to: draw(3) + 1,
+                },
             };
             let output = |draw: Draw<'_>, input: &RegisterAsk<u64>| match input {
                 RegisterAsk::Read => RegisterAnswer::Holds(draw(4)),
@@ -55,7 +59,9 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         1 => {
             use append_kv::Ask;
-            let model = AppendKv { grows: draw(2) == 0 };
+            let model = AppendKv {
+                grows: draw(2) == 0,
+            };
             let text = |draw: Draw<'_>| -> Arc<str> { ["a", "b", "ab"][draw(3) as usize].into() };
             let input = |draw: Draw<'_>| match draw(5) {
                 0 | 1 => Ask::Get,
@@ -63,7 +69,12 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
                 _ => Ask::Append(text(draw)),
             };
             let output = |draw: Draw<'_>, input: &Ask| {
-                let shown = || (0..draw(4)).map(|_| text(draw).to_string()).collect::<String>().into();
+                let shown = || {
+                    (0..draw(4))
+                        .map(|_| text(draw).to_string())
+                        .collect::<String>()
+                        .into()
+                };
                 (*input == Ask::Get).then(shown)
             };
             compare(&model, &history(&model, draw, &input, &output))
@@ -82,38 +93,81 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
                 Ask::Contains(_) => Answer::Has(draw(2) == 0),
                 Ask::Read => {
                     let mask = draw(8);
-                    Answer::Members((0..3).filter(|i| mask >> i & 1 == 1).map(Value::Int).collect())
+                    Answer::Members(
+                        (0..3)
+                            .filter(|i| mask >> i & 1 == 1)
+                            .map(Value::Int)
+                            .collect(),
+                    )
                 }
             };
             compare(&Set, &history(&Set, draw, &input, &output))
         }
         3 => {
             use queue::Ask;
-            let input = |draw: Draw<'_>| if draw(2) == 0 { Ask::Dequeue } else { Ask::Enqueue(Value::Int(draw(4) as i64)) };
-            compare(&Queue, &history(&Queue, draw, &input, &|draw, _| handed_out(draw)))
+            let input = |draw: Draw<'_>| {
+                if draw(2) == 0 {
+                    Ask::Dequeue
+                } else {
+                    Ask::Enqueue(Value::Int(draw(4) as i64))
+                }
+            };
+            compare(
+                &Queue,
+                &history(&Queue, draw, &input, &|draw, _| handed_out(draw)),
+            )
         }
         4 => {
             use mutex::Ask;
             let input = |draw: Draw<'_>| {
                 let who = Value::Int(draw(3) as i64);
-                if draw(2) == 0 { Ask::Acquire(who) } else { Ask::Release(who) }
+                if draw(2) == 0 {
+                    Ask::Acquire(who)
+                } else {
+                    Ask::Release(who)
+                }
             };
             compare(&Mutex, &history(&Mutex, draw, &input, &|_, _| ()))
         }
         5 => {
             use stack::Ask;
-            let input = |draw: Draw<'_>| if draw(2) == 0 { Ask::Pop } else { Ask::Push(Value::Int(draw(4) as i64)) };
-            compare(&Stack, &history(&Stack, draw, &input, &|draw, _| handed_out(draw)))
+            let input = |draw: Draw<'_>| {
+                if draw(2) == 0 {
+                    Ask::Pop
+                } else {
+                    Ask::Push(Value::Int(draw(4) as i64))
+                }
+            };
+            compare(
+                &Stack,
+                &history(&Stack, draw, &input, &|draw, _| handed_out(draw)),
+            )
         }
         6 => {
             use queue::Ask;
-            let input = |draw: Draw<'_>| if draw(2) == 0 { Ask::Dequeue } else { Ask::Enqueue(Value::Int(draw(4) as i64)) };
-            compare(&UnorderedQueue, &history(&UnorderedQueue, draw, &input, &|draw, _| handed_out(draw)))
+            let input = |draw: Draw<'_>| {
+                if draw(2) == 0 {
+                    Ask::Dequeue
+                } else {
+                    Ask::Enqueue(Value::Int(draw(4) as i64))
+                }
+            };
+            compare(
+                &UnorderedQueue,
+                &history(&UnorderedQueue, draw, &input, &|draw, _| handed_out(draw)),
+            )
         }
         7 => {
             use counter::Ask;
-            let input = |draw: Draw<'_>| if draw(2) == 0 { Ask::Read } else { Ask::Add(draw(4) as i64 - 1) };
-            let output = |draw: Draw<'_>, input: &Ask| (*input == Ask::Read).then(|| draw(8) as i64 - 2);
+            let input = |draw: Draw<'_>| {
+                if draw(2) == 0 {
+                    Ask::Read
+                } else {
+                    Ask::Add(draw(4) as i64 - 1)
+                }
+            };
+            let output =
+                |draw: Draw<'_>, input: &Ask| (*input == Ask::Read).then(|| draw(8) as i64 - 2);
             compare(&Counter(0), &history(&Counter(0), draw, &input, &output))
         }
         8 => {
@@ -124,7 +178,11 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
                 0 => Ask::Read,
                 _ => {
                     let from = draw(2);
-                    Ask::Transfer { from: account(from), to: account(1 - from), amount: draw(3) as i64 }
+                    Ask::Transfer {
+                        from: account(from),
+                        to: account(1 - from),
+                        amount: draw(3) as i64,
+                    }
                 }
             };
             let output = |draw: Draw<'_>, input: &Ask| {
@@ -137,8 +195,19 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         _ => {
             use multi_register::Step;
             let step = |draw: Draw<'_>| {
-                let (key, value) = (Value::Int(draw(2) as i64), if draw(3) == 0 { Value::Nil } else { Value::Int(draw(2) as i64) });
-                if draw(2) == 0 { Step::Read(key, Some(value)) } else { Step::Write(key, value) }
+                let (key, value) = (
+                    Value::Int(draw(2) as i64),
+                    if draw(3) == 0 {
+                        Value::Nil
+                    } else {
+                        Value::Int(draw(2) as i64)
+                    },
+                );
+                if draw(2) == 0 {
+                    Step::Read(key, Some(value))
+                } else {
+                    Step::Write(key, value)
+                }
             };
             let input = |draw: Draw<'_>| (0..draw(2) + 1).map(|_| step(draw)).collect::<Vec<_>>();
             let model = MultiRegister::default();
@@ -181,7 +250,13 @@ fn history<M: Model>(
             None => {
                 busy[process] = Some(calls.len());
                 let id = CallId(calls.len() as u64 + 1);
-                calls.push(Call { id, input: input(draw), output: None, invoked: place, returned: NEVER });
+                calls.push(Call {
+                    id,
+                    input: input(draw),
+                    output: None,
+                    invoked: place,
+                    returned: NEVER,
+                });
             }
             Some(call) if loses && draw(6) == 0 => lost.push(call),
             Some(i) => {
@@ -228,19 +303,34 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     let legal = some_order_exists(model, calls);
     let show = || {
         let line = |c: &OpaqueCall| {
-            let returned = if c.returned == NEVER { "never".to_string() } else { c.returned.to_string() };
-            format!("{}: {} [{}..{returned}]\n", c.id, model.show_call(&c.input, c.output.as_ref()), c.invoked)
+            let returned = if c.returned == NEVER {
+                "never".to_string()
+            } else {
+                c.returned.to_string()
+            };
+            format!(
+                "{}: {} [{}..{returned}]\n",
+                c.id,
+                model.show_call(&c.input, c.output.as_ref()),
+                c.invoked
+            )
         };
         calls.iter().map(line).collect::<String>()
     };
     let wrong = |what: String| {
-        Err(format!("brute force says that an order {}; {what}:\n{}", if legal { "exists" } else { "does not exist" }, show()))
+        Err(format!(
+            "brute force says that an order {}; {what}:\n{}",
+            if legal { "exists" } else { "does not exist" },
+            show()
+        ))
     };
     let mut counterexample = 0;
     match decide(model, calls, true, &mut unlimited) {
         Decision::Unknown { .. } => return wrong("the search gave up".into()),
         Decision::Linearizable(_) if !legal => return wrong("the search found one".into()),
-        Decision::Stuck(stuck) if legal => return wrong(format!("the search is stuck at {}", stuck.call)),
+        Decision::Stuck(stuck) if legal => {
+            return wrong(format!("the search is stuck at {}", stuck.call));
+        }
         Decision::Linearizable(order) => {
             if let Err(why) = replay(model, calls, &order) {
                 return wrong(format!("the search found {order:?}, and {why}"));
@@ -250,8 +340,16 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             let (kept, relaxed, whole) = minimal(model, calls);
             counterexample = kept.len();
             // Alone, the part has no order only if nothing had to be relaxed, and it is about the whole state, from the beginning.
-            let part: Vec<OpaqueCall> = calls.iter().filter(|c| kept.contains(&c.id)).cloned().collect();
-            if kept.is_empty() || (whole && relaxed == 0 && (!has_no_order(model, &part) || some_order_exists(model, &part))) {
+            let part: Vec<OpaqueCall> = calls
+                .iter()
+                .filter(|c| kept.contains(&c.id))
+                .cloned()
+                .collect();
+            if kept.is_empty()
+                || (whole
+                    && relaxed == 0
+                    && (!has_no_order(model, &part) || some_order_exists(model, &part)))
+            {
                 return wrong(format!("the counterexample {kept:?} has an order"));
             }
         }
@@ -259,7 +357,9 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     for reach in [Reach::Endless, Reach::ByNeed(1), Reach::ByNeed(3)] {
         let few = &mut |progress: Progress| progress.visits < FEW_VISITS;
         match decide_within(model, calls, true, reach, few) {
-            Decision::Stuck(stuck) if legal => return wrong(format!("the {reach:?} search is stuck at {}", stuck.call)),
+            Decision::Stuck(stuck) if legal => {
+                return wrong(format!("the {reach:?} search is stuck at {}", stuck.call));
+            }
             Decision::Linearizable(order) => {
                 if let Err(why) = replay(model, calls, &order) {
                     return wrong(format!("the {reach:?} search found {order:?}, and {why}"));
@@ -276,7 +376,9 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
                     return wrong(format!("settled it has {order:?}, and {why}"));
                 }
             }
-            Decision::Stuck(stuck) if legal => return wrong(format!("settled it is stuck at {}", stuck.call)),
+            Decision::Stuck(stuck) if legal => {
+                return wrong(format!("settled it is stuck at {}", stuck.call));
+            }
             Decision::Stuck(_) | Decision::Unknown { .. } => {}
         }
     }
@@ -288,40 +390,90 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             _ => {}
         }
     }
-    let at_returns = calls.iter().filter(|call| call.returned != NEVER).map(|call| call.id);
+    let at_returns = calls
+        .iter()
+        .filter(|call| call.returned != NEVER)
+        .map(|call| call.id);
     let told = at_returns.filter_map(|last| model.without_order(calls, last, &mut unlimited));
     for found in model.outright(calls).into_iter().chain(told) {
         // They have no order, whatever became of the others.
-        let relaxed =
-            |c: &OpaqueCall| if found.calls.contains(&c.id) { c.clone() } else { Call { output: None, returned: NEVER, ..c.clone() } };
+        let relaxed = |c: &OpaqueCall| {
+            if found.calls.contains(&c.id) {
+                c.clone()
+            } else {
+                Call {
+                    output: None,
+                    returned: NEVER,
+                    ..c.clone()
+                }
+            }
+        };
         let alone: Vec<OpaqueCall> = calls.iter().map(relaxed).collect();
         if legal || some_order_exists(model, &alone) {
-            return wrong(format!("at a glance {:?} have none: {}", found.calls, found.why));
+            return wrong(format!(
+                "at a glance {:?} have none: {}",
+                found.calls, found.why
+            ));
         }
     }
-    if legal && let Some(refuted) = by_parts(model, calls, &mut unlimited).or_else(|| by_pairs(model, calls, u64::MAX, &mut unlimited)) {
-        return wrong(format!("by what is said of {:?} there is none", refuted.kept));
+    if legal
+        && let Some(refuted) = by_parts(model, calls, &mut unlimited)
+            .or_else(|| by_pairs(model, calls, u64::MAX, &mut unlimited))
+    {
+        return wrong(format!(
+            "by what is said of {:?} there is none",
+            refuted.kept
+        ));
     }
     for every in [1, 2, 3].into_iter().filter(|_| legal) {
         // Another one for each history.
-        let dropped = calls.iter().map(|call| call.invoked * every).sum::<usize>() % calls.len().max(1);
-        if !calls.is_empty() && !keeps_an_order(model, calls, |i| every > 1 && i % every == 0, dropped) {
-            return wrong(format!("with call {dropped} dropped, and each {every}. relaxed, it has none"));
+        let dropped =
+            calls.iter().map(|call| call.invoked * every).sum::<usize>() % calls.len().max(1);
+        if !calls.is_empty()
+            && !keeps_an_order(model, calls, |i| every > 1 && i % every == 0, dropped)
+        {
+            return wrong(format!(
+                "with call {dropped} dropped, and each {every}. relaxed, it has none"
+            ));
         }
     }
     if legal {
         let mut all = vec![];
-        places(model, &[model.init()], calls, &mut |place, states| all.push((place, states)), &mut unlimited);
+        places(
+            model,
+            &[model.init()],
+            calls,
+            &mut |place, states| all.push((place, states)),
+            &mut unlimited,
+        );
         for (place, states) in all {
-            if matches!(decide_from(model, &states, &rest::<Erased<'_>>(calls, place), &mut unlimited), Decision::Stuck(_)) {
-                let states: Vec<String> = states.iter().map(|state| model.show_state(state)).collect();
-                return wrong(format!("from place {place} on, from {}, there is none", states.join(" or ")));
+            if matches!(
+                decide_from(
+                    model,
+                    &states,
+                    &rest::<Erased<'_>>(calls, place),
+                    &mut unlimited
+                ),
+                Decision::Stuck(_)
+            ) {
+                let states: Vec<String> =
+                    states.iter().map(|state| model.show_state(state)).collect();
+                return wrong(format!(
+                    "from place {place} on, from {}, there is none",
+                    states.join(" or ")
+                ));
             }
         }
     }
     let mut stream = Stream::new(model.clone());
-    let mut events: Vec<(usize, bool, &OpaqueCall)> = calls.iter().map(|c| (c.invoked, false, c)).collect();
-    events.extend(calls.iter().filter(|c| c.returned != NEVER).map(|c| (c.returned, true, c)));
+    let mut events: Vec<(usize, bool, &OpaqueCall)> =
+        calls.iter().map(|c| (c.invoked, false, c)).collect();
+    events.extend(
+        calls
+            .iter()
+            .filter(|c| c.returned != NEVER)
+            .map(|c| (c.returned, true, c)),
+    );
     events.tiny_sort_by_key(|(at, ..)| *at);
     let mut stuck = false;
     for (_, returns, call) in events {
@@ -332,7 +484,14 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     }
     stuck |= stream.finish().is_err();
     if stuck == legal {
-        return wrong(format!("the stream says that it is {}", if stuck { "stuck" } else { "not" }));
+        return wrong(format!(
+            "the stream says that it is {}",
+            if stuck { "stuck" } else { "not" }
+        ));
     }
-    Ok(Round { legal, calls: calls.len(), minimal: counterexample })
+    Ok(Round {
+        legal,
+        calls: calls.len(),
+        minimal: counterexample,
+    })
 }

@@ -27,13 +27,19 @@ impl Isolation {
         (Isolation::ReadCommitted, "read-committed"),
         (Isolation::SnapshotIsolation, "snapshot-isolation"),
         (Isolation::Serializable, "serializable"),
-        (Isolation::StrongSessionSerializable, "strong-session-serializable"),
+        (
+            Isolation::StrongSessionSerializable,
+            "strong-session-serializable",
+        ),
         (Isolation::StrictSerializable, "strict-serializable"),
     ];
 
     /// The one of this name.
     pub fn from_name(name: &str) -> Option<Isolation> {
-        Self::ALL.iter().find(|(_, known)| *known == name).map(|(level, _)| *level)
+        Self::ALL
+            .iter()
+            .find(|(_, known)| *known == name)
+            .map(|(level, _)| *level)
     }
 }
 

@@ -105,9 +105,16 @@ pub fn judge<M>(
 where
     M: Model<State: 'static, Input: 'static, Output: 'static>,
 {
-    let models = |key: Option<&Value>, calls: &[OpaqueCall]| models(key, &typed(calls)).into_iter().map(Erased::own).collect();
+    let models = |key: Option<&Value>, calls: &[OpaqueCall]| {
+        models(key, &typed(calls))
+            .into_iter()
+            .map(Erased::own)
+            .collect()
+    };
     let mut parse = |call: &RawCall, reads: Reads| {
-        let told = |(input, output): (M::Input, Option<M::Output>)| (Opaque::of(input), output.map(answer));
+        let told = |(input, output): (M::Input, Option<M::Output>)| {
+            (Opaque::of(input), output.map(answer))
+        };
         Ok(parse(call, reads)?.map(told))
     };
     judge_erased(&models, &mut parse, keyed, history, options)
@@ -125,9 +132,16 @@ pub(crate) fn judge_erased(
     options: &mut Options<'_>,
 ) -> Result<Judged, crate::Unreadable> {
     let mut judged = require_success(history, judge_keys(models, parse, keyed, history, options)?);
-    let mut successes = history.calls.iter().filter(|call| matches!(call.end, crate::RawEnd::Ok(_)));
-    if matches!(judged.verdict, Found::Linearizable(_)) && options.reads == Reads::NilIsUnknown && successes.all(RawCall::is_read_of_nil) {
-        judged.verdict = Found::Unknown("only reads of nil succeeded, and those are not checked".to_string());
+    let mut successes = history
+        .calls
+        .iter()
+        .filter(|call| matches!(call.end, crate::RawEnd::Ok(_)));
+    if matches!(judged.verdict, Found::Linearizable(_))
+        && options.reads == Reads::NilIsUnknown
+        && successes.all(RawCall::is_read_of_nil)
+    {
+        judged.verdict =
+            Found::Unknown("only reads of nil succeeded, and those are not checked".to_string());
     }
     Ok(judged)
 }
@@ -144,16 +158,27 @@ fn judge_keys<'m>(
     let mut places: FxHashMap<&Value, usize> = FxHashMap::default();
     let (mut calls, mut nil) = (0, 0);
     for raw in &history.calls {
-        let Some((input, output)) = parse(raw, options.reads)? else { continue };
+        let Some((input, output)) = parse(raw, options.reads)? else {
+            continue;
+        };
         nil += u64::from(options.reads == Reads::NilIsUnknown && raw.is_read_of_nil());
         let returned = raw.returned;
         let output = if returned == NEVER { None } else { output };
-        let call = Call { id: raw.id, input, output, invoked: raw.invoked, returned };
+        let call = Call {
+            id: raw.id,
+            input,
+            output,
+            invoked: raw.invoked,
+            returned,
+        };
         calls += 1;
         let key = raw.key.as_ref().filter(|_| keyed);
         let place = match key {
             Some(key) => *places.entry(key).or_insert(keys.len()),
-            None => keys.iter().position(|(key, _)| key.is_none()).unwrap_or(keys.len()),
+            None => keys
+                .iter()
+                .position(|(key, _)| key.is_none())
+                .unwrap_or(keys.len()),
         };
         if place == keys.len() {
             keys.push((key, vec![]));
@@ -162,25 +187,64 @@ fn judge_keys<'m>(
     }
     keys.tiny_sort_by_key(|(key, _)| *key);
     let what = "reads of nil were not checked, as in Knossos; with --nil-is-seen they count as reads of an empty value".to_string();
-    let remarks = if nil > 0 { vec![Remark { what, count: nil, line: None }] } else { vec![] };
+    let remarks = if nil > 0 {
+        vec![Remark {
+            what,
+            count: nil,
+            line: None,
+        }]
+    } else {
+        vec![]
+    };
     let number = keys.len().max(1);
-    let judged = |verdict| Judged { calls, keys: number, verdict, remarks: remarks.clone() };
+    let judged = |verdict| Judged {
+        calls,
+        keys: number,
+        verdict,
+        remarks: remarks.clone(),
+    };
     let of = |(key, calls): (Option<&Value>, Vec<OpaqueCall>)| {
         let models = models(key, &calls);
         let settled = models.first().and_then(|model| model.settled(&calls));
-        Key { key: key.cloned(), calls, settled, models, by_need_first: false }
+        Key {
+            key: key.cloned(),
+            calls,
+            settled,
+            models,
+            by_need_first: false,
+        }
     };
     let mut left: Vec<Key<'m>> = keys.into_iter().map(of).collect();
     left.tiny_sort_by_key(|key| key.calls.len());
-    let (mut orders, mut decided, mut turn) = (Vec::new(), 0, if left.len() > 1 { FIRST_TURN } else { ONLY_TURN });
+    let (mut orders, mut decided, mut turn) = (
+        Vec::new(),
+        0,
+        if left.len() > 1 {
+            FIRST_TURN
+        } else {
+            ONLY_TURN
+        },
+    );
     let (mut width, mut pairs_were_tried) = (FIRST_WIDTH, false);
     let mut unknown = None;
     // What a few parts of the state show is found before the whole is looked at, key by key.
     let mut stopped = false;
-    for Key { key, calls, models, .. } in &left {
-        let outright = || models.iter().map(|model| model.outright(calls)).collect::<Option<Vec<_>>>();
+    for Key {
+        key, calls, models, ..
+    } in &left
+    {
+        let outright = || {
+            models
+                .iter()
+                .map(|model| model.outright(calls))
+                .collect::<Option<Vec<_>>>()
+        };
         if let Some([found, ..]) = outright().as_deref() {
-            return Ok(judged(Found::Not(Box::new(Counterexample::outright(key.clone(), calls, found)))));
+            return Ok(judged(Found::Not(Box::new(Counterexample::outright(
+                key.clone(),
+                calls,
+                found,
+            )))));
         }
         let [model] = &models[..] else { continue };
         let watchdog = &mut options.watchdog;
@@ -192,47 +256,79 @@ fn judge_keys<'m>(
             return Ok(told(model, key.clone(), calls, refuted, options, &judged));
         }
     }
-    left.retain(|Key { key, calls, models, .. }| {
-        let built = models.iter().find_map(|model| model.built(calls).filter(|order| replay(model, calls, order).is_ok()));
-        let found = built.is_some();
-        decided += usize::from(found);
-        orders.extend(built.map(|order| (key.clone(), order)));
-        !found
-    });
+    left.retain(
+        |Key {
+             key, calls, models, ..
+         }| {
+            let built = models.iter().find_map(|model| {
+                model
+                    .built(calls)
+                    .filter(|order| replay(model, calls, order).is_ok())
+            });
+            let found = built.is_some();
+            decided += usize::from(found);
+            orders.extend(built.map(|order| (key.clone(), order)));
+            !found
+        },
+    );
     while !left.is_empty() {
         let (mut again, mut stopped) = (Vec::new(), false);
-        for Key { key, calls, settled, models, mut by_need_first } in left {
+        for Key {
+            key,
+            calls,
+            settled,
+            models,
+            mut by_need_first,
+        } in left
+        {
             if stopped {
                 continue;
             }
             let watchdog = &mut options.watchdog;
             let looked_at = settled.as_ref().map_or(&calls, |settled| &settled.calls);
             let open = looked_at.iter().any(|call| call.returned == NEVER);
-            let (mut by, mut decision) = (0, Decision::Unknown { at: CallId(0), events: 0 });
+            let (mut by, mut decision) = (
+                0,
+                Decision::Unknown {
+                    at: CallId(0),
+                    events: 0,
+                },
+            );
             // Many calls of unknown outcome make it exponential, unless one of the others happens to know.
-            let mut reaches = [(Reach::Exact, turn), (Reach::ByNeed(width), turn.saturating_mul(8)), (Reach::Endless, turn)];
+            let mut reaches = [
+                (Reach::Exact, turn),
+                (Reach::ByNeed(width), turn.saturating_mul(8)),
+                (Reach::Endless, turn),
+            ];
             if by_need_first {
                 reaches.swap(0, 1);
             }
-            let reaches =
-                reaches.iter().filter(|(reach, _)| open || (*reach != Reach::Endless && (turn > ONLY_TURN || *reach == Reach::Exact)));
+            let reaches = reaches.iter().filter(|(reach, _)| {
+                open || (*reach != Reach::Endless && (turn > ONLY_TURN || *reach == Reach::Exact))
+            });
             for (reach, visits) in reaches {
-                let (of, found) = decide_any(&models, looked_at, options.order, *reach, &mut |progress| {
-                    stopped |= !watchdog(progress);
-                    // A search that keeps advancing through the history may continue.
-                    let forward = progress.events.saturating_mul(match reach {
-                        Reach::ByNeed(width) => *width,
-                        Reach::Exact => width / WIDTH_PER_VISIT,
-                        Reach::Endless => 0,
+                let (of, found) =
+                    decide_any(&models, looked_at, options.order, *reach, &mut |progress| {
+                        stopped |= !watchdog(progress);
+                        // A search that keeps advancing through the history may continue.
+                        let forward = progress.events.saturating_mul(match reach {
+                            Reach::ByNeed(width) => *width,
+                            Reach::Exact => width / WIDTH_PER_VISIT,
+                            Reach::Endless => 0,
+                        });
+                        !stopped && progress.visits < visits.saturating_add(forward as u64)
                     });
-                    !stopped && progress.visits < visits.saturating_add(forward as u64)
-                });
                 match (&decision, found) {
-                    (Decision::Unknown { events: before, .. }, Decision::Unknown { at, events }) => {
+                    (
+                        Decision::Unknown { events: before, .. },
+                        Decision::Unknown { at, events },
+                    ) => {
                         if matches!(reach, Reach::ByNeed(_)) {
                             by_need_first = events > *before;
                         }
-                        if *reach == Reach::Exact || (matches!(reach, Reach::ByNeed(_)) && events > *before) {
+                        if *reach == Reach::Exact
+                            || (matches!(reach, Reach::ByNeed(_)) && events > *before)
+                        {
                             decision = Decision::Unknown { at, events };
                         }
                         if let (Reach::ByNeed(_), [model]) = (reach, &models[..])
@@ -241,7 +337,9 @@ fn judge_keys<'m>(
                                 !stopped && progress.visits < turn
                             })
                         {
-                            return Ok(judged(Found::Not(Box::new(Counterexample::outright(key, &calls, &found)))));
+                            return Ok(judged(Found::Not(Box::new(Counterexample::outright(
+                                key, &calls, &found,
+                            )))));
                         }
                     }
                     (_, found) => (by, decision) = (of, found),
@@ -251,7 +349,9 @@ fn judge_keys<'m>(
                 }
             }
             // Nobody knows: perhaps two parts do that no search of the whole came to.
-            if let (Decision::Unknown { .. }, [model], false) = (&decision, &models[..], stopped || pairs_were_tried) {
+            if let (Decision::Unknown { .. }, [model], false) =
+                (&decision, &models[..], stopped || pairs_were_tried)
+            {
                 let watchdog = &mut options.watchdog;
                 let found = by_pairs(model, &calls, turn / 2, &mut |progress| {
                     stopped |= !watchdog(progress);
@@ -265,27 +365,55 @@ fn judge_keys<'m>(
                 Decision::Linearizable(order) => {
                     decided += 1;
                     let pairs = settled.as_ref().filter(|_| options.order);
-                    orders.push((key, pairs.map_or(order.clone(), |settled| with_pairs(order, &settled.calls, &settled.pairs))));
+                    orders.push((
+                        key,
+                        pairs.map_or(order.clone(), |settled| {
+                            with_pairs(order, &settled.calls, &settled.pairs)
+                        }),
+                    ));
                 }
                 Decision::Stuck(stuck) => {
                     let model = &models[by];
-                    let stuck = settled.as_ref().map_or(stuck.clone(), |settled| settled.told(stuck, &calls));
-                    let known = Found::Not(Box::new(Counterexample::of(model, key.clone(), &calls, &stuck)));
+                    let stuck = settled
+                        .as_ref()
+                        .map_or(stuck.clone(), |settled| settled.told(stuck, &calls));
+                    let known = Found::Not(Box::new(Counterexample::of(
+                        model,
+                        key.clone(),
+                        &calls,
+                        &stuck,
+                    )));
                     (options.found)(&judged(known));
                     // They differ in nothing else.
                     let beginnings: Vec<Opaque> = models.iter().map(Model::init).collect();
-                    let counterexample = explain_from(model, &beginnings, key, &calls, &stuck, options.explain, &mut *options.may_explain);
+                    let counterexample = explain_from(
+                        model,
+                        &beginnings,
+                        key,
+                        &calls,
+                        &stuck,
+                        options.explain,
+                        &mut *options.may_explain,
+                    );
                     return Ok(judged(Found::Not(Box::new(counterexample))));
                 }
                 Decision::Unknown { at, events } => {
                     if stopped {
-                        let of = key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
+                        let of = key
+                            .as_ref()
+                            .map_or(String::new(), |key| format!(" of key {key}"));
                         unknown = Some(format!(
                             "the history{of} is linearizable up to the response of call {at} ({events} of {} events)",
                             2 * looked_at.len()
                         ));
                     }
-                    again.push(Key { key, calls, settled, models, by_need_first });
+                    again.push(Key {
+                        key,
+                        calls,
+                        settled,
+                        models,
+                        by_need_first,
+                    });
                 }
             }
         }
@@ -297,7 +425,9 @@ fn judge_keys<'m>(
     orders.tiny_sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(judged(match unknown {
         None => Found::Linearizable(orders),
-        Some(so_far) => Found::Unknown(format!("{decided} of {number} keys were checked; {so_far}")),
+        Some(so_far) => {
+            Found::Unknown(format!("{decided} of {number} keys were checked; {so_far}"))
+        }
     }))
 }
 
@@ -310,15 +440,32 @@ fn told<'m>(
     options: &mut Options<'_>,
     judged: &dyn Fn(Found) -> Judged,
 ) -> Judged {
-    let Refuted { kept, model: of_parts, calls: of_these, stuck } = refuted;
+    let Refuted {
+        kept,
+        model: of_parts,
+        calls: of_these,
+        stuck,
+    } = refuted;
     let specific = of_parts.as_ref().unwrap_or(model);
-    let looked_at = |found: Counterexample| Counterexample { looked_at: kept.clone(), ..found };
+    let looked_at = |found: Counterexample| Counterexample {
+        looked_at: kept.clone(),
+        ..found
+    };
     let known = looked_at(Counterexample::of(specific, key.clone(), &of_these, &stuck));
     (options.found)(&judged(Found::Not(Box::new(known))));
     if let Some(found) = model.without_order(calls, stuck.call, &mut *options.may_explain) {
-        return judged(Found::Not(Box::new(Counterexample::outright(key, calls, &found))));
+        return judged(Found::Not(Box::new(Counterexample::outright(
+            key, calls, &found,
+        ))));
     }
-    let mut told = looked_at(explain(specific, key, &of_these, &stuck, options.explain, &mut *options.may_explain));
+    let mut told = looked_at(explain(
+        specific,
+        key,
+        &of_these,
+        &stuck,
+        options.explain,
+        &mut *options.may_explain,
+    ));
     if told.about.is_empty() && !told.minimal.is_empty() {
         told.about = kept;
     }

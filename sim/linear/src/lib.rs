@@ -130,8 +130,9 @@ pub use judge::{Found, Judged, Options, StreamingVerdict, judge};
 pub use lanes::{Lanes, lanes};
 pub use model::{CallOf, Model, Nature, Outright, SettledOf, Suspects};
 pub use models::{
-    AppendKv, Bank, Counter, FencedMutex, MODELS, MultiRegister, Mutex, Named, PriorityQueue, Queue, ReentrantMutex, Register,
-    RegisterAnswer, RegisterAsk, Semaphore, Set, Stack, UnorderedQueue,
+    AppendKv, Bank, Counter, FencedMutex, MODELS, MultiRegister, Mutex, Named, PriorityQueue,
+    Queue, ReentrantMutex, Register, RegisterAnswer, RegisterAsk, Semaphore, Set, Stack,
+    UnorderedQueue,
 };
 pub use raw::{RawCall, RawEnd, RawHistory, Remark, Value};
 pub use reading::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input};

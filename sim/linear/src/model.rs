@@ -64,7 +64,12 @@ pub trait Model {
 
     /// The state after this call with this answer; `None` when a call in this state never answers so.
     /// Without an answer (nobody saw it), the state after whatever the call would do; `None` if it cannot happen now.
-    fn step(&self, state: &Self::State, input: &Self::Input, output: Option<&Self::Output>) -> Option<Self::State>;
+    fn step(
+        &self,
+        state: &Self::State,
+        input: &Self::Input,
+        output: Option<&Self::Output>,
+    ) -> Option<Self::State>;
 
     /// What such a call does. [`Nature::Changes`] is always right.
     fn nature(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Nature {
@@ -89,7 +94,11 @@ pub trait Model {
 
     /// Whether taking the first call out of a legal sequence may make the second one illegal; or, if nobody saw its answer, make it do less.
     /// Used to find small counterexamples; `true` is always right, and calls that only observe are not asked about.
-    fn goes_with(&self, _gone: (&Self::Input, Option<&Self::Output>), _other: (&Self::Input, Option<&Self::Output>)) -> bool {
+    fn goes_with(
+        &self,
+        _gone: (&Self::Input, Option<&Self::Output>),
+        _other: (&Self::Input, Option<&Self::Output>),
+    ) -> bool {
         true
     }
 
@@ -124,7 +133,10 @@ pub trait Model {
     where
         Self: Sized,
     {
-        Suspects { parts: vec![], others: true }
+        Suspects {
+            parts: vec![],
+            others: true,
+        }
     }
 
     /// Calls whose answers no order can explain, if that can be told at a glance.
@@ -137,7 +149,12 @@ pub trait Model {
 
     /// The same, among the calls up to the return where a search found no order, if that can be told by another way than
     /// that search's. `None` says nothing.
-    fn without_order(&self, _calls: &[CallOf<Self>], _last: CallId, _watchdog: Watchdog<'_>) -> Option<Outright>
+    fn without_order(
+        &self,
+        _calls: &[CallOf<Self>],
+        _last: CallId,
+        _watchdog: Watchdog<'_>,
+    ) -> Option<Outright>
     where
         Self: Sized,
     {
@@ -188,7 +205,12 @@ impl<M: Model> Model for &M {
     fn init(&self) -> M::State {
         (**self).init()
     }
-    fn step(&self, state: &M::State, input: &M::Input, output: Option<&M::Output>) -> Option<M::State> {
+    fn step(
+        &self,
+        state: &M::State,
+        input: &M::Input,
+        output: Option<&M::Output>,
+    ) -> Option<M::State> {
         (**self).step(state, input, output)
     }
     fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
@@ -200,13 +222,22 @@ impl<M: Model> Model for &M {
     fn alike(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
         (**self).alike(one, other)
     }
-    fn goes_with(&self, gone: (&M::Input, Option<&M::Output>), other: (&M::Input, Option<&M::Output>)) -> bool {
+    fn goes_with(
+        &self,
+        gone: (&M::Input, Option<&M::Output>),
+        other: (&M::Input, Option<&M::Output>),
+    ) -> bool {
         (**self).goes_with(gone, other)
     }
     fn parts(&self, input: &M::Input, output: Option<&M::Output>) -> Option<Vec<Value>> {
         (**self).parts(input, output)
     }
-    fn restrict(&self, input: &M::Input, output: Option<&M::Output>, kept: &BTreeSet<Value>) -> Option<(M::Input, Option<M::Output>)> {
+    fn restrict(
+        &self,
+        input: &M::Input,
+        output: Option<&M::Output>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(M::Input, Option<M::Output>)> {
         (**self).restrict(input, output, kept)
     }
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
@@ -215,7 +246,12 @@ impl<M: Model> Model for &M {
     fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
         (**self).outright(calls)
     }
-    fn without_order(&self, calls: &[CallOf<Self>], last: CallId, watchdog: Watchdog<'_>) -> Option<Outright> {
+    fn without_order(
+        &self,
+        calls: &[CallOf<Self>],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright> {
         (**self).without_order(calls, last, watchdog)
     }
     fn built(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {

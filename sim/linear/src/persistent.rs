@@ -40,7 +40,12 @@ pub struct Fifo {
 
 impl Default for Fifo {
     fn default() -> Self {
-        Fifo { values: Queue::new(), last: None, hash: 0, power: 1 }
+        Fifo {
+            values: Queue::new(),
+            last: None,
+            hash: 0,
+            power: 1,
+        }
     }
 }
 
@@ -49,8 +54,16 @@ impl Fifo {
     #[must_use]
     pub fn with(&self, value: &Value) -> Fifo {
         let added = self.hash.wrapping_add(hash(value).wrapping_mul(self.power));
-        let (values, power) = (self.values.enqueue(value.clone()), self.power.wrapping_mul(BASE));
-        Fifo { values, last: Some(value.clone()), hash: added, power }
+        let (values, power) = (
+            self.values.enqueue(value.clone()),
+            self.power.wrapping_mul(BASE),
+        );
+        Fifo {
+            values,
+            last: Some(value.clone()),
+            hash: added,
+            power,
+        }
     }
 
     /// The oldest.
@@ -66,11 +79,22 @@ impl Fifo {
     /// Without the oldest.
     #[must_use]
     pub fn rest(&self) -> Fifo {
-        let Some(first) = self.values.peek() else { return self.clone() };
+        let Some(first) = self.values.peek() else {
+            return self.clone();
+        };
         let left = self.hash.wrapping_sub(hash(first)).wrapping_mul(UNDO);
         let values = self.values.dequeue().unwrap_or_default();
-        let last = if values.is_empty() { None } else { self.last.clone() };
-        Fifo { values, last, hash: left, power: self.power.wrapping_mul(UNDO) }
+        let last = if values.is_empty() {
+            None
+        } else {
+            self.last.clone()
+        };
+        Fifo {
+            values,
+            last,
+            hash: left,
+            power: self.power.wrapping_mul(UNDO),
+        }
     }
 
     /// Whether nothing is in it.
@@ -86,7 +110,9 @@ impl Fifo {
 
 impl PartialEq for Fifo {
     fn eq(&self, other: &Fifo) -> bool {
-        self.hash == other.hash && self.values.len() == other.values.len() && self.values == other.values
+        self.hash == other.hash
+            && self.values.len() == other.values.len()
+            && self.values == other.values
     }
 }
 
@@ -110,7 +136,10 @@ impl Lifo {
     #[must_use]
     pub fn with(&self, value: &Value) -> Lifo {
         let added = self.hash.wrapping_mul(BASE).wrapping_add(hash(value));
-        Lifo { values: self.values.push_front(value.clone()), hash: added }
+        Lifo {
+            values: self.values.push_front(value.clone()),
+            hash: added,
+        }
     }
 
     /// The newest.
@@ -121,9 +150,14 @@ impl Lifo {
     /// Without the newest.
     #[must_use]
     pub fn rest(&self) -> Lifo {
-        let Some(top) = self.values.first() else { return self.clone() };
+        let Some(top) = self.values.first() else {
+            return self.clone();
+        };
         let left = self.hash.wrapping_sub(hash(top)).wrapping_mul(UNDO);
-        Lifo { values: self.values.drop_first().unwrap_or_default(), hash: left }
+        Lifo {
+            values: self.values.drop_first().unwrap_or_default(),
+            hash: left,
+        }
     }
 
     /// Whether nothing is in it.
@@ -141,7 +175,9 @@ impl Lifo {
 
 impl PartialEq for Lifo {
     fn eq(&self, other: &Lifo) -> bool {
-        self.hash == other.hash && self.values.len() == other.values.len() && self.values == other.values
+        self.hash == other.hash
+            && self.values.len() == other.values.len()
+            && self.values == other.values
     }
 }
 
@@ -167,7 +203,10 @@ impl Members {
         if self.has(value) {
             return self.clone();
         }
-        Members { values: self.values.insert(value.clone()), hash: self.hash.wrapping_add(hash(value)) }
+        Members {
+            values: self.values.insert(value.clone()),
+            hash: self.hash.wrapping_add(hash(value)),
+        }
     }
 
     /// Without it.
@@ -176,7 +215,10 @@ impl Members {
         if !self.has(value) {
             return self.clone();
         }
-        Members { values: self.values.remove(value), hash: self.hash.wrapping_sub(hash(value)) }
+        Members {
+            values: self.values.remove(value),
+            hash: self.hash.wrapping_sub(hash(value)),
+        }
     }
 
     /// Whether it is one.
@@ -202,13 +244,17 @@ impl Members {
 
 impl<'v> FromIterator<&'v Value> for Members {
     fn from_iter<I: IntoIterator<Item = &'v Value>>(values: I) -> Members {
-        values.into_iter().fold(Members::default(), |all, value| all.with(value))
+        values
+            .into_iter()
+            .fold(Members::default(), |all, value| all.with(value))
     }
 }
 
 impl PartialEq for Members {
     fn eq(&self, other: &Members) -> bool {
-        self.hash == other.hash && self.values.size() == other.values.size() && self.values.iter().all(|value| other.has(value))
+        self.hash == other.hash
+            && self.values.size() == other.values.size()
+            && self.values.iter().all(|value| other.has(value))
     }
 }
 
@@ -241,20 +287,30 @@ impl Text {
         if piece.is_empty() {
             return self.clone();
         }
-        let hash = piece.bytes().fold(self.hash, |hash, byte| hash.wrapping_mul(BASE).wrapping_add(u64::from(byte) + 1));
-        Text { pieces: self.pieces.push_front(piece.clone()), len: self.len + piece.len(), hash }
+        let hash = piece.bytes().fold(self.hash, |hash, byte| {
+            hash.wrapping_mul(BASE).wrapping_add(u64::from(byte) + 1)
+        });
+        Text {
+            pieces: self.pieces.push_front(piece.clone()),
+            len: self.len + piece.len(),
+            hash,
+        }
     }
 
     /// Whether this text begins so, with all of it.
     pub fn begins(&self, text: &str) -> bool {
-        let Some(mut left) = text.as_bytes().get(..self.len) else { return false };
-        self.pieces.iter().all(|piece| match left.strip_suffix(piece.as_bytes()) {
-            Some(rest) => {
-                left = rest;
-                true
-            }
-            None => false,
-        })
+        let Some(mut left) = text.as_bytes().get(..self.len) else {
+            return false;
+        };
+        self.pieces
+            .iter()
+            .all(|piece| match left.strip_suffix(piece.as_bytes()) {
+                Some(rest) => {
+                    left = rest;
+                    true
+                }
+                None => false,
+            })
     }
 
     /// Whether it is this.
@@ -272,7 +328,9 @@ impl fmt::Display for Text {
 
 impl PartialEq for Text {
     fn eq(&self, other: &Text) -> bool {
-        self.hash == other.hash && self.len == other.len && (self.pieces == other.pieces || self.is(&other.to_string()))
+        self.hash == other.hash
+            && self.len == other.len
+            && (self.pieces == other.pieces || self.is(&other.to_string()))
     }
 }
 
@@ -296,20 +354,36 @@ mod tests {
         assert_eq!(queue(&[1, 2, 3]).rest().hash, queue(&[2, 3]).hash);
         assert_ne!(queue(&[3, 2]), queue(&[2, 3]));
         assert_eq!(queue(&[1]).rest(), Fifo::default());
-        assert_eq!(queue(&[1, 2]).rest().with(&n(7)).list().to_string(), "[2 7]");
+        assert_eq!(
+            queue(&[1, 2]).rest().with(&n(7)).list().to_string(),
+            "[2 7]"
+        );
         let stack = |all: &[i64]| all.iter().fold(Lifo::default(), |q, v| q.with(&n(*v)));
         assert_eq!(stack(&[1, 2, 3]).rest(), stack(&[1, 2]));
         assert_ne!(stack(&[3, 2]), stack(&[2, 3]));
         assert_eq!(stack(&[1, 2]).list().to_string(), "[1 2]");
-        let set = |all: &[i64]| all.iter().map(|v| n(*v)).collect::<Vec<_>>().iter().collect::<Members>();
+        let set = |all: &[i64]| {
+            all.iter()
+                .map(|v| n(*v))
+                .collect::<Vec<_>>()
+                .iter()
+                .collect::<Members>()
+        };
         assert_eq!(set(&[1, 2, 2]), set(&[2, 1]));
         assert_eq!(set(&[1, 2]).without(&n(1)), set(&[2]));
         assert_ne!(set(&[1]), set(&[2]));
-        let text = |all: &[&str]| all.iter().fold(Text::default(), |text, piece| text.with(&Arc::from(*piece)));
+        let text = |all: &[&str]| {
+            all.iter()
+                .fold(Text::default(), |text, piece| text.with(&Arc::from(*piece)))
+        };
         assert_eq!(text(&["a", "", "bc"]), text(&["ab", "c"]));
         assert_ne!(text(&["a", "bc"]), text(&["ac", "b"]));
         assert!(text(&["a", "bc"]).is("abc") && text(&["a", "bc"]).begins("abcd"));
-        assert!(!text(&["a", "bc"]).is("abcd") && !text(&["a", "bc"]).begins("ab") && !text(&["a", "bc"]).begins("xbcd"));
+        assert!(
+            !text(&["a", "bc"]).is("abcd")
+                && !text(&["a", "bc"]).begins("ab")
+                && !text(&["a", "bc"]).begins("xbcd")
+        );
         assert_eq!(text(&["a", "bc"]).to_string(), "abc");
     }
 }

@@ -35,7 +35,13 @@ impl Value {
 
     /// Values by key: of a key that is there twice the last one counts.
     pub fn map(entries: impl IntoIterator<Item = (Value, Value)>) -> Value {
-        Value::Map(entries.into_iter().collect_tree::<BTreeMap<_, _>>().into_iter().collect())
+        Value::Map(
+            entries
+                .into_iter()
+                .collect_tree::<BTreeMap<_, _>>()
+                .into_iter()
+                .collect(),
+        )
     }
 }
 
@@ -132,7 +138,8 @@ pub struct Remark {
 impl fmt::Display for Remark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.count, self.what)?;
-        self.line.map_or(Ok(()), |line| write!(f, " (first on line {line})"))
+        self.line
+            .map_or(Ok(()), |line| write!(f, " (first on line {line})"))
     }
 }
 
@@ -140,9 +147,19 @@ impl RawHistory {
     /// The call of this name.
     pub fn call(&self, id: CallId) -> Option<&RawCall> {
         let named = |call: &&RawCall| call.id == id;
-        let by_place = usize::try_from(id.0).ok().and_then(|n| self.calls.get(n.wrapping_sub(1))).filter(named);
+        let by_place = usize::try_from(id.0)
+            .ok()
+            .and_then(|n| self.calls.get(n.wrapping_sub(1)))
+            .filter(named);
         // Mostly they ascend.
-        let ascending = || self.calls.binary_search_by_key(&id.0, |call| call.id.0).ok().and_then(|n| self.calls.get(n));
-        by_place.or_else(ascending).or_else(|| self.calls.iter().find(named))
+        let ascending = || {
+            self.calls
+                .binary_search_by_key(&id.0, |call| call.id.0)
+                .ok()
+                .and_then(|n| self.calls.get(n))
+        };
+        by_place
+            .or_else(ascending)
+            .or_else(|| self.calls.iter().find(named))
     }
 }

@@ -32,7 +32,10 @@ impl Initial {
         match self {
             Initial::Default | Initial::Unknown => None,
             Initial::Value(value) => Some(value),
-            Initial::Keys(all) => all.iter().find(|(name, _)| Some(name) == key).map(|(_, value)| value),
+            Initial::Keys(all) => all
+                .iter()
+                .find(|(name, _)| Some(name) == key)
+                .map(|(_, value)| value),
         }
     }
 }
@@ -54,8 +57,15 @@ pub struct Unreadable {
 
 /// Rejects a call whose kind or input the model does not support. `expects` describes what it does support.
 pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
-    let what = format!("with `{}`; this model takes {expects}", excerpt(&call.input.to_string()));
-    Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what })
+    let what = format!(
+        "with `{}`; this model takes {expects}",
+        excerpt(&call.input.to_string())
+    );
+    Err(Unreadable {
+        kind: call.kind.to_string(),
+        process: call.process.clone(),
+        what,
+    })
 }
 
 /// Rejects a call whose result the model does not support. `expects` describes what it does support.
@@ -68,5 +78,9 @@ pub fn bad_answer<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
         RawEnd::Unknown => "did not return".to_string(),
     };
     let what = format!("{answer}; this model takes {expects}");
-    Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what })
+    Err(Unreadable {
+        kind: call.kind.to_string(),
+        process: call.process.clone(),
+        what,
+    })
 }

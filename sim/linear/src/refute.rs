@@ -40,17 +40,34 @@ pub(crate) struct Refuted<M: Model> {
 }
 
 /// A few parts by which there is no order; `None` says nothing.
-pub(crate) fn refuted<M: Model>(model: &M, calls: &[CallOf<M>], watchdog: Watchdog<'_>) -> Option<Refuted<M>> {
-    if calls.len() < FEW_CALLS { None } else { by_parts(model, calls, watchdog) }
+pub(crate) fn refuted<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    watchdog: Watchdog<'_>,
+) -> Option<Refuted<M>> {
+    if calls.len() < FEW_CALLS {
+        None
+    } else {
+        by_parts(model, calls, watchdog)
+    }
 }
 
 /// The same, of however few calls.
-pub(crate) fn by_parts<M: Model>(model: &M, calls: &[CallOf<M>], watchdog: Watchdog<'_>) -> Option<Refuted<M>> {
+pub(crate) fn by_parts<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    watchdog: Watchdog<'_>,
+) -> Option<Refuted<M>> {
     by_some(model, calls, Which::Each, watchdog)
 }
 
 /// Two parts by which there is no order, found with at most so many visits for each two; `None` says nothing.
-pub(crate) fn by_pairs<M: Model>(model: &M, calls: &[CallOf<M>], visits: u64, watchdog: Watchdog<'_>) -> Option<Refuted<M>> {
+pub(crate) fn by_pairs<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    visits: u64,
+    watchdog: Watchdog<'_>,
+) -> Option<Refuted<M>> {
     by_some(model, calls, Which::Pairs(visits), watchdog)
 }
 
@@ -63,12 +80,35 @@ enum Which {
     Pairs(u64),
 }
 
-fn by_some<M: Model>(model: &M, calls: &[CallOf<M>], which: Which, watchdog: Watchdog<'_>) -> Option<Refuted<M>> {
-    let suspects = if which == Which::Each { model.suspects(calls) } else { Suspects { parts: vec![], others: true } };
-    if suspects == (Suspects { parts: vec![], others: false }) {
+fn by_some<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    which: Which,
+    watchdog: Watchdog<'_>,
+) -> Option<Refuted<M>> {
+    let suspects = if which == Which::Each {
+        model.suspects(calls)
+    } else {
+        Suspects {
+            parts: vec![],
+            others: true,
+        }
+    };
+    if suspects
+        == (Suspects {
+            parts: vec![],
+            others: false,
+        })
+    {
         return None;
     }
-    let seen = |at: usize| if calls[at].returned == NEVER { None } else { calls[at].output.as_ref() };
+    let seen = |at: usize| {
+        if calls[at].returned == NEVER {
+            None
+        } else {
+            calls[at].output.as_ref()
+        }
+    };
     let nothing = BTreeSet::new();
     // Those that say something of every part; and of each part those that name it.
     let mut always: Vec<usize> = vec![];
@@ -91,21 +131,40 @@ fn by_some<M: Model>(model: &M, calls: &[CallOf<M>], which: Which, watchdog: Wat
     // A member that is read and that nobody put there.
     let mut unheard: BTreeSet<Value> = BTreeSet::new();
     for at in &always {
-        unheard.extend(model.parts(&calls[*at].input, seen(*at))?.into_iter().filter(|part| !about.contains_key(part)));
+        unheard.extend(
+            model
+                .parts(&calls[*at].input, seen(*at))?
+                .into_iter()
+                .filter(|part| !about.contains_key(part)),
+        );
     }
     let parts: Vec<Value> = unheard.into_iter().chain(parts).collect();
     let groups: Vec<Vec<Value>> = match which {
         Which::Each => {
             let others = if suspects.others { parts } else { vec![] };
-            suspects.parts.into_iter().chain(others.into_iter().map(|part| vec![part])).collect()
+            suspects
+                .parts
+                .into_iter()
+                .chain(others.into_iter().map(|part| vec![part]))
+                .collect()
         }
         // Two are all that there are, or too many pairs to look at.
         Which::Pairs(_) if !(3..=PARTS_IN_PAIRS_MAX).contains(&parts.len()) => return None,
-        Which::Pairs(_) => parts.iter().enumerate().flat_map(|(i, a)| parts[i + 1..].iter().map(|b| vec![a.clone(), b.clone()])).collect(),
+        Which::Pairs(_) => parts
+            .iter()
+            .enumerate()
+            .flat_map(|(i, a)| parts[i + 1..].iter().map(|b| vec![a.clone(), b.clone()]))
+            .collect(),
     };
     let (mut looked_at, mut stopped) = (0, false);
     for kept in groups {
-        let mut some: Vec<usize> = kept.iter().filter_map(|part| about.get(part)).flatten().chain(&always).copied().collect();
+        let mut some: Vec<usize> = kept
+            .iter()
+            .filter_map(|part| about.get(part))
+            .flatten()
+            .chain(&always)
+            .copied()
+            .collect();
         some.tiny_sort();
         some.dedup();
         looked_at += some.len();
@@ -119,11 +178,25 @@ fn by_some<M: Model>(model: &M, calls: &[CallOf<M>], which: Which, watchdog: Wat
             let call = &calls[at];
             let (input, output) = model.restrict(&call.input, seen(at), &set)?;
             // Whoever returned and told nothing may have done it to another part.
-            let returned = if output.is_none() { NEVER } else { call.returned };
-            Some(CallOf::<M> { id: call.id, input, output, invoked: call.invoked, returned })
+            let returned = if output.is_none() {
+                NEVER
+            } else {
+                call.returned
+            };
+            Some(CallOf::<M> {
+                id: call.id,
+                input,
+                output,
+                invoked: call.invoked,
+                returned,
+            })
         });
         let left: Vec<CallOf<M>> = left.collect();
-        let visits = if let Which::Pairs(visits) = which { visits } else { VISITS_MAX.max(VISITS_PER_CALL * left.len() as u64) };
+        let visits = if let Which::Pairs(visits) = which {
+            visits
+        } else {
+            VISITS_MAX.max(VISITS_PER_CALL * left.len() as u64)
+        };
         let mut may_go_on = |progress: Progress| {
             stopped |= !watchdog(progress);
             !stopped && progress.visits < visits
@@ -131,10 +204,21 @@ fn by_some<M: Model>(model: &M, calls: &[CallOf<M>], which: Which, watchdog: Wat
         let open = left.iter().any(|call| call.returned == NEVER);
         let of_parts = model.of_parts(&set);
         let specific = of_parts.as_ref().unwrap_or(model);
-        let reaches: &[Reach] = if open && which == Which::Each { &[Reach::Exact, Reach::Endless] } else { &[Reach::Exact] };
+        let reaches: &[Reach] = if open && which == Which::Each {
+            &[Reach::Exact, Reach::Endless]
+        } else {
+            &[Reach::Exact]
+        };
         for reach in reaches {
             match decide_within(specific, &left, false, *reach, &mut may_go_on) {
-                Decision::Stuck(stuck) => return Some(Refuted { kept, model: of_parts, calls: left, stuck }),
+                Decision::Stuck(stuck) => {
+                    return Some(Refuted {
+                        kept,
+                        model: of_parts,
+                        calls: left,
+                        stuck,
+                    });
+                }
                 Decision::Linearizable(_) => break,
                 Decision::Unknown { .. } => {}
             }
@@ -163,17 +247,29 @@ pub(crate) fn stays<'c, M: Model>(
         if let Some(value) = comes(call) {
             let (stay, times) = all.entry(value).or_default();
             *times = times.saturating_add(1);
-            *stay = Some(Stay { value, comes: (call.invoked, call.returned), goes: stay.map_or((NEVER, NEVER), |stay| stay.goes) });
+            *stay = Some(Stay {
+                value,
+                comes: (call.invoked, call.returned),
+                goes: stay.map_or((NEVER, NEVER), |stay| stay.goes),
+            });
         }
         if let Some(value) = goes(call) {
             let (stay, times) = all.entry(value).or_default();
             *times = times.saturating_add(16);
             let comes = stay.map_or((NEVER, NEVER), |stay| stay.comes);
-            *stay = Some(Stay { value, comes, goes: (call.invoked, call.returned) });
+            *stay = Some(Stay {
+                value,
+                comes,
+                goes: (call.invoked, call.returned),
+            });
         }
     }
-    let taken_unseen = calls.iter().any(|call| (call.returned == NEVER || call.output.is_none()) && comes(call).is_none());
-    let once = |(stay, times): (Option<Stay<'c>>, u8)| stay.filter(|_| times == 17 || (times == 1 && !taken_unseen));
+    let taken_unseen = calls
+        .iter()
+        .any(|call| (call.returned == NEVER || call.output.is_none()) && comes(call).is_none());
+    let once = |(stay, times): (Option<Stay<'c>>, u8)| {
+        stay.filter(|_| times == 17 || (times == 1 && !taken_unseen))
+    };
     let mut stays: Vec<Stay<'c>> = all.into_values().filter_map(once).collect();
     stays.tiny_sort_by_key(|stay| stay.comes);
     stays

@@ -76,7 +76,9 @@ pub(crate) fn settled<'c, M: Model>(
     }
     let at_will = goes == Goes::Any && !empty_seen;
     let is_gone = |value: &Value| all[value].taken == 0;
-    let kept = |call: &'c CallOf<M>| call.returned != NEVER || !matches!(does(call), Does::Brings(value) if is_gone(value));
+    let kept = |call: &'c CallOf<M>| {
+        call.returned != NEVER || !matches!(does(call), Does::Brings(value) if is_gone(value))
+    };
     let mut unseen: BTreeSet<Value> = BTreeSet::new();
     let mut certain: FxHashMap<&Value, u32> = FxHashMap::default();
     for call in calls.iter().filter(|call| kept(call)) {
@@ -84,10 +86,19 @@ pub(crate) fn settled<'c, M: Model>(
             *certain.entry(value).or_default() += 1;
         }
     }
-    unseen.extend(certain.iter().filter(|(value, times)| **times > all[**value].taken).map(|(value, _)| (*value).clone()));
+    unseen.extend(
+        certain
+            .iter()
+            .filter(|(value, times)| **times > all[**value].taken)
+            .map(|(value, _)| (*value).clone()),
+    );
     // Comings that are certain only by their going: where they end, and whether they go with it.
-    let (mut ends, mut with): (FxHashMap<usize, usize>, FxHashMap<usize, usize>) = Default::default();
-    for known in all.values().filter(|known| (known.brought, known.taken) == (1, 1) && calls[known.by].returned == NEVER) {
+    let (mut ends, mut with): (FxHashMap<usize, usize>, FxHashMap<usize, usize>) =
+        Default::default();
+    for known in all
+        .values()
+        .filter(|known| (known.brought, known.taken) == (1, 1) && calls[known.by].returned == NEVER)
+    {
         let taker = &calls[known.taker];
         if taker.returned == NEVER || calls[known.by].invoked > taker.returned {
             continue;
@@ -97,7 +108,11 @@ pub(crate) fn settled<'c, M: Model>(
             with.insert(known.taker, known.by);
         }
     }
-    let bounds = if goes == Goes::Oldest { bounds::<M>(calls, &all) } else { FxHashMap::default() };
+    let bounds = if goes == Goes::Oldest {
+        bounds::<M>(calls, &all)
+    } else {
+        FxHashMap::default()
+    };
     let inside: BTreeSet<usize> = with.values().copied().collect_tree();
     let (mut left, mut pairs) = (vec![], vec![]);
     for (at, call) in calls.iter().enumerate().filter(|(_, call)| kept(call)) {
@@ -120,7 +135,14 @@ pub(crate) fn settled<'c, M: Model>(
             Does::Takes(_) | Does::Brings(_) => {}
         }
         if at_will {
-            let (invoked, returned) = (SCALE * call.invoked, if call.returned == NEVER { NEVER } else { SCALE * call.returned });
+            let (invoked, returned) = (
+                SCALE * call.invoked,
+                if call.returned == NEVER {
+                    NEVER
+                } else {
+                    SCALE * call.returned
+                },
+            );
             (call.invoked, call.returned) = match does(&calls[at]) {
                 Does::Brings(_) if returned != NEVER => (invoked, invoked + 1),
                 Does::Takes(_) if returned != NEVER => (returned - 1, returned),
@@ -130,23 +152,42 @@ pub(crate) fn settled<'c, M: Model>(
         left.push(call);
     }
     pairs.tiny_sort_by_key(|(_, taker)| taker.invoked);
-    Some(Settled { calls: left, pairs, scale: if at_will { SCALE } else { 1 } })
+    Some(Settled {
+        calls: left,
+        pairs,
+        scale: if at_will { SCALE } else { 1 },
+    })
 }
 
 /// In a queue: values come in the order in which they go.
-fn bounds<M: Model>(calls: &[CallOf<M>], all: &FxHashMap<&Value, Known>) -> FxHashMap<usize, (usize, usize)> {
-    let once = all.values().filter(|known| (known.brought, known.taken) == (1, 1) && calls[known.taker].returned != NEVER);
-    let mut by_going: Vec<(&CallOf<M>, &CallOf<M>, usize)> = once.map(|known| (&calls[known.by], &calls[known.taker], known.by)).collect();
+fn bounds<M: Model>(
+    calls: &[CallOf<M>],
+    all: &FxHashMap<&Value, Known>,
+) -> FxHashMap<usize, (usize, usize)> {
+    let once = all.values().filter(|known| {
+        (known.brought, known.taken) == (1, 1) && calls[known.taker].returned != NEVER
+    });
+    let mut by_going: Vec<(&CallOf<M>, &CallOf<M>, usize)> = once
+        .map(|known| (&calls[known.by], &calls[known.taker], known.by))
+        .collect();
     // Of all that goes before, the one that comes last begins; of all that goes after, the one that comes first ends.
     by_going.tiny_sort_by_key(|(_, taker, _)| taker.returned);
-    let before: Vec<usize> = by_going.iter().map(|(_, taker, _)| taker.returned).collect();
+    let before: Vec<usize> = by_going
+        .iter()
+        .map(|(_, taker, _)| taker.returned)
+        .collect();
     let mut begins: Vec<usize> = vec![0];
-    by_going.iter().for_each(|(brings, ..)| begins.push(begins[begins.len() - 1].max(brings.invoked)));
+    by_going
+        .iter()
+        .for_each(|(brings, ..)| begins.push(begins[begins.len() - 1].max(brings.invoked)));
     let mut by_start = by_going.clone();
     by_start.tiny_sort_by_key(|(_, taker, _)| taker.invoked);
     let after: Vec<usize> = by_start.iter().map(|(_, taker, _)| taker.invoked).collect();
     let mut ends: Vec<usize> = vec![NEVER];
-    by_start.iter().rev().for_each(|(brings, ..)| ends.push(ends[ends.len() - 1].min(brings.returned)));
+    by_start
+        .iter()
+        .rev()
+        .for_each(|(brings, ..)| ends.push(ends[ends.len() - 1].min(brings.returned)));
     ends.reverse();
     let bound = |(_, taker, at): &(&CallOf<M>, &CallOf<M>, usize)| {
         let from = begins[before.partition_point(|returned| *returned < taker.invoked)];
@@ -160,12 +201,31 @@ impl<I: Clone, O: Clone> Settled<I, O> {
     /// Where the search of what is left got stuck, told of the whole: the call that returns there, and what was open. All that comes
     /// later was made use of.
     pub(crate) fn told<S>(&self, stuck: Stuck<S>, calls: &[Call<I, O>]) -> Stuck<S> {
-        let place = self.calls.iter().find(|call| call.id == stuck.call).map_or(0, |call| call.returned / self.scale);
-        let call = calls.iter().find(|call| call.returned == place).map_or(stuck.call, |call| call.id);
-        let was_open = |other: &&Call<I, O>| other.invoked < place && other.returned > place && other.id != call;
+        let place = self
+            .calls
+            .iter()
+            .find(|call| call.id == stuck.call)
+            .map_or(0, |call| call.returned / self.scale);
+        let call = calls
+            .iter()
+            .find(|call| call.returned == place)
+            .map_or(stuck.call, |call| call.id);
+        let was_open = |other: &&Call<I, O>| {
+            other.invoked < place && other.returned > place && other.id != call
+        };
         let open = calls.iter().filter(was_open).map(|call| call.id).collect();
-        let ahead = calls.iter().filter(|call| call.returned != NEVER).max_by_key(|call| call.returned).map(|call| call.id);
-        Stuck { call, states: stuck.states, open, taken: stuck.taken, ahead }
+        let ahead = calls
+            .iter()
+            .filter(|call| call.returned != NEVER)
+            .max_by_key(|call| call.returned)
+            .map(|call| call.id);
+        Stuck {
+            call,
+            states: stuck.states,
+            open,
+            taken: stuck.taken,
+            ahead,
+        }
     }
 }
 
@@ -175,8 +235,12 @@ pub struct Going(Arc<BTreeMap<Value, (usize, usize)>>);
 
 impl Going {
     /// What is known of it. What is not taken stays, unless somebody may have taken it unseen.
-    pub(crate) fn of<I, O>(settled: &Settled<I, O>, does: impl Fn(&Call<I, O>) -> Does<'_>) -> Going {
-        let (mut going, mut often): (BTreeMap<Value, (usize, usize)>, BTreeSet<Value>) = Default::default();
+    pub(crate) fn of<I, O>(
+        settled: &Settled<I, O>,
+        does: impl Fn(&Call<I, O>) -> Does<'_>,
+    ) -> Going {
+        let (mut going, mut often): (BTreeMap<Value, (usize, usize)>, BTreeSet<Value>) =
+            Default::default();
         let mut taken_unseen = false;
         for call in &settled.calls {
             match does(call) {
@@ -197,28 +261,39 @@ impl Going {
                 often.insert(value.clone());
             }
         }
-        going.retain(|value, (_, goes)| !often.contains(value) && (*goes != NEVER || !taken_unseen));
+        going
+            .retain(|value, (_, goes)| !often.contains(value) && (*goes != NEVER || !taken_unseen));
         Going(Arc::new(going))
     }
 
     /// Whether the one may go before the other does.
     pub(crate) fn may_go_before(&self, first: &Value, then: &Value) -> bool {
-        let (Some(first), Some(then)) = (self.0.get(first), self.0.get(then)) else { return true };
+        let (Some(first), Some(then)) = (self.0.get(first), self.0.get(then)) else {
+            return true;
+        };
         then.1 == NEVER || first.0 < then.1
     }
 }
 
 /// Puts pairs into an order of what is left.
-pub(crate) fn with_pairs<I, O>(order: Vec<CallId>, calls: &[Call<I, O>], pairs: &[Pair<I, O>]) -> Vec<CallId> {
+pub(crate) fn with_pairs<I, O>(
+    order: Vec<CallId>,
+    calls: &[Call<I, O>],
+    pairs: &[Pair<I, O>],
+) -> Vec<CallId> {
     if pairs.is_empty() {
         return order;
     }
-    let places: FxHashMap<CallId, usize> = calls.iter().map(|call| (call.id, call.returned)).collect();
+    let places: FxHashMap<CallId, usize> =
+        calls.iter().map(|call| (call.id, call.returned)).collect();
     let mut order = order;
     let mut places = places;
     for (brings, takes) in pairs {
         let from = brings.invoked.max(takes.invoked);
-        let at = order.iter().rposition(|id| places[id] < from).map_or(0, |last| last + 1);
+        let at = order
+            .iter()
+            .rposition(|id| places[id] < from)
+            .map_or(0, |last| last + 1);
         order.splice(at..at, [brings.id, takes.id]);
         places.insert(brings.id, NEVER);
         places.insert(takes.id, takes.returned);
@@ -236,14 +311,22 @@ struct Item {
 
 /// An order of a queue's calls, built rather than searched for: values come in the order in which they go, as late as they can, and go
 /// as soon as they can. `None` says nothing; an order must be replayed.
-pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<I, O>) -> Does<'c>) -> Option<Vec<CallId>> {
+pub(crate) fn in_line<'c, I, O>(
+    calls: &'c [Call<I, O>],
+    does: impl Fn(&'c Call<I, O>) -> Does<'c>,
+) -> Option<Vec<CallId>> {
     let mut items: FxHashMap<&Value, Item> = FxHashMap::default();
     let mut empty: Vec<&Call<I, O>> = vec![];
     let mut lost: Vec<&Call<I, O>> = vec![];
     for call in calls {
         match does(call) {
             Does::Brings(value) => {
-                let item = Item { comes: (call.invoked, call.returned), goes: (NEVER, NEVER), by: call.id, taker: None };
+                let item = Item {
+                    comes: (call.invoked, call.returned),
+                    goes: (NEVER, NEVER),
+                    by: call.id,
+                    taker: None,
+                };
                 if items.insert(value, item).is_some() {
                     return None;
                 }
@@ -258,13 +341,21 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
         if let Does::Takes(value) = does(call)
             && *value != Value::Nil
         {
-            let item = items.get_mut(value).filter(|item| item.taker.is_none() && item.comes.0 < call.returned)?;
-            (item.goes, item.taker) = ((call.invoked.max(item.comes.0), call.returned), Some(call.id));
+            let item = items
+                .get_mut(value)
+                .filter(|item| item.taker.is_none() && item.comes.0 < call.returned)?;
+            (item.goes, item.taker) = (
+                (call.invoked.max(item.comes.0), call.returned),
+                Some(call.id),
+            );
             item.comes.1 = item.comes.1.min(call.returned);
         }
     }
     // What nobody saw go, and did not come for certain, did not come.
-    let mut items: Vec<Item> = items.into_values().filter(|item| item.taker.is_some() || item.comes.1 != NEVER).collect();
+    let mut items: Vec<Item> = items
+        .into_values()
+        .filter(|item| item.taker.is_some() || item.comes.1 != NEVER)
+        .collect();
     items.tiny_sort_by_key(|item| item.comes.0);
     // What nobody saw go, before something that goes, was taken unseen: the one that is needed first by whoever asked first.
     let mut needed: Vec<(usize, usize)> = vec![];
@@ -272,7 +363,11 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
     for at in (0..items.len()).rev() {
         first_going[at] = first_going[at + 1].min(items[at].goes.1);
     }
-    for (at, item) in items.iter().enumerate().filter(|(_, item)| item.taker.is_none()) {
+    for (at, item) in items
+        .iter()
+        .enumerate()
+        .filter(|(_, item)| item.taker.is_none())
+    {
         let until = first_going[items.partition_point(|other| other.comes.0 <= item.comes.1)];
         if until != NEVER {
             needed.push((until, at));
@@ -282,7 +377,8 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
     lost.tiny_sort_by_key(|call| call.invoked);
     for (n, (_, at)) in needed.into_iter().enumerate() {
         let taker = lost.get(n)?;
-        (items[at].goes.0, items[at].taker) = (taker.invoked.max(items[at].comes.0), Some(taker.id));
+        (items[at].goes.0, items[at].taker) =
+            (taker.invoked.max(items[at].comes.0), Some(taker.id));
     }
     let items = in_turn(items)?;
     // When each goes, as soon as it can; when it comes, as late as it can. Just after a place is odd.
@@ -292,7 +388,11 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
     }
     let (mut comes, mut next) = (vec![0; items.len()], NEVER);
     for (at, item) in items.iter().enumerate().rev() {
-        let until = if item.comes.1 == NEVER { NEVER } else { 2 * item.comes.1 - 1 };
+        let until = if item.comes.1 == NEVER {
+            NEVER
+        } else {
+            2 * item.comes.1 - 1
+        };
         next = next.min(until).min(goes.get(at).copied().unwrap_or(NEVER));
         comes[at] = next;
     }
@@ -330,13 +430,21 @@ pub(crate) fn in_line<'c, I, O>(calls: &'c [Call<I, O>], does: impl Fn(&'c Call<
 
 /// Values in an order in which they may come and go: none before one that comes, or goes, before it does.
 fn in_turn(items: Vec<Item>) -> Option<Vec<Item>> {
-    let ends = |of: fn(&Item) -> usize| items.iter().enumerate().map(|(at, item)| (of(item), at)).collect_tree::<BTreeSet<_>>();
+    let ends = |of: fn(&Item) -> usize| {
+        items
+            .iter()
+            .enumerate()
+            .map(|(at, item)| (of(item), at))
+            .collect_tree::<BTreeSet<_>>()
+    };
     let (mut coming, mut going) = (ends(|item| item.comes.1), ends(|item| item.goes.1));
     let mut left: Vec<usize> = (0..items.len()).collect();
     let mut turns = vec![];
     let mut from = 0;
     while let (Some((comes, _)), Some((goes, _))) = (coming.first(), going.first()) {
-        let may_come = left[from..].iter().take_while(|at| items[**at].comes.0 <= *comes);
+        let may_come = left[from..]
+            .iter()
+            .take_while(|at| items[**at].comes.0 <= *comes);
         let may_go = may_come.filter(|at| items[**at].goes.0 <= *goes);
         let turn = *may_go.min_by_key(|at| (items[**at].goes.1, items[**at].goes.0, **at))?;
         turns.push(turn);

@@ -15,7 +15,10 @@ pub(crate) struct States<S> {
 
 impl<S> Default for States<S> {
     fn default() -> Self {
-        States { all: vec![], ids: HashTable::new() }
+        States {
+            all: vec![],
+            ids: HashTable::new(),
+        }
     }
 }
 
@@ -35,7 +38,11 @@ impl<S: Eq + Hash> States<S> {
     /// The number of this state.
     pub(crate) fn id(&mut self, state: S) -> u32 {
         let hash = |state: &S| FxBuildHasher.hash_one(state);
-        let entry = self.ids.entry(hash(&state), |id| self.all[*id as usize] == state, |id| hash(&self.all[*id as usize]));
+        let entry = self.ids.entry(
+            hash(&state),
+            |id| self.all[*id as usize] == state,
+            |id| hash(&self.all[*id as usize]),
+        );
         match entry {
             Entry::Occupied(known) => *known.get(),
             Entry::Vacant(slot) => {

@@ -28,7 +28,15 @@ impl<M: Model> Stream<M> {
     /// A history without any event.
     pub fn new(model: M) -> Stream<M> {
         let engine = Engine::new(&[model.init()], false);
-        Stream { model, engine, calls: vec![], pending: BTreeMap::new(), events: VecDeque::new(), place: 0, stuck: None }
+        Stream {
+            model,
+            engine,
+            calls: vec![],
+            pending: BTreeMap::new(),
+            events: VecDeque::new(),
+            place: 0,
+            stuck: None,
+        }
     }
 
     /// Somebody asks.
@@ -37,8 +45,17 @@ impl<M: Model> Stream<M> {
     /// When a call of this name is open.
     pub fn invoke(&mut self, id: CallId, input: M::Input) {
         let call = self.calls.len() as u32;
-        assert!(self.pending.insert(id, call).is_none(), "call {id} is open already");
-        self.calls.push(Call { id, input, output: None, invoked: self.place, returned: NEVER });
+        assert!(
+            self.pending.insert(id, call).is_none(),
+            "call {id} is open already"
+        );
+        self.calls.push(Call {
+            id,
+            input,
+            output: None,
+            invoked: self.place,
+            returned: NEVER,
+        });
         self.events.push_back((false, call));
         self.place += 1;
     }
@@ -50,8 +67,15 @@ impl<M: Model> Stream<M> {
     ///
     /// # Panics
     /// When no call of this name is open.
-    pub fn returned(&mut self, id: CallId, output: Option<M::Output>) -> Result<(), &Stuck<M::State>> {
-        let call = self.pending.remove(&id).unwrap_or_else(|| panic!("call {id} is not open"));
+    pub fn returned(
+        &mut self,
+        id: CallId,
+        output: Option<M::Output>,
+    ) -> Result<(), &Stuck<M::State>> {
+        let call = self
+            .pending
+            .remove(&id)
+            .unwrap_or_else(|| panic!("call {id} is not open"));
         self.calls[call as usize].output = output;
         self.calls[call as usize].returned = self.place;
         self.events.push_back((true, call));
@@ -83,7 +107,10 @@ impl<M: Model> Stream<M> {
     }
 
     fn go_on(&mut self) -> Result<(), &Stuck<M::State>> {
-        let context = Context { model: &self.model, calls: &self.calls };
+        let context = Context {
+            model: &self.model,
+            calls: &self.calls,
+        };
         while self.stuck.is_none()
             && let Some(&(returns, call)) = self.events.front()
         {

@@ -19,7 +19,10 @@ pub(crate) struct Trace {
 
 impl Trace {
     pub(crate) fn new(order: bool) -> Trace {
-        Trace { steps: order.then(Vec::new), spans: vec![] }
+        Trace {
+            steps: order.then(Vec::new),
+            spans: vec![],
+        }
     }
 
     /// Room for this many calls.
@@ -32,7 +35,9 @@ impl Trace {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.steps.as_ref().map_or(0, |steps| steps.len() * size_of::<Step>())
+        self.steps
+            .as_ref()
+            .map_or(0, |steps| steps.len() * size_of::<Step>())
     }
 
     pub(crate) fn invoked(&mut self, call: u32, event: usize) {
@@ -46,14 +51,27 @@ impl Trace {
     /// A call happens at an event, after this step.
     #[inline]
     pub(crate) fn record(&mut self, before: u32, call: u32, event: usize) -> u32 {
-        let Some(steps) = &mut self.steps else { return NO_TRACE };
-        steps.push(Step { before, call, event: event as u32 });
+        let Some(steps) = &mut self.steps else {
+            return NO_TRACE;
+        };
+        steps.push(Step {
+            before,
+            call,
+            event: event as u32,
+        });
         (steps.len() - 1) as u32
     }
 
     /// The order that ends with this step. Calls that were overwritten unseen are put before the one that did it.
-    pub(crate) fn order(&self, last: u32, overwrites: impl Fn(u32) -> bool, returns: impl Fn(u32) -> bool) -> Vec<u32> {
-        let Some(trace) = &self.steps else { return vec![] };
+    pub(crate) fn order(
+        &self,
+        last: u32,
+        overwrites: impl Fn(u32) -> bool,
+        returns: impl Fn(u32) -> bool,
+    ) -> Vec<u32> {
+        let Some(trace) = &self.steps else {
+            return vec![];
+        };
         let mut steps: Vec<&Step> = vec![];
         let mut at = last;
         while at != NO_TRACE {
@@ -62,8 +80,12 @@ impl Trace {
         }
         steps.reverse();
         let mut happened = vec![false; self.spans.len()];
-        steps.iter().for_each(|step| happened[step.call as usize] = true);
-        let mut unseen: Vec<u32> = (0..self.spans.len() as u32).filter(|call| !happened[*call as usize] && returns(*call)).collect();
+        steps
+            .iter()
+            .for_each(|step| happened[step.call as usize] = true);
+        let mut unseen: Vec<u32> = (0..self.spans.len() as u32)
+            .filter(|call| !happened[*call as usize] && returns(*call))
+            .collect();
         let mut order = Vec::with_capacity(self.spans.len());
         for step in steps {
             if overwrites(step.call) && !unseen.is_empty() {

@@ -63,7 +63,12 @@ impl Found {
 
 /// Replaces a valid verdict by an unknown one if no call succeeded.
 pub(crate) fn require_success(history: &RawHistory, mut judged: Judged) -> Judged {
-    if matches!(judged.verdict, Found::Linearizable(_)) && !history.calls.iter().any(|call| matches!(call.end, RawEnd::Ok(_))) {
+    if matches!(judged.verdict, Found::Linearizable(_))
+        && !history
+            .calls
+            .iter()
+            .any(|call| matches!(call.end, RawEnd::Ok(_)))
+    {
         judged.verdict = Found::nothing_succeeded();
     }
     judged

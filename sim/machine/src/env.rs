@@ -55,11 +55,16 @@ impl Env for SimEnv {
     }
 
     async fn failpoint(point: impl Into<Failpoint> + Send) -> io::Result<()> {
-        let Some((strike, over)) = Process::current().hit_failpoint(point.into()) else { return Ok(()) };
+        let Some((strike, over)) = Process::current().hit_failpoint(point.into()) else {
+            return Ok(());
+        };
         match strike {
             // Until then, or until the fault is over.
             Strike::Delay(by) => {
-                let (mut held, mut over) = (SimEnv::sleep_until(SimEnv::now() + by), std::pin::pin!(over.notified()));
+                let (mut held, mut over) = (
+                    SimEnv::sleep_until(SimEnv::now() + by),
+                    std::pin::pin!(over.notified()),
+                );
                 std::future::poll_fn(|cx| match over.as_mut().poll(cx) {
                     Poll::Ready(()) => Poll::Ready(()),
                     Poll::Pending => std::pin::Pin::new(&mut held).poll(cx),

@@ -12,7 +12,12 @@ impl Machine {
     /// Changes a host's clocks, now. Its timers are re-armed.
     pub fn change_clock(&self, host: HostId, change: ClockChange) {
         let (now, mut state) = self.lock();
-        let State { timers, queue, hosts, .. } = &mut *state;
+        let State {
+            timers,
+            queue,
+            hosts,
+            ..
+        } = &mut *state;
         let clock = &mut hosts[host.0].clock;
         if clock.change(now, change) {
             timers.rearm(queue, clock, now, host.0);
@@ -87,7 +92,12 @@ impl Machine {
         let (http2, now) = {
             let (now, state) = self.lock();
             let host = &state.hosts[host.0];
-            (host.http2.clone().expect("the machine lists HTTP/2 connections"), host.clock.local(now))
+            (
+                host.http2
+                    .clone()
+                    .expect("the machine lists HTTP/2 connections"),
+                host.clock.local(now),
+            )
         };
         match change {
             Http2Change::Drain { age } => return Some(http2.drain(now, age)),
@@ -102,7 +112,13 @@ impl Machine {
 
     /// Takes back what is done to HTTP/2 connections.
     pub fn heal_http2(&self) {
-        let all: Vec<_> = self.lock().1.hosts.iter().filter_map(|host| host.http2.clone()).collect();
+        let all: Vec<_> = self
+            .lock()
+            .1
+            .hosts
+            .iter()
+            .filter_map(|host| host.http2.clone())
+            .collect();
         all.iter().for_each(|http2| http2.heal());
     }
 }

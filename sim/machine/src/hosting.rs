@@ -53,7 +53,14 @@ impl Process {
         if code != 0 || !process.signals().were_sent() {
             state.refuses_to_go_on(now, host, why);
         }
-        state.queue.push(now, TimerEvent::Crash { host: host.0, incarnation: process.incarnation, power_loss: None });
+        state.queue.push(
+            now,
+            TimerEvent::Crash {
+                host: host.0,
+                incarnation: process.incarnation,
+                power_loss: None,
+            },
+        );
     }
 
     /// Ends the current process as a panic with this message does.
@@ -62,7 +69,14 @@ impl Process {
         let (now, mut state) = process.machine().lock();
         process.stops();
         state.observe(now, process.host, Observation::Panicked { message });
-        state.queue.push(now, TimerEvent::Crash { host: process.host, incarnation: process.incarnation, power_loss: None });
+        state.queue.push(
+            now,
+            TimerEvent::Crash {
+                host: process.host,
+                incarnation: process.incarnation,
+                power_loss: None,
+            },
+        );
     }
 
     /// Aborts the run as unsupported once the current poll returns. What a dead process does is ignored.
@@ -70,14 +84,23 @@ impl Process {
         let Some(process) = living() else { return };
         let machine = process.machine();
         process.stops();
-        machine.progress.abort(AbortKind::Unsupported, format!("{} at {}: {why}", machine.progress.name(process.host), machine.now()));
+        machine.progress.abort(
+            AbortKind::Unsupported,
+            format!(
+                "{} at {}: {why}",
+                machine.progress.name(process.host),
+                machine.now()
+            ),
+        );
     }
 
     /// Aborts the run as unsupported and blocks this thread for good, for code that can neither return nor unwind. It does not allocate.
     /// Outside of any process it returns.
     #[allow(clippy::disallowed_methods, reason = "the simulation is over")]
     pub fn abandon(why: Cow<'static, str>) {
-        let Some(process) = Process::try_current() else { return };
+        let Some(process) = Process::try_current() else {
+            return;
+        };
         process.machine().progress.abandon(why);
         loop {
             std::thread::sleep(Duration::from_secs(3_600));
@@ -92,13 +115,17 @@ impl Process {
     /// Outside of any process.
     pub fn helper_thread() -> impl FnOnce(Box<dyn FnOnce()>) + Send {
         let process = Process::current();
-        let (seed, logs) = (process.fork_rng().next_u64(), tracing::dispatcher::get_default(Clone::clone));
+        let (seed, logs) = (
+            process.fork_rng().next_u64(),
+            tracing::dispatcher::get_default(Clone::clone),
+        );
         move |work: Box<dyn FnOnce()>| {
             process.machine().progress.add_thread();
             wrapped(|| {
                 let _entered = process.enter();
                 // madsim seeds `getrandom` only on a thread that has a runtime.
-                let runtime = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
+                let runtime =
+                    madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
                 runtime.block_on(async { tracing::dispatcher::with_default(&logs, work) });
             });
         }

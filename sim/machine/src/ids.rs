@@ -13,7 +13,11 @@ impl HostId {
     /// With the client's number.
     pub fn node(self, nodes: u32) -> Result<NodeId, u32> {
         let number = self.0 as u32 + 1;
-        if number <= nodes { Ok(NodeId(number)) } else { Err(number - nodes) }
+        if number <= nodes {
+            Ok(NodeId(number))
+        } else {
+            Err(number - nodes)
+        }
     }
 }
 

@@ -50,8 +50,8 @@ pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{
-    BACKLOG, CONNECT_TIMEOUT, Keepalive, LinkProfile, RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN, SimListener, SimNet, SimStream, USER_TIMEOUT,
-    WINDOW,
+    BACKLOG, CONNECT_TIMEOUT, Keepalive, LinkProfile, RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN,
+    SimListener, SimNet, SimStream, USER_TIMEOUT, WINDOW,
 };
 pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, virtual_time};

@@ -21,8 +21,18 @@ pub(crate) struct Life {
 
 impl Life {
     /// One that begins.
-    pub(crate) fn new(incarnation: u32, node: madsim::runtime::NodeHandle, draws: SeededStream) -> Life {
-        Life { incarnation, node, signals: Signals::default(), alive: AtomicBool::new(true), draws: Mutex::new(draws) }
+    pub(crate) fn new(
+        incarnation: u32,
+        node: madsim::runtime::NodeHandle,
+        draws: SeededStream,
+    ) -> Life {
+        Life {
+            incarnation,
+            node,
+            signals: Signals::default(),
+            alive: AtomicBool::new(true),
+            draws: Mutex::new(draws),
+        }
     }
 
     /// Whether it may still do something.
@@ -43,6 +53,9 @@ impl Life {
 
     /// A generator of its own for whoever asks.
     pub(crate) fn fork_rng(&self) -> rand_chacha::ChaCha8Rng {
-        self.draws.lock().expect("nothing panics while drawing").fork()
+        self.draws
+            .lock()
+            .expect("nothing panics while drawing")
+            .fork()
     }
 }

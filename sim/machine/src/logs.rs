@@ -45,11 +45,18 @@ impl Subscriber for Logs {
 
     fn event(&self, event: &Event<'_>) {
         // What is logged on no host is the machine's own business.
-        let Some(process) = Process::try_current() else { return };
+        let Some(process) = Process::try_current() else {
+            return;
+        };
         let mut text = Text::default();
         event.record(&mut text);
         let level = event.metadata().level().as_str();
-        self.0.log(process.machine().now(), HostId(process.host), level, text.message + &text.fields);
+        self.0.log(
+            process.machine().now(),
+            HostId(process.host),
+            level,
+            text.message + &text.fields,
+        );
     }
 
     fn enter(&self, _span: &Id) {}
@@ -59,5 +66,6 @@ impl Subscriber for Logs {
 
 /// Sends this thread's logs to the tap, if it wants them, until the guard is dropped.
 pub(crate) fn listen(tap: Arc<dyn Tap>) -> Option<tracing::subscriber::DefaultGuard> {
-    tap.wants_logs().then(|| tracing::subscriber::set_default(Logs(tap)))
+    tap.wants_logs()
+        .then(|| tracing::subscriber::set_default(Logs(tap)))
 }

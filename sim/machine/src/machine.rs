@@ -51,13 +51,25 @@ pub struct MachineConfig {
 impl MachineConfig {
     /// Three nodes and a client, for whoever has no cluster in mind: links of 1 to 10 ms, syncs of 2 ms.
     pub fn bare(world_seed: u64) -> MachineConfig {
-        let (latency_min, latency_max, sync) = (Duration::from_millis(1), Duration::from_millis(10), Duration::from_millis(2));
+        let (latency_min, latency_max, sync) = (
+            Duration::from_millis(1),
+            Duration::from_millis(10),
+            Duration::from_millis(2),
+        );
         MachineConfig {
             world_seed,
             nodes: 3,
             clients: 1,
-            link: LinkProfile { latency_min, latency_max, loss: Probability::NEVER, bandwidth: None },
-            disk: DiskProfile { sync_min: sync, sync_max: sync },
+            link: LinkProfile {
+                latency_min,
+                latency_max,
+                loss: Probability::NEVER,
+                bandwidth: None,
+            },
+            disk: DiskProfile {
+                sync_min: sync,
+                sync_max: sync,
+            },
             bugs: BTreeSet::new(),
             http2: false,
             drawn_anew: None,
@@ -94,7 +106,11 @@ pub struct Machine {
 
 impl Machine {
     /// A fresh one, in the madsim runtime that runs now.
-    pub(crate) fn new(config: MachineConfig, watcher: Arc<dyn Watcher>, progress: Arc<Progress>) -> Arc<Machine> {
+    pub(crate) fn new(
+        config: MachineConfig,
+        watcher: Arc<dyn Watcher>,
+        progress: Arc<Progress>,
+    ) -> Arc<Machine> {
         let seed = config.world_seed;
         let (mut hosts, mut nics) = (Vec::new(), Vec::new());
         for (count, subnet, letter) in [(config.nodes, 0, 'n'), (config.clients, 1, 'c')] {
@@ -103,7 +119,12 @@ impl Machine {
                 let mut draws = stream(seed, &format!("clock {label}"));
                 // Each monotonic clock starts somewhere else: nothing may compare them.
                 let start = LocalInstant(draws.in_range(1_000_000_000..=3_600_000_000_000));
-                let ip = IpAddr::V4(Ipv4Addr::new(10, 0, subnet, u8::try_from(i).expect("at most 255 hosts of a kind")));
+                let ip = IpAddr::V4(Ipv4Addr::new(
+                    10,
+                    0,
+                    subnet,
+                    u8::try_from(i).expect("at most 255 hosts of a kind"),
+                ));
                 nics.push(Nic::new(label.clone(), ip));
                 hosts.push(Host {
                     pauses: 0,
@@ -174,13 +195,19 @@ impl Machine {
 
     /// The host of a node.
     pub fn node(&self, id: NodeId) -> HostId {
-        assert!(id.0 >= 1 && id.0 <= self.config.nodes, "there is no node {id}");
+        assert!(
+            id.0 >= 1 && id.0 <= self.config.nodes,
+            "there is no node {id}"
+        );
         HostId(id.0 as usize - 1)
     }
 
     /// The `i`th client host, counted from 1.
     pub fn client_host(&self, i: u32) -> HostId {
-        assert!(i >= 1 && i <= self.config.clients, "there is no client host {i}");
+        assert!(
+            i >= 1 && i <= self.config.clients,
+            "there is no client host {i}"
+        );
         HostId((self.config.nodes + i) as usize - 1)
     }
 
@@ -212,18 +239,26 @@ impl Machine {
 impl State {
     /// The network at work.
     pub(crate) fn traffic(&mut self) -> Traffic<'_> {
-        Traffic { net: &mut self.net, queue: &mut self.queue }
+        Traffic {
+            net: &mut self.net,
+            queue: &mut self.queue,
+        }
     }
 
     /// Once its moment has come, draws everything with the next key.
     pub(crate) fn draw_anew_when_due(&mut self, now: SimTime) {
-        let Some((_, seed)) = self.drawn_anew.take_if(|(from, _)| *from <= now) else { return };
+        let Some((_, seed)) = self.drawn_anew.take_if(|(from, _)| *from <= now) else {
+            return;
+        };
         self.seed = seed;
         self.net.draw_anew(seed);
         for host in &mut self.hosts {
             host.disk.draw_anew(DiskState::draws(seed, &host.label));
             if let Some(life) = &host.life {
-                life.draw_anew(stream(seed, &format!("process {}/{}", host.label, life.incarnation)));
+                life.draw_anew(stream(
+                    seed,
+                    &format!("process {}/{}", host.label, life.incarnation),
+                ));
             }
         }
     }

@@ -55,7 +55,12 @@ impl Process {
     /// The same, lent for a moment.
     #[inline]
     pub(crate) fn with_current<R>(ask: impl FnOnce(&Arc<Process>) -> R) -> R {
-        CURRENT.with(|current| ask(current.borrow().as_ref().expect("this runs outside of any simulated process: spawn it on a host")))
+        CURRENT.with(|current| {
+            ask(current
+                .borrow()
+                .as_ref()
+                .expect("this runs outside of any simulated process: spawn it on a host"))
+        })
     }
 
     pub(crate) fn try_current() -> Option<Arc<Process>> {
@@ -93,9 +98,17 @@ impl Process {
 
     /// The process of the running task comes to a place that has a name. Outside of any, nothing.
     pub fn reaches(place: &str) {
-        let Some(process) = Process::try_current().filter(|process| process.is_alive()) else { return };
+        let Some(process) = Process::try_current().filter(|process| process.is_alive()) else {
+            return;
+        };
         let (now, mut state) = process.machine.lock();
-        state.observe(now, process.host, Observation::Reached { place: place.to_string() });
+        state.observe(
+            now,
+            process.host,
+            Observation::Reached {
+                place: place.to_string(),
+            },
+        );
     }
 
     pub(crate) fn fork_rng(&self) -> rand_chacha::ChaCha8Rng {
@@ -110,7 +123,11 @@ impl Process {
     {
         // In a box, what stands around a task is compiled once for each output, not once for each future; and its state stays where it is.
         let future: Pin<Box<dyn Future<Output = F::Output> + Send>> = Box::pin(future);
-        let scoped = Scoped { process: self.clone(), lent: Some(self.clone()), future: Some(future) };
+        let scoped = Scoped {
+            process: self.clone(),
+            lent: Some(self.clone()),
+            future: Some(future),
+        };
         SimJoin(self.is_alive().then(|| self.life.node.spawn(scoped)))
     }
 
@@ -123,7 +140,14 @@ impl Process {
             if let Err(why) = ended {
                 state.refuses_to_go_on(now, HostId(host), why);
             }
-            state.queue.push(now, TimerEvent::Crash { host, incarnation, power_loss: None });
+            state.queue.push(
+                now,
+                TimerEvent::Crash {
+                    host,
+                    incarnation,
+                    power_loss: None,
+                },
+            );
         }));
     }
 
@@ -174,7 +198,9 @@ impl<F: Future> Future for Scoped<F> {
         if !this.process.is_alive() {
             return Poll::Pending;
         }
-        let Some(future) = this.future.as_mut().as_pin_mut() else { return Poll::Ready(Err(JoinError::Panicked)) };
+        let Some(future) = this.future.as_mut().as_pin_mut() else {
+            return Poll::Ready(Err(JoinError::Panicked));
+        };
         let machine = &this.process.machine;
         machine.progress.enter(this.process.host, || machine.now());
         exchange(this.lent);
@@ -202,13 +228,18 @@ impl<T> Future for SimJoin<T> {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         match &mut self.0 {
             None => Poll::Pending,
-            Some(join) => Pin::new(join).poll(cx).map(|ended| ended.unwrap_or(Err(JoinError::Cancelled))),
+            Some(join) => Pin::new(join)
+                .poll(cx)
+                .map(|ended| ended.unwrap_or(Err(JoinError::Cancelled))),
         }
     }
 }
 
 fn panic_text(payload: &(dyn std::any::Any + Send)) -> String {
-    let text = payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+    let text = payload
+        .downcast_ref::<&str>()
+        .copied()
+        .or_else(|| payload.downcast_ref::<String>().map(String::as_str));
     text.unwrap_or("a panic without a message").to_string()
 }
 
@@ -223,13 +254,19 @@ pub(crate) fn install_panic_hook() {
     ONCE.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            let Some(process) = Process::try_current() else { return before(info) };
+            let Some(process) = Process::try_current() else {
+                return before(info);
+            };
             let place = info.location().map(|l| {
                 // The path as the compiler saw it may hold the builder's home; the file's name will do.
                 let file = l.file().rsplit('/').next().unwrap_or_default();
                 format!(" at {file}:{}", l.line())
             });
-            let message = format!("{}{}", panic_text(info.payload()), place.unwrap_or_default());
+            let message = format!(
+                "{}{}",
+                panic_text(info.payload()),
+                place.unwrap_or_default()
+            );
             process.machine.note_panic(&message);
             LAST_PANIC.set(Some(message));
         }));
@@ -264,16 +301,33 @@ impl Machine {
             assert!(entry.life.is_none(), "{} runs already", entry.label);
             entry.incarnations += 1;
             entry.was_failed = false;
-            let data = if entry.disk.is_empty() { BootData::Empty } else { BootData::Kept };
+            let data = if entry.disk.is_empty() {
+                BootData::Empty
+            } else {
+                BootData::Kept
+            };
             let (label, incarnation) = (entry.label.clone(), entry.incarnations);
             state.observe(now, host.0, Observation::Booted { incarnation, data });
             (label, incarnation)
         };
-        let node = self.madsim.create_node().name(format!("{label}/{incarnation}")).build();
+        let node = self
+            .madsim
+            .create_node()
+            .name(format!("{label}/{incarnation}"))
+            .build();
         let seed = self.lock().1.seed;
-        let life = Arc::new(Life::new(incarnation, node, stream(seed, &format!("process {label}/{incarnation}"))));
+        let life = Arc::new(Life::new(
+            incarnation,
+            node,
+            stream(seed, &format!("process {label}/{incarnation}")),
+        ));
         self.lock().1.hosts[host.0].life = Some(life.clone());
-        Arc::new(Process { machine: self.clone(), host: host.0, incarnation, life })
+        Arc::new(Process {
+            machine: self.clone(),
+            host: host.0,
+            incarnation,
+            life,
+        })
     }
 
     /// Gives a host power: without a process, its kernel refuses connections.
@@ -284,12 +338,20 @@ impl Machine {
     /// The process that runs on a host, if one does.
     pub fn process(self: &Arc<Self>, host: HostId) -> Option<Arc<Process>> {
         let life = self.lock().1.hosts[host.0].life.clone()?;
-        Some(Arc::new(Process { machine: self.clone(), host: host.0, incarnation: life.incarnation, life }))
+        Some(Arc::new(Process {
+            machine: self.clone(),
+            host: host.0,
+            incarnation: life.incarnation,
+            life,
+        }))
     }
 
     /// Which of its processes runs on a host, from 1, if one does.
     pub fn incarnation(&self, host: HostId) -> Option<u32> {
-        self.lock().1.hosts[host.0].life.as_ref().map(|life| life.incarnation)
+        self.lock().1.hosts[host.0]
+            .life
+            .as_ref()
+            .map(|life| life.incarnation)
     }
 
     /// Whether a process runs on this host (paused or not).
@@ -331,7 +393,9 @@ impl Machine {
                 self.madsim.resume(life.node.id());
             }
             life.ends();
-            state.traffic().process_sockets_die(now, host.0, life.incarnation, power_loss);
+            state
+                .traffic()
+                .process_sockets_die(now, host.0, life.incarnation, power_loss);
             state.observe(now, host.0, Observation::Stopped);
             life
         };
@@ -343,7 +407,9 @@ impl Machine {
     pub fn pause(&self, host: HostId) -> bool {
         let (_, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
-        let Some(life) = &entry.life else { return false };
+        let Some(life) = &entry.life else {
+            return false;
+        };
         entry.pauses += 1;
         if entry.pauses == 1 {
             self.madsim.pause(life.node.id());
@@ -355,7 +421,9 @@ impl Machine {
     pub fn resume(&self, host: HostId) -> bool {
         let (_, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
-        let Some(life) = &entry.life else { return false };
+        let Some(life) = &entry.life else {
+            return false;
+        };
         if entry.pauses == 0 {
             return false;
         }
@@ -376,7 +444,10 @@ impl Machine {
 
     /// A process ended by itself, or panicked.
     pub(crate) fn crashed(&self, host: HostId, incarnation: u32, power_loss: Option<PowerLoss>) {
-        let runs = self.lock().1.hosts[host.0].life.as_ref().is_some_and(|life| life.incarnation == incarnation);
+        let runs = self.lock().1.hosts[host.0]
+            .life
+            .as_ref()
+            .is_some_and(|life| life.incarnation == incarnation);
         if runs {
             self.finish_blocking_syncs(host);
             self.end(host, power_loss);
@@ -387,6 +458,13 @@ impl Machine {
         let (now, mut state) = self.lock();
         process.stops();
         state.observe(now, process.host, Observation::Panicked { message });
-        state.queue.push(now, TimerEvent::Crash { host: process.host, incarnation: process.incarnation, power_loss: None });
+        state.queue.push(
+            now,
+            TimerEvent::Crash {
+                host: process.host,
+                incarnation: process.incarnation,
+                power_loss: None,
+            },
+        );
     }
 }

@@ -61,7 +61,9 @@ impl Progress {
             nodes,
             polls: AtomicU64::new(0),
             host: AtomicUsize::new(NO_HOST),
-            busy_samples_max: limit.map_or(u64::MAX, |limit| (limit.as_secs_f64() * POLLS_PER_SECOND) as u64 / SAMPLE),
+            busy_samples_max: limit.map_or(u64::MAX, |limit| {
+                (limit.as_secs_f64() * POLLS_PER_SECOND) as u64 / SAMPLE
+            }),
             busy: Mutex::default(),
             threads: Mutex::default(),
             abort: OnceLock::new(),
@@ -91,7 +93,10 @@ impl Progress {
     fn sample(&self, host: usize, now: SimTime) {
         let mut busy = lock(&self.busy);
         if now.since(busy.sampled_at) >= WAITED {
-            *busy = Busy { sampled_at: now, ..Busy::default() };
+            *busy = Busy {
+                sampled_at: now,
+                ..Busy::default()
+            };
             return;
         }
         (busy.sampled_at, busy.samples) = (now, busy.samples + 1);
@@ -112,12 +117,17 @@ impl Progress {
     }
 
     pub(crate) fn name(&self, host: usize) -> String {
-        HostId(host).node(self.nodes).map_or_else(|client| format!("c{client}"), |node| node.to_string())
+        HostId(host)
+            .node(self.nodes)
+            .map_or_else(|client| format!("c{client}"), |node| node.to_string())
     }
 
     /// Returns the number of polls so far, and the host whose task is being polled.
     pub(crate) fn position(&self) -> (u64, Option<usize>) {
-        (self.polls.load(Relaxed), Some(self.host.load(Relaxed)).filter(|host| *host != NO_HOST))
+        (
+            self.polls.load(Relaxed),
+            Some(self.host.load(Relaxed)).filter(|host| *host != NO_HOST),
+        )
     }
 
     /// Ends the run once the current poll returns. The first reason is kept.
@@ -145,7 +155,11 @@ impl Progress {
 
     /// Counts the calling thread as one of the run's.
     pub(crate) fn add_thread(&self) {
-        lock(&self.threads).extend(std::fs::read_link("/proc/thread-self").ok().map(|thread| Path::new("/proc").join(thread)));
+        lock(&self.threads).extend(
+            std::fs::read_link("/proc/thread-self")
+                .ok()
+                .map(|thread| Path::new("/proc").join(thread)),
+        );
     }
 
     pub(crate) fn threads(&self) -> Vec<PathBuf> {
@@ -171,7 +185,9 @@ mod tests {
         let (busy, unlimited) = (Progress::new(3, limit), Progress::new(3, None));
         poll(&busy, 11_000, |i| i * 75);
         poll(&unlimited, 11_000, |i| i * 75);
-        assert!(busy.aborted().is_some_and(|abort| abort.kind == AbortKind::NoProgress && abort.message.starts_with("n2 at ")));
+        assert!(busy.aborted().is_some_and(
+            |abort| abort.kind == AbortKind::NoProgress && abort.message.starts_with("n2 at ")
+        ));
         assert_eq!(unlimited.aborted(), None);
     }
 }

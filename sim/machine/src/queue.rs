@@ -21,7 +21,10 @@ impl Key {
     const SLOT_BITS: u32 = 24;
 
     fn new(at: SimTime, sequence: u64, slot: usize) -> Key {
-        assert!(slot >> Key::SLOT_BITS == 0 && sequence >> (64 - Key::SLOT_BITS) == 0, "too many events: {sequence}, {slot} at once");
+        assert!(
+            slot >> Key::SLOT_BITS == 0 && sequence >> (64 - Key::SLOT_BITS) == 0,
+            "too many events: {sequence}, {slot} at once"
+        );
         Key(u128::from(at.0) << 64 | u128::from(sequence << Key::SLOT_BITS | slot as u64))
     }
 
@@ -63,7 +66,11 @@ pub(crate) enum TimerEvent {
     /// A disk finished a sync.
     Synced { host: usize, ticket: u64 },
     /// A process panicked, ended, or came to where it is to die: it dies now.
-    Crash { host: usize, incarnation: u32, power_loss: Option<PowerLoss> },
+    Crash {
+        host: usize,
+        incarnation: u32,
+        power_loss: Option<PowerLoss>,
+    },
 }
 
 #[derive(Default)]
@@ -102,7 +109,8 @@ impl Queue {
     }
 
     fn take(&mut self, key: Key) -> Option<TimerEvent> {
-        let (_, due) = self.slots[key.slot()].take_if(|(sequence, _)| *sequence == key.sequence())?;
+        let (_, due) =
+            self.slots[key.slot()].take_if(|(sequence, _)| *sequence == key.sequence())?;
         self.free.push(key.slot());
         Some(due)
     }
@@ -150,7 +158,11 @@ mod tests {
     #[test]
     fn events_come_in_order_of_time_then_of_their_making() {
         let mut queue = Queue::default();
-        let due = |host| TimerEvent::Crash { host, incarnation: 1, power_loss: None };
+        let due = |host| TimerEvent::Crash {
+            host,
+            incarnation: 1,
+            power_loss: None,
+        };
         queue.push(SimTime(5), due(1));
         let gone = queue.push(SimTime(3), due(2));
         queue.push(SimTime(3), due(3));
@@ -164,11 +176,18 @@ mod tests {
     #[test]
     fn whoever_was_taken_back_is_not_mistaken_for_the_next_in_its_slot() {
         let mut queue = Queue::default();
-        let due = |host| TimerEvent::Crash { host, incarnation: 1, power_loss: None };
+        let due = |host| TimerEvent::Crash {
+            host,
+            incarnation: 1,
+            power_loss: None,
+        };
         let gone = queue.push(SimTime(3), due(1));
         assert!(queue.cancel(gone));
         let next = queue.push(SimTime(7), due(2));
-        assert_eq!((gone.slot(), queue.cancel(gone), queue.pop(SimTime(5))), (next.slot(), false, None));
+        assert_eq!(
+            (gone.slot(), queue.cancel(gone), queue.pop(SimTime(5))),
+            (next.slot(), false, None)
+        );
         assert_eq!(queue.pop(SimTime(7)), Some(due(2)));
         assert!(!queue.cancel(next));
     }

@@ -32,7 +32,10 @@ pub fn virtual_time() -> Option<(Duration, Duration)> {
     // What is monotonic begins somewhere: a program may go back from it for a while.
     const BEGINS: Duration = Duration::from_secs(86_400);
     let time = madsim::time::TimeHandle::try_current()?;
-    let wall = time.now_time().duration_since(std::time::SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let wall = time
+        .now_time()
+        .duration_since(std::time::SystemTime::UNIX_EPOCH)
+        .unwrap_or_default();
     Some((BEGINS + time.elapsed(), wall))
 }
 
@@ -48,7 +51,10 @@ impl Machine {
     ///
     /// # Errors
     /// With the panic of `body`, or with a `String` if the run is aborted (see [`take_abort`](crate::take_abort)).
-    pub fn run<T, F>(config: MachineConfig, body: impl FnOnce(Arc<Machine>) -> F + Send + 'static) -> std::thread::Result<T>
+    pub fn run<T, F>(
+        config: MachineConfig,
+        body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+    ) -> std::thread::Result<T>
     where
         T: Send + 'static,
         F: Future<Output = T> + 'static,
@@ -84,13 +90,19 @@ impl Machine {
     }
 
     /// The same of any body: compiled once.
-    fn run_body(config: MachineConfig, watcher: Arc<dyn Watcher>, body: Box<Body>) -> std::thread::Result<Duration> {
+    fn run_body(
+        config: MachineConfig,
+        watcher: Arc<dyn Watcher>,
+        body: Box<Body>,
+    ) -> std::thread::Result<Duration> {
         process::install_panic_hook();
         abort::set_last(None);
         let limit = watchdog::limit().map_err(|error| Box::new(error) as Box<dyn Any + Send>)?;
         let progress = Arc::new(Progress::new(config.nodes, limit));
         let (shared, (running, finished)) = (progress.clone(), mpsc::channel::<()>());
-        let thread = std::thread::Builder::new().name(format!("world-{}", config.world_seed)).stack_size(8 << 20);
+        let thread = std::thread::Builder::new()
+            .name(format!("world-{}", config.world_seed))
+            .stack_size(8 << 20);
         let thread = thread.spawn(move || {
             let (_running, cpu) = (running, cpu_clock());
             shared.add_thread();
@@ -110,9 +122,17 @@ impl Machine {
     }
 
     /// Runs `body` on this thread until it completes or the run is aborted.
-    fn simulate(config: MachineConfig, watcher: Arc<dyn Watcher>, progress: Arc<Progress>, body: Box<Body>) {
+    fn simulate(
+        config: MachineConfig,
+        watcher: Arc<dyn Watcher>,
+        progress: Arc<Progress>,
+        body: Box<Body>,
+    ) {
         let _logs = watcher.tap().map(logs::listen);
-        let runtime = madsim::runtime::Runtime::with_seed_and_config(config.world_seed, madsim::Config::default());
+        let runtime = madsim::runtime::Runtime::with_seed_and_config(
+            config.world_seed,
+            madsim::Config::default(),
+        );
         runtime.block_on(async move {
             let machine = Machine::new(config, watcher, progress.clone());
             let pump = madsim::task::spawn(Machine::pump(machine.clone()));
@@ -121,7 +141,11 @@ impl Machine {
                 if std::mem::take(&mut is_first) {
                     progress.wake_on_abort(cx.waker());
                 }
-                if progress.aborted().is_some() { Poll::Ready(()) } else { body.as_mut().poll(cx) }
+                if progress.aborted().is_some() {
+                    Poll::Ready(())
+                } else {
+                    body.as_mut().poll(cx)
+                }
             })
             .await;
             machine.power_off().await;
@@ -141,7 +165,12 @@ impl Machine {
                     let (now, mut state) = machine.lock();
                     state.draw_anew_when_due(now);
                     while let Some(due) = state.queue.pop(now) {
-                        if let TimerEvent::Crash { host, incarnation, power_loss } = due {
+                        if let TimerEvent::Crash {
+                            host,
+                            incarnation,
+                            power_loss,
+                        } = due
+                        {
                             crashes.push((host, incarnation, power_loss));
                         } else {
                             state.happen(now, due);
@@ -152,7 +181,9 @@ impl Machine {
                 for (host, incarnation, power_loss) in crashes {
                     machine.crashed(HostId(host), incarnation, power_loss);
                 }
-                let Some(after) = rearm else { return Poll::Pending };
+                let Some(after) = rearm else {
+                    return Poll::Pending;
+                };
                 let deadline = machine.time.now_instant() + after;
                 sleep.as_mut().reset(deadline);
                 if sleep.as_mut().poll(cx).is_pending() {
@@ -186,11 +217,15 @@ impl State {
             TimerEvent::AckProbe { conn, end } => self.traffic().ack_probe(now, conn, end),
             TimerEvent::Reset { conn, end } => self.traffic().reset_arrives(now, conn, end),
             TimerEvent::Syn { conn } => self.traffic().syn_arrives(now, conn),
-            TimerEvent::SynAnswer { conn, accepted } => self.traffic().syn_answer_arrives(now, conn, accepted),
+            TimerEvent::SynAnswer { conn, accepted } => {
+                self.traffic().syn_answer_arrives(now, conn, accepted)
+            }
             TimerEvent::SynRetry { conn } => self.traffic().syn_retry(now, conn),
             TimerEvent::Keepalive { conn, end } => self.traffic().keepalive_due(now, conn, end),
             TimerEvent::Synced { host, ticket } => self.sync_completed(now, host, ticket),
-            TimerEvent::Crash { .. } => unreachable!("the pump handles crashes outside of the lock"),
+            TimerEvent::Crash { .. } => {
+                unreachable!("the pump handles crashes outside of the lock")
+            }
         }
     }
 }

@@ -29,7 +29,9 @@ impl Signals {
 
     /// Whether one was sent that the process does not listen for.
     pub(crate) fn end_it(&self) -> bool {
-        self.lines().values().any(|line| line.sent > 0 && !line.is_heard)
+        self.lines()
+            .values()
+            .any(|line| line.sent > 0 && !line.is_heard)
     }
 
     pub(crate) fn send(&self, number: i32) {

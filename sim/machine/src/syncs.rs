@@ -15,7 +15,13 @@ impl State {
         let was_blocking = disk.unblock(ticket);
         self.tell(now, host, DeviceEvent::Synced { ticket, failed });
         if damaged {
-            self.observe(now, host, Observation::Disk { disk: DiskHealth::Damaged });
+            self.observe(
+                now,
+                host,
+                Observation::Disk {
+                    disk: DiskHealth::Damaged,
+                },
+            );
         }
         if was_blocking {
             self.traffic().release_output(now, host, ticket);
@@ -24,7 +30,9 @@ impl State {
 
     /// Undoes what the host's process did after starting a blocking sync that is still in flight: it dies inside that call.
     pub(crate) fn interrupt_blocking_syncs(&mut self, host: usize) {
-        self.hosts[host].disk.revert_to_blocking_sync(&mut self.queue);
+        self.hosts[host]
+            .disk
+            .revert_to_blocking_sync(&mut self.queue);
         self.traffic().discard_output(host);
     }
 }

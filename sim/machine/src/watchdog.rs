@@ -25,31 +25,59 @@ const OUTSIDE_FACTOR: u32 = 4;
 /// # Errors
 /// If the variable is not a number of seconds.
 pub(crate) fn limit() -> Result<Option<Duration>, String> {
-    let Some(text) = std::env::var_os("SQUALL_WATCHDOG") else { return Ok(Some(DEFAULT_LIMIT)) };
-    match text.to_str().and_then(|text| Duration::try_from_secs_f64(text.parse().ok()?).ok()) {
+    let Some(text) = std::env::var_os("SQUALL_WATCHDOG") else {
+        return Ok(Some(DEFAULT_LIMIT));
+    };
+    match text
+        .to_str()
+        .and_then(|text| Duration::try_from_secs_f64(text.parse().ok()?).ok())
+    {
         Some(limit) => Ok(Some(limit).filter(|limit| !limit.is_zero())),
-        None => Err(format!("SQUALL_WATCHDOG is {text:?}: set it to a number of seconds, or to 0 to disable the watchdog")),
+        None => Err(format!(
+            "SQUALL_WATCHDOG is {text:?}: set it to a number of seconds, or to 0 to disable the watchdog"
+        )),
     }
 }
 
 /// Waits until the sender of `finished` is dropped. Returns an error if the run's thread will never get there.
-pub(crate) fn supervise(progress: &Progress, finished: &Receiver<()>, limit: Option<Duration>) -> Result<(), Abort> {
+pub(crate) fn supervise(
+    progress: &Progress,
+    finished: &Receiver<()>,
+    limit: Option<Duration>,
+) -> Result<(), Abort> {
     let mut stall: Option<Stall> = None;
     while finished.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
         let position = progress.position();
-        let found = match (progress.abandoned(), limit, stall.as_mut().filter(|stall| stall.position == position)) {
+        let found = match (
+            progress.abandoned(),
+            limit,
+            stall.as_mut().filter(|stall| stall.position == position),
+        ) {
             (Some(why), ..) => Some((AbortKind::Unsupported, why.to_string())),
             (None, None, _) => None,
-            (None, Some(limit), Some(stall)) => stall.check(progress, limit).map(|why| (AbortKind::NoProgress, why)),
+            (None, Some(limit), Some(stall)) => stall
+                .check(progress, limit)
+                .map(|why| (AbortKind::NoProgress, why)),
             (None, Some(_), None) => {
-                stall = Some(Stall { position, cpu_at_start: None, blocked: Duration::ZERO });
+                stall = Some(Stall {
+                    position,
+                    cpu_at_start: None,
+                    blocked: Duration::ZERO,
+                });
                 None
             }
         };
         if let Some((kind, why)) = found {
-            let host = position.1.map_or("harness code outside of any task".to_string(), |host| progress.name(host));
+            let host = position
+                .1
+                .map_or("harness code outside of any task".to_string(), |host| {
+                    progress.name(host)
+                });
             // An unsupported call may be what made the code hang or crash.
-            return Err(progress.aborted().cloned().unwrap_or(Abort { kind, message: format!("{host}: {why}") }));
+            return Err(progress.aborted().cloned().unwrap_or(Abort {
+                kind,
+                message: format!("{host}: {why}"),
+            }));
         }
     }
     Ok(())
@@ -65,8 +93,17 @@ struct Stall {
 
 impl Stall {
     fn check(&mut self, progress: &Progress, limit: Duration) -> Option<String> {
-        let cpu: Duration = progress.threads().iter().filter_map(|thread| status(thread)).map(|(_, cpu)| cpu).sum();
-        let allowed = if self.position.1.is_some() { limit } else { limit.saturating_mul(OUTSIDE_FACTOR) };
+        let cpu: Duration = progress
+            .threads()
+            .iter()
+            .filter_map(|thread| status(thread))
+            .map(|(_, cpu)| cpu)
+            .sum();
+        let allowed = if self.position.1.is_some() {
+            limit
+        } else {
+            limit.saturating_mul(OUTSIDE_FACTOR)
+        };
         if cpu.saturating_sub(*self.cpu_at_start.get_or_insert(cpu)) >= allowed {
             return Some(format!(
                 "ran for {allowed:?} of CPU time without yielding. This is usually an endless loop, or a busy wait for something that only \
@@ -90,7 +127,10 @@ fn status(thread: &Path) -> Option<(bool, Duration)> {
     // The fields after the thread's name, which may contain anything: the state, and 11 and 12 places on the user and system time.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
     let ticks = |index: usize| fields.get(index)?.parse::<u32>().ok();
-    Some((*fields.first()? == "S", CLOCK_TICK * (ticks(11)? + ticks(12)?)))
+    Some((
+        *fields.first()? == "S",
+        CLOCK_TICK * (ticks(11)? + ticks(12)?),
+    ))
 }
 
 /// Returns whether all other threads sleep. A running one may be a checker that the run waits for, and one that writes waits for a pager.

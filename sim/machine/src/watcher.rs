@@ -37,6 +37,9 @@ impl Seen {
 
 impl Watcher for Seen {
     fn saw(&self, at: SimTime, host: HostId, saw: Observation, _any_cut: bool) {
-        self.0.lock().expect("no panic under this lock").push((at, host, saw));
+        self.0
+            .lock()
+            .expect("no panic under this lock")
+            .push((at, host, saw));
     }
 }

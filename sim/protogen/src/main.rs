@@ -22,7 +22,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     for dir in directories() {
         let (files, out) = (generate(&dir)?, dir.join("generated"));
         fs::create_dir_all(&out)?;
-        list(&out)?.iter().filter(|old| !files.contains_key(*old)).try_for_each(fs::remove_file)?;
+        list(&out)?
+            .iter()
+            .filter(|old| !files.contains_key(*old))
+            .try_for_each(fs::remove_file)?;
         for (path, bytes) in files {
             // What is written is compiled again.
             if !fs::read(&path).is_ok_and(|old| old == bytes) {
@@ -35,30 +38,54 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 fn directories() -> [PathBuf; 2] {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in sim");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("this crate is in sim");
     CRATES.map(|name| root.join(name).join("proto"))
 }
 
 fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut paths = fs::read_dir(dir)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    let mut paths = fs::read_dir(dir)?
+        .map(|entry| Ok(entry?.path()))
+        .collect::<io::Result<Vec<_>>>()?;
     paths.sort();
     Ok(paths)
 }
 
 /// A file for each package, and the descriptors of all.
 fn generate(dir: &Path) -> Result<BTreeMap<PathBuf, Vec<u8>>, Box<dyn Error>> {
-    let sources = list(dir)?.into_iter().filter(|path| path.extension().is_some_and(|end| end == "proto"));
+    let sources = list(dir)?
+        .into_iter()
+        .filter(|path| path.extension().is_some_and(|end| end == "proto"));
     let mut set = protox::compile(sources, [dir])?;
-    let requests = set.file.iter().map(|file| (Module::from_protobuf_package_name(file.package()), file.clone())).collect();
-    let modules = prost_build::Config::new().bytes(["."]).service_generator(Box::new(stubs::Stubs)).generate(requests)?;
+    let requests = set
+        .file
+        .iter()
+        .map(|file| {
+            (
+                Module::from_protobuf_package_name(file.package()),
+                file.clone(),
+            )
+        })
+        .collect();
+    let modules = prost_build::Config::new()
+        .bytes(["."])
+        .service_generator(Box::new(stubs::Stubs))
+        .generate(requests)?;
     let out = dir.join("generated");
     let mut files = BTreeMap::new();
     for (module, code) in modules {
         // Its first line names prost-build.
         let (_, code) = code.split_once('\n').unwrap_or_default();
-        files.insert(out.join(module.to_file_name_or("_")), format!("{HEAD}\n{code}").into_bytes());
+        files.insert(
+            out.join(module.to_file_name_or("_")),
+            format!("{HEAD}\n{code}").into_bytes(),
+        );
     }
-    set.file.iter_mut().for_each(|file| file.source_code_info = None);
+    set.file
+        .iter_mut()
+        .for_each(|file| file.source_code_info = None);
     files.insert(out.join("descriptors.bin"), set.encode_to_vec());
     Ok(files)
 }
@@ -72,9 +99,17 @@ mod tests {
         const CURE: &str = "run `cargo run -p squall-protogen`";
         for dir in directories() {
             let files = generate(&dir).unwrap();
-            assert!(files.keys().eq(&list(&dir.join("generated")).unwrap()), "{} has other packages: {CURE}", dir.display());
+            assert!(
+                files.keys().eq(&list(&dir.join("generated")).unwrap()),
+                "{} has other packages: {CURE}",
+                dir.display()
+            );
             for (path, bytes) in files {
-                assert!(fs::read(&path).unwrap() == bytes, "{} is out of date: {CURE}", path.display());
+                assert!(
+                    fs::read(&path).unwrap() == bytes,
+                    "{} is out of date: {CURE}",
+                    path.display()
+                );
             }
         }
     }

@@ -37,9 +37,17 @@ fn kind(method: &Method) -> &'static str {
 
 fn client(service: &Service) -> String {
     let call = |method: &Method| {
-        let Method { name, input_type, output_type, .. } = method;
+        let Method {
+            name,
+            input_type,
+            output_type,
+            ..
+        } = method;
         let (request, into) = match method.client_streaming {
-            true => (format!("IntoStreamingRequest<Message = super::{input_type}>"), "into_streaming_request"),
+            true => (
+                format!("IntoStreamingRequest<Message = super::{input_type}>"),
+                "into_streaming_request",
+            ),
             false => (format!("IntoRequest<super::{input_type}>"), "into_request"),
         };
         let answer = match method.server_streaming {
@@ -54,7 +62,11 @@ fn client(service: &Service) -> String {
         )
     };
     let calls: String = service.methods.iter().map(call).collect();
-    let (docs, name, module) = (docs(&service.comments), &service.name, service.name.to_snake_case());
+    let (docs, name, module) = (
+        docs(&service.comments),
+        &service.name,
+        service.name.to_snake_case(),
+    );
     format!(
         "pub mod {module}_client {{
             use squall_rpc::{{Channel, stubs}};
@@ -72,20 +84,42 @@ fn client(service: &Service) -> String {
 fn server(service: &Service) -> String {
     let (mut declared, mut added) = (String::new(), String::new());
     for method in &service.methods {
-        let Method { name, proto_name, input_type, output_type, .. } = method;
-        let (mut request, mut answer) = (format!("super::{input_type}"), format!("super::{output_type}"));
+        let Method {
+            name,
+            proto_name,
+            input_type,
+            output_type,
+            ..
+        } = method;
+        let (mut request, mut answer) = (
+            format!("super::{input_type}"),
+            format!("super::{output_type}"),
+        );
         if method.client_streaming {
             request = format!("tonic::Streaming<{request}>");
         }
         if method.server_streaming {
-            declared += &format!("type {proto_name}Stream: futures_util::Stream<Item = Result<{answer}, Status>> + Send + 'static;");
+            declared += &format!(
+                "type {proto_name}Stream: futures_util::Stream<Item = Result<{answer}, Status>> + Send + 'static;"
+            );
             answer = format!("Self::{proto_name}Stream");
         }
         declared += &docs(&method.comments);
-        declared += &format!("async fn {name}(&self, request: Request<{request}>) -> Result<Response<{answer}>, Status>;");
-        added += &format!("all.{}({:?}, &service, |s, r| s.{name}(r));", kind(method), path(service, method));
+        declared += &format!(
+            "async fn {name}(&self, request: Request<{request}>) -> Result<Response<{answer}>, Status>;"
+        );
+        added += &format!(
+            "all.{}({:?}, &service, |s, r| s.{name}(r));",
+            kind(method),
+            path(service, method)
+        );
     }
-    let (docs, name, module, full_name) = (docs(&service.comments), &service.name, service.name.to_snake_case(), full_name(service));
+    let (docs, name, module, full_name) = (
+        docs(&service.comments),
+        &service.name,
+        service.name.to_snake_case(),
+        full_name(service),
+    );
     format!(
         "pub mod {module}_server {{
             use squall_rpc::stubs::Methods;

@@ -8,7 +8,13 @@ use std::collections::BTreeMap;
 
 /// Draws a lane for each fault that was in force within the window, and says how many there are besides the first `most`.
 /// `note`: how many characters say what it did.
-pub(crate) fn draw_bands(lanes: &mut Lanes, history: &[Entry], (first, last): (SimTime, SimTime), most: usize, note: usize) {
+pub(crate) fn draw_bands(
+    lanes: &mut Lanes,
+    history: &[Entry],
+    (first, last): (SimTime, SimTime),
+    most: usize,
+    note: usize,
+) {
     let bands = bands(history, first, last);
     for (fault, text, from, to) in bands.iter().take(most) {
         let [from, to] = [from, to].map(|at| lanes.column(at.0, first.0, last.0));
@@ -19,7 +25,11 @@ pub(crate) fn draw_bands(lanes: &mut Lanes, history: &[Entry], (first, last): (S
 }
 
 /// The faults that were in force within the window: name, text, from, to.
-pub(crate) fn bands(history: &[Entry], first: SimTime, last: SimTime) -> Vec<(String, String, SimTime, SimTime)> {
+pub(crate) fn bands(
+    history: &[Entry],
+    first: SimTime,
+    last: SimTime,
+) -> Vec<(String, String, SimTime, SimTime)> {
     // A fault may hit several: its band names all of them, and ends with the last.
     struct Open {
         from: SimTime,
@@ -29,10 +39,16 @@ pub(crate) fn bands(history: &[Entry], first: SimTime, last: SimTime) -> Vec<(St
     let mut open: BTreeMap<&str, Open> = BTreeMap::new();
     let mut bands = Vec::new();
     for entry in history {
-        let EntryKind::Effect(effect) = &entry.what else { continue };
+        let EntryKind::Effect(effect) = &entry.what else {
+            continue;
+        };
         let id = effect.fault.id.as_str();
         if effect.begins_something() {
-            let band = open.entry(id).or_insert(Open { from: entry.t, texts: vec![], left: 0 });
+            let band = open.entry(id).or_insert(Open {
+                from: entry.t,
+                texts: vec![],
+                left: 0,
+            });
             band.left += 1;
             // What is done again to the same is in force once.
             let text = effect.to_string();
@@ -40,7 +56,9 @@ pub(crate) fn bands(history: &[Entry], first: SimTime, last: SimTime) -> Vec<(St
                 band.texts.push(text);
             }
         } else if effect.ends_something() {
-            let Some(band) = open.get_mut(id) else { continue };
+            let Some(band) = open.get_mut(id) else {
+                continue;
+            };
             band.left -= 1;
             if band.left == 0
                 && let Some(band) = open.remove(id)
@@ -50,12 +68,17 @@ pub(crate) fn bands(history: &[Entry], first: SimTime, last: SimTime) -> Vec<(St
         } else if effect.fault.is_heal() {
             // The heal ends whatever is still in force.
             let left = std::mem::take(&mut open);
-            bands.extend(left.into_iter().map(|(fault, band)| (fault.to_string(), band.texts.join("; "), band.from, entry.t)));
+            bands.extend(left.into_iter().map(|(fault, band)| {
+                (fault.to_string(), band.texts.join("; "), band.from, entry.t)
+            }));
         } else if effect.change != EffectChange::Nothing {
             bands.push((id.to_string(), effect.to_string(), entry.t, entry.t));
         }
     }
-    bands.extend(open.into_iter().map(|(fault, band)| (fault.to_string(), band.texts.join("; "), band.from, last)));
+    bands.extend(
+        open.into_iter()
+            .map(|(fault, band)| (fault.to_string(), band.texts.join("; "), band.from, last)),
+    );
     bands.retain(|(_, _, from, to)| *from <= last && *to >= first);
     bands.tiny_sort_by_key(|(_, _, from, _)| *from);
     bands
@@ -69,9 +92,20 @@ mod tests {
     #[test]
     fn a_band_names_everybody_whom_its_fault_hits_and_ends_with_the_last() {
         let effect = |t, result, client| {
-            let fault = FaultRef { id: "sleep".into(), kind: "pause".into() };
+            let fault = FaultRef {
+                id: "sleep".into(),
+                kind: "pause".into(),
+            };
             let on = vec![Party::Client(ClientId(client))];
-            Entry { t: SimTime(t), what: EntryKind::Effect(Box::new(Effect { fault, on, change: EffectChange::Pause, result })) }
+            Entry {
+                t: SimTime(t),
+                what: EntryKind::Effect(Box::new(Effect {
+                    fault,
+                    on,
+                    change: EffectChange::Pause,
+                    result,
+                })),
+            }
         };
         let history = [
             effect(1, EffectResult::Started, 3),
@@ -82,6 +116,14 @@ mod tests {
             effect(6, EffectResult::Stopped, 5),
         ];
         let bands = bands(&history, SimTime(0), SimTime(9));
-        assert_eq!(bands, [("sleep".to_string(), "pause c3; pause c5".to_string(), SimTime(1), SimTime(6))]);
+        assert_eq!(
+            bands,
+            [(
+                "sleep".to_string(),
+                "pause c3; pause c5".to_string(),
+                SimTime(1),
+                SimTime(6)
+            )]
+        );
     }
 }

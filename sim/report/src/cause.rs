@@ -9,23 +9,42 @@ use squall_judge::Verdict;
 const WORDS_SHOWN: usize = 5;
 
 /// The first words of the standard library's panic messages. Such a message does not identify the code that panicked.
-const STANDARD_PANICS: &[&str] = &["assertion", "attempt", "called", "explicit", "index", "internal", "range"];
+const STANDARD_PANICS: &[&str] = &[
+    "assertion",
+    "attempt",
+    "called",
+    "explicit",
+    "index",
+    "internal",
+    "range",
+];
 
 /// Returns the fingerprint of a run with these verdicts. `base` is the checker and the kind of its main violation, if it has one.
 pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     let Some(base) = base else {
-        return verdicts.iter().find(|(_, verdict)| matches!(verdict, Verdict::Unknown(_))).map(|(name, _)| format!("unknown/{name}"));
+        return verdicts
+            .iter()
+            .find(|(_, verdict)| matches!(verdict, Verdict::Unknown(_)))
+            .map(|(name, _)| format!("unknown/{name}"));
     };
     // Only this checker reports the service's own errors, which have nothing in common but their kind.
-    match verdicts.iter().find(|(name, _)| *name == "no-panic" && base.split('/').next() == Some(*name)) {
-        Some((_, Verdict::Invalid(witness))) => Some(format!("{base}/{}", of_summary(&witness.summary))),
+    match verdicts
+        .iter()
+        .find(|(name, _)| *name == "no-panic" && base.split('/').next() == Some(*name))
+    {
+        Some((_, Verdict::Invalid(witness))) => {
+            Some(format!("{base}/{}", of_summary(&witness.summary)))
+        }
         _ => Some(base),
     }
 }
 
 /// Returns the cause of a panic or a fatal error from a summary of the form `CONTEXT: MESSAGE`.
 fn of_summary(summary: &str) -> String {
-    let message = summary.split_once(": ").map_or(summary, |(_, message)| message).trim();
+    let message = summary
+        .split_once(": ")
+        .map_or(summary, |(_, message)| message)
+        .trim();
     let location = message.split_whitespace().next_back().and_then(location);
     cause(message.lines().next().unwrap_or_default(), location)
 }
@@ -33,35 +52,62 @@ fn of_summary(summary: &str) -> String {
 /// Returns the cause of a crash from a reason of the form `HOW IT EXITED: STANDARD ERROR`.
 pub(crate) fn of_crash(reason: &str) -> String {
     let (exit, stderr) = reason.split_once(": ").unwrap_or((reason, ""));
-    let lines: Vec<&str> = stderr.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("note:")).collect();
+    let lines: Vec<&str> = stderr
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with("note:"))
+        .collect();
     // The default panic hook prints the location, and the message on the next line. The first panic causes any later ones.
-    let panic = lines.iter().enumerate().filter(|(_, line)| line.starts_with("thread ")).find_map(|(i, line)| {
-        let location = location(line.split_whitespace().next_back()?)?;
-        Some(cause(lines.get(i + 1)?, Some(location)))
-    });
+    let panic = lines
+        .iter()
+        .enumerate()
+        .filter(|(_, line)| line.starts_with("thread "))
+        .find_map(|(i, line)| {
+            let location = location(line.split_whitespace().next_back()?)?;
+            Some(cause(lines.get(i + 1)?, Some(location)))
+        });
     panic.unwrap_or_else(|| cause(lines.last().copied().unwrap_or(exit), None))
 }
 
 /// Parses `src/store.rs:12:5` into the file name and the line.
 fn location(word: &str) -> Option<(&str, u32)> {
     let mut parts = word.rsplit('/').next()?.split(':');
-    let file =
-        parts.next().filter(|file| file.ends_with(".rs") && file.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b)))?;
+    let file = parts.next().filter(|file| {
+        file.ends_with(".rs")
+            && file
+                .bytes()
+                .all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
+    })?;
     Some((file, parts.next()?.parse().ok()?))
 }
 
 fn cause(message: &str, location: Option<(&str, u32)>) -> String {
     let template = without_values(message);
-    let is_constant = |token: &&str| !token.contains(|c: char| c.is_ascii_digit() || c == '/' || c == '=');
+    let is_constant =
+        |token: &&str| !token.contains(|c: char| c.is_ascii_digit() || c == '/' || c == '=');
     let tokens = template.split_whitespace().filter(is_constant);
-    let words: Vec<String> =
-        tokens.flat_map(|token| token.split(|c: char| !c.is_alphabetic())).filter(|word| !word.is_empty()).map(str::to_lowercase).collect();
-    let hash = Sha256::digest(format!("{} {}", words.join(" "), location.map_or("", |(file, _)| file)));
-    let shown = words.iter().filter(|word| word.is_ascii() && word.len() <= 20).take(WORDS_SHOWN);
+    let words: Vec<String> = tokens
+        .flat_map(|token| token.split(|c: char| !c.is_alphabetic()))
+        .filter(|word| !word.is_empty())
+        .map(str::to_lowercase)
+        .collect();
+    let hash = Sha256::digest(format!(
+        "{} {}",
+        words.join(" "),
+        location.map_or("", |(file, _)| file)
+    ));
+    let shown = words
+        .iter()
+        .filter(|word| word.is_ascii() && word.len() <= 20)
+        .take(WORDS_SHOWN);
     let mut cause: String = shown.map(|word| format!("{word}-")).collect();
     cause.push_str(&format!("{:02x}{:02x}", hash[0], hash[1]));
     // A line number changes whenever the file is edited, so it is used only if nothing else identifies the code.
-    match location.filter(|_| words.first().is_some_and(|word| STANDARD_PANICS.contains(&word.as_str()))) {
+    match location.filter(|_| {
+        words
+            .first()
+            .is_some_and(|word| STANDARD_PANICS.contains(&word.as_str()))
+    }) {
         Some((file, line)) => format!("{cause}/{file}:{line}"),
         None => cause,
     }
@@ -103,31 +149,63 @@ mod tests {
 
     #[test]
     fn fingerprints_separate_causes_and_extend_those_of_earlier_releases() {
-        let panic = |summary: &str| fingerprint_with_cause(&[("no-panic", Verdict::invalid("panic", SimTime(1), summary.into()))]).unwrap();
+        let panic = |summary: &str| {
+            fingerprint_with_cause(&[(
+                "no-panic",
+                Verdict::invalid("panic", SimTime(1), summary.into()),
+            )])
+            .unwrap()
+        };
         let gap = panic("n1 panicked: gap after index 7 at log.rs:3");
         assert!(gap.starts_with("no-panic/panic/gap-after-index-"), "{gap}");
         assert_eq!(gap, panic("n2 panicked: gap after index 90 at log.rs:3"));
         assert_ne!(gap, panic("n1 panicked: two leaders at log.rs:3"));
-        let undecided = |checker| fingerprint_with_cause(&[("liveness", Verdict::Valid), (checker, Verdict::Unknown("why".into()))]);
-        assert_eq!([undecided("durable"), undecided("linearizable")].map(Option::unwrap), ["unknown/durable", "unknown/linearizable"]);
+        let undecided = |checker| {
+            fingerprint_with_cause(&[
+                ("liveness", Verdict::Valid),
+                (checker, Verdict::Unknown("why".into())),
+            ])
+        };
+        assert_eq!(
+            [undecided("durable"), undecided("linearizable")].map(Option::unwrap),
+            ["unknown/durable", "unknown/linearizable"]
+        );
         let lost = [
-            ("no-panic", Verdict::invalid("panic", SimTime(2), "x".into())),
+            (
+                "no-panic",
+                Verdict::invalid("panic", SimTime(2), "x".into()),
+            ),
             ("durable", Verdict::invalid("lost", SimTime(1), "y".into())),
         ];
-        assert_eq!(fingerprint_with_cause(&lost).as_deref(), Some("durable/lost"));
-        assert_eq!(fingerprint_with_cause(&[("liveness", Verdict::Valid)]), None);
+        assert_eq!(
+            fingerprint_with_cause(&lost).as_deref(),
+            Some("durable/lost")
+        );
+        assert_eq!(
+            fingerprint_with_cause(&[("liveness", Verdict::Valid)]),
+            None
+        );
     }
 
     #[test]
     fn values_and_nodes_do_not_change_the_cause() {
         for (one, other) in [
-            ("n1 panicked: balance of \"bob\" is -3 at bank.rs:10", "n3 panicked: balance of \"eve\" is -250 at bank.rs:14"),
+            (
+                "n1 panicked: balance of \"bob\" is -3 at bank.rs:10",
+                "n3 panicked: balance of \"eve\" is -250 at bank.rs:14",
+            ),
             (
                 "n1 panicked: bad vote Vote { term: 2, for: None } at a.rs:1",
                 "n2 panicked: bad vote Vote { term: 9, for: Some(2) } at a.rs:1",
             ),
-            ("n1 stopped: gap in wal/0001.log after [a, b]", "n2 stopped: gap in wal/00ff.log after []"),
-            ("n1 panicked: no lock for 'x' key=a", "n1 panicked: no lock for 'yy' key=b"),
+            (
+                "n1 stopped: gap in wal/0001.log after [a, b]",
+                "n2 stopped: gap in wal/00ff.log after []",
+            ),
+            (
+                "n1 panicked: no lock for 'x' key=a",
+                "n1 panicked: no lock for 'yy' key=b",
+            ),
             (
                 "n1 panicked: assertion `a == b` failed\n left: Leader at a.rs:1",
                 "n1 panicked: assertion `a == b` failed\n left: Idle at a.rs:1",
@@ -151,9 +229,24 @@ mod tests {
             "n1 panicked: ",
         ]
         .map(of_summary);
-        assert_eq!(causes.iter().collect::<std::collections::BTreeSet<_>>().len(), causes.len(), "{causes:?}");
-        assert!(causes[0].starts_with("the-log-has-a-gap-") && causes[4].ends_with("/log.rs:30"), "{causes:?}");
-        assert!(causes.iter().all(|cause| !cause.is_empty() && cause.bytes().all(|b| b.is_ascii_graphic())), "{causes:?}");
+        assert_eq!(
+            causes
+                .iter()
+                .collect::<std::collections::BTreeSet<_>>()
+                .len(),
+            causes.len(),
+            "{causes:?}"
+        );
+        assert!(
+            causes[0].starts_with("the-log-has-a-gap-") && causes[4].ends_with("/log.rs:30"),
+            "{causes:?}"
+        );
+        assert!(
+            causes
+                .iter()
+                .all(|cause| !cause.is_empty() && cause.bytes().all(|b| b.is_ascii_graphic())),
+            "{causes:?}"
+        );
     }
 
     #[test]
@@ -163,9 +256,18 @@ mod tests {
                 "exit code 70: {noise}\nthread 'main' (7) panicked at src/check.rs:4:9:\n{message}\nnote: backtrace\nerror: a bug"
             ))
         };
-        assert_eq!(panic("electing", "no owner for 3"), panic("syncing", "no owner for 4"));
-        assert_ne!(panic("electing", "no owner for 3"), panic("electing", "two owners for 3"));
-        assert!(of_crash("signal: hello\nfatal runtime error: stack overflow").starts_with("fatal-runtime-error-stack-overflow-"));
+        assert_eq!(
+            panic("electing", "no owner for 3"),
+            panic("syncing", "no owner for 4")
+        );
+        assert_ne!(
+            panic("electing", "no owner for 3"),
+            panic("electing", "two owners for 3")
+        );
+        assert!(
+            of_crash("signal: hello\nfatal runtime error: stack overflow")
+                .starts_with("fatal-runtime-error-stack-overflow-")
+        );
         assert!(of_crash("killed by a signal: ").starts_with("killed-by-a-signal-"));
     }
 }

@@ -65,14 +65,22 @@ pub(crate) struct Finding {
 impl Finding {
     /// What makes two violations the same: who has found it, and of what kind it is.
     pub(crate) fn fingerprint(&self) -> String {
-        format!("{}/{}", self.judge, self.kind.as_deref().unwrap_or(self.judgement.word()))
+        format!(
+            "{}/{}",
+            self.judge,
+            self.kind.as_deref().unwrap_or(self.judgement.word())
+        )
     }
 }
 
 impl ByModel<'_> {
     /// Describes the call at which a counterexample fails. Two models also check rules other than linearizability.
     pub(crate) fn violation(&self) -> &'static str {
-        if matches!(self.model, "set-full" | "bank") { "is invalid" } else { "cannot be linearized" }
+        if matches!(self.model, "set-full" | "bank") {
+            "is invalid"
+        } else {
+            "cannot be linearized"
+        }
     }
 
     fn judgement(&self) -> Judgement {
@@ -85,18 +93,41 @@ impl ByModel<'_> {
 
     fn finding(&self) -> Finding {
         let (kind, why) = match &self.judged.verdict {
-            Found::Linearizable(_) => (None, if self.whole { String::new() } else { CUT_OFF.to_string() }),
+            Found::Linearizable(_) => (
+                None,
+                if self.whole {
+                    String::new()
+                } else {
+                    CUT_OFF.to_string()
+                },
+            ),
             Found::Unknown(why) => (None, why.clone()),
             Found::Not(why) => {
-                let of = why.key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
-                (Some("no-order".to_string()), format!("call {}{of} {}", why.call.0, self.violation()))
+                let of = why
+                    .key
+                    .as_ref()
+                    .map_or(String::new(), |key| format!(" of key {key}"));
+                (
+                    Some("no-order".to_string()),
+                    format!("call {}{of} {}", why.call.0, self.violation()),
+                )
             }
             Found::Anomalies(all) => {
-                let tell = |found: &squall_linear::Anomaly| format!("{}: {}", found.kind, found.steps.join("; "));
-                (all.first().map(|first| first.kind.to_string()), all.iter().map(tell).collect::<Vec<_>>().join("\n"))
+                let tell = |found: &squall_linear::Anomaly| {
+                    format!("{}: {}", found.kind, found.steps.join("; "))
+                };
+                (
+                    all.first().map(|first| first.kind.to_string()),
+                    all.iter().map(tell).collect::<Vec<_>>().join("\n"),
+                )
             }
         };
-        Finding { judge: self.model.to_string(), judgement: self.judgement(), kind, why }
+        Finding {
+            judge: self.model.to_string(),
+            judgement: self.judgement(),
+            kind,
+            why,
+        }
     }
 }
 
@@ -105,7 +136,9 @@ impl CheckReport<'_> {
     pub fn judgement(&self) -> Judgement {
         match &self.by {
             JudgedBy::Model(by) => by.judgement(),
-            JudgedBy::Checkers { verdicts, stopped, .. } => {
+            JudgedBy::Checkers {
+                verdicts, stopped, ..
+            } => {
                 let rest = stopped.map(|why| Verdict::Unknown(why.to_string()));
                 merge(verdicts.iter().map(|(_, verdict)| verdict).chain(&rest))
             }
@@ -116,18 +149,31 @@ impl CheckReport<'_> {
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let (verdicts, stopped) = match &self.by {
             JudgedBy::Model(by) => return vec![by.finding()],
-            JudgedBy::Checkers { verdicts, stopped, .. } => (verdicts, stopped),
+            JudgedBy::Checkers {
+                verdicts, stopped, ..
+            } => (verdicts, stopped),
         };
         let of = |(name, verdict): &(&'static str, Verdict)| {
             let (kind, why) = match verdict {
                 Verdict::Valid => (None, String::new()),
                 Verdict::Unknown(why) => (None, why.clone()),
-                Verdict::Invalid(witness) => (Some(witness.kind.to_string()), witness.summary.clone()),
+                Verdict::Invalid(witness) => {
+                    (Some(witness.kind.to_string()), witness.summary.clone())
+                }
             };
-            Finding { judge: (*name).to_string(), judgement: verdict.judgement(), kind, why }
+            Finding {
+                judge: (*name).to_string(),
+                judgement: verdict.judgement(),
+                kind,
+                why,
+            }
         };
-        let rest =
-            stopped.map(|why| Finding { judge: "the others".to_string(), judgement: Judgement::Unknown, kind: None, why: why.to_string() });
+        let rest = stopped.map(|why| Finding {
+            judge: "the others".to_string(),
+            judgement: Judgement::Unknown,
+            kind: None,
+            why: why.to_string(),
+        });
         verdicts.iter().map(of).chain(rest).collect()
     }
 }

@@ -28,15 +28,28 @@ impl Sweep {
         let violation = |dir: &str| self.failure_summaries.get(dir)?.violation(fingerprint);
         let shrunk = violation(&format!("{kept}/small"));
         let plan = self.small.get(kept).map(|small| small.plan.as_str());
-        Diagnosis { violation: shrunk.or_else(|| violation(kept)), plan, is_shrunk: shrunk.is_some() }
+        Diagnosis {
+            violation: shrunk.or_else(|| violation(kept)),
+            plan,
+            is_shrunk: shrunk.is_some(),
+        }
     }
 }
 
 impl Diagnosis<'_> {
     /// Returns the faults to list: those of a shrunk plan in order of time, or else the likeliest triggers first.
     pub(crate) fn faults(&self) -> Vec<&Suspect> {
-        let most = if self.is_shrunk { SHRUNK_FAULTS_MAX } else { UNSHRUNK_FAULTS_MAX };
-        let mut faults: Vec<&Suspect> = self.violation.iter().flat_map(|violation| &violation.suspects).take(most).collect();
+        let most = if self.is_shrunk {
+            SHRUNK_FAULTS_MAX
+        } else {
+            UNSHRUNK_FAULTS_MAX
+        };
+        let mut faults: Vec<&Suspect> = self
+            .violation
+            .iter()
+            .flat_map(|violation| &violation.suspects)
+            .take(most)
+            .collect();
         if self.is_shrunk {
             faults.tiny_sort_by_key(|fault| fault.from_ns);
         }
@@ -45,23 +58,39 @@ impl Diagnosis<'_> {
 
     /// Returns whether a run that was not shrunk has only faults that are unlikely to matter.
     pub(crate) fn seems_to_need_no_fault(&self) -> bool {
-        !self.is_shrunk && self.violation.is_some_and(|violation| violation.faults_seem_unrelated)
+        !self.is_shrunk
+            && self
+                .violation
+                .is_some_and(|violation| violation.faults_seem_unrelated)
     }
 
     /// Explains how the listed faults were chosen.
     pub(crate) fn faults_note(&self) -> String {
-        let (all, listed) = (self.violation.map_or(0, |violation| violation.faults), self.faults().len());
+        let (all, listed) = (
+            self.violation.map_or(0, |violation| violation.faults),
+            self.faults().len(),
+        );
         match (self.is_shrunk, all) {
             _ if self.seems_to_need_no_fault() => {
-                "Probably none: the faults hit only clients that have no part in the violation.".to_string()
+                "Probably none: the faults hit only clients that have no part in the violation."
+                    .to_string()
             }
             (true, 0) => "No fault is needed: the shrunk plan fails without one.".to_string(),
-            (false, 0) => "No fault is needed: none had taken effect when the rule was violated.".to_string(),
+            (false, 0) => {
+                "No fault is needed: none had taken effect when the rule was violated.".to_string()
+            }
             (true, 1) => "The only fault left after shrinking.".to_string(),
-            (true, _) if all > listed => format!("The {listed} closest to the violation, of {all} faults left after shrinking."),
+            (true, _) if all > listed => format!(
+                "The {listed} closest to the violation, of {all} faults left after shrinking."
+            ),
             (true, _) => format!("The {all} faults left after shrinking."),
-            (false, 1) => "The only fault before the violation. Shrink the run to confirm that it is needed.".to_string(),
-            (false, _) => format!("The closest to the violation, out of {all} faults. Shrink the run to find the ones that are needed."),
+            (false, 1) => {
+                "The only fault before the violation. Shrink the run to confirm that it is needed."
+                    .to_string()
+            }
+            (false, _) => format!(
+                "The closest to the violation, out of {all} faults. Shrink the run to find the ones that are needed."
+            ),
         }
     }
 }

@@ -24,13 +24,19 @@ impl FailureSummary {
 /// Returns the end of a trace. Log lines have their own limit, so that busy connections do not displace them.
 pub fn trace_excerpt(trace: Vec<Told>) -> Vec<Told> {
     let logs = trace.iter().filter(|entry| entry.to == To::Log).count();
-    let mut to_skip = [(trace.len() - logs).saturating_sub(MESSAGES_MAX), logs.saturating_sub(LOGS_MAX)];
+    let mut to_skip = [
+        (trace.len() - logs).saturating_sub(MESSAGES_MAX),
+        logs.saturating_sub(LOGS_MAX),
+    ];
     let (mut kept, mut new_index): (Vec<Told>, Vec<Option<usize>>) = (Vec::new(), Vec::new());
     for entry in trace {
         let skip = &mut to_skip[usize::from(entry.to == To::Log)];
         new_index.push((*skip == 0).then_some(kept.len()));
         if *skip == 0 {
-            kept.push(Told { because: entry.because.and_then(|cause| *new_index.get(cause)?), ..entry });
+            kept.push(Told {
+                because: entry.because.and_then(|cause| *new_index.get(cause)?),
+                ..entry
+            });
         }
         *skip = skip.saturating_sub(1);
     }
@@ -55,7 +61,10 @@ mod tests {
             because: i.checked_sub(1),
         };
         let kept = trace_excerpt((0..=2_000).map(entry).collect());
-        assert_eq!((kept.len(), kept[0].to, kept[1].because), (MESSAGES_MAX + 1, To::Log, None));
+        assert_eq!(
+            (kept.len(), kept[0].to, kept[1].because),
+            (MESSAGES_MAX + 1, To::Log, None)
+        );
         assert_eq!(kept[kept[MESSAGES_MAX].because.unwrap()].text, "1999");
     }
 }

@@ -39,7 +39,10 @@ pub(crate) struct Violation {
 impl Violation {
     /// Returns whether `fingerprint` has this checker and kind.
     fn has(&self, fingerprint: &str) -> bool {
-        fingerprint.split('/').take(2).eq([self.checker.as_str(), self.kind.as_str()])
+        fingerprint
+            .split('/')
+            .take(2)
+            .eq([self.checker.as_str(), self.kind.as_str()])
     }
 }
 
@@ -53,9 +56,17 @@ pub struct FailureSummary {
 
 impl FailureSummary {
     /// Summarizes a run. `rule` returns the violated rule in plain words, given a checker's name and the kind of its witness.
-    pub fn of(report: &RunReport, history: &[Entry], rule: &dyn Fn(&str, &str) -> Option<String>) -> FailureSummary {
+    pub fn of(
+        report: &RunReport,
+        history: &[Entry],
+        rule: &dyn Fn(&str, &str) -> Option<String>,
+    ) -> FailureSummary {
         let witnesses = broken(report);
-        let impacts = if witnesses.is_empty() { vec![] } else { impacts(history) };
+        let impacts = if witnesses.is_empty() {
+            vec![]
+        } else {
+            impacts(history)
+        };
         let mut violations = Vec::new();
         for (checker, witness) in witnesses {
             let involved = involved_nodes(history, witness);
@@ -75,11 +86,18 @@ impl FailureSummary {
             });
         }
         let main = fingerprint(&report.verdicts).unwrap_or_default();
-        let expected = violations.iter().position(|violation| Some(&violation.checker) == report.canary.as_ref());
-        if let Some(first) = expected.or_else(|| violations.iter().position(|violation| violation.has(&main))) {
+        let expected = violations
+            .iter()
+            .position(|violation| Some(&violation.checker) == report.canary.as_ref());
+        if let Some(first) =
+            expected.or_else(|| violations.iter().position(|violation| violation.has(&main)))
+        {
             violations[..=first].rotate_right(1);
         }
-        FailureSummary { format: FORMAT, violations }
+        FailureSummary {
+            format: FORMAT,
+            violations,
+        }
     }
 
     /// Returns whether the run has no violation.
@@ -94,9 +112,9 @@ impl FailureSummary {
     pub fn from_json(text: &str) -> Result<FailureSummary, String> {
         let value: serde_json::Value = serde_json::from_str(text).map_err(|e| e.to_string())?;
         match value["format"].as_u64() {
-            Some(format) if format > u64::from(FORMAT) => {
-                Err(format!("its format is {format}, but at most {FORMAT} is supported: upgrade squall"))
-            }
+            Some(format) if format > u64::from(FORMAT) => Err(format!(
+                "its format is {format}, but at most {FORMAT} is supported: upgrade squall"
+            )),
             _ => serde_json::from_str(text).map_err(|e| e.to_string()),
         }
     }
@@ -108,17 +126,31 @@ impl FailureSummary {
 
     /// Returns the story of the main violation as text. Its last line is the violation.
     pub fn story(&self) -> String {
-        let lines = self.violations.first().map_or(&[][..], |violation| &violation.story);
+        let lines = self
+            .violations
+            .first()
+            .map_or(&[][..], |violation| &violation.story);
         let actors: Vec<String> = lines.iter().map(|line| one_line(&line.actor, 40)).collect();
-        let width = actors.iter().map(|actor| actor.chars().count()).max().unwrap_or(0);
-        let text =
-            |(line, actor): (&Line, &String)| format!("{:>9}  {actor:<width$}  {}\n", seconds(SimTime(line.at_ns)), flat(&line.text));
+        let width = actors
+            .iter()
+            .map(|actor| actor.chars().count())
+            .max()
+            .unwrap_or(0);
+        let text = |(line, actor): (&Line, &String)| {
+            format!(
+                "{:>9}  {actor:<width$}  {}\n",
+                seconds(SimTime(line.at_ns)),
+                flat(&line.text)
+            )
+        };
         lines.iter().zip(&actors).map(text).collect()
     }
 
     /// Returns the violation that `fingerprint` names.
     pub(crate) fn violation(&self, fingerprint: &str) -> Option<&Violation> {
-        self.violations.iter().find(|violation| violation.has(fingerprint))
+        self.violations
+            .iter()
+            .find(|violation| violation.has(fingerprint))
     }
 }
 
@@ -129,21 +161,50 @@ mod tests {
         Judging,
         testing::{cut, effect, leads, observed, operation},
     };
-    use squall_history::{ClientId, EffectChange, EffectResult::*, EntryKind, Facts, Observation, OpId, Party};
+    use squall_history::{
+        ClientId, EffectChange, EffectResult::*, EntryKind, Facts, Observation, OpId, Party,
+    };
     use squall_judge::{Judged, Verdict, Witness};
 
     fn summarize(mut history: Vec<Entry>, ms: u64, summary: &str, ops: &[u64]) -> FailureSummary {
         history.sort_by_key(|entry| entry.t);
-        let (at, ops) = (SimTime(ms * 1_000_000), ops.iter().copied().map(OpId).collect());
-        let witness = Witness { kind: "kind", summary: summary.into(), details: vec![], at, ops, surviving: vec![] };
-        let judged =
-            Judged { verdicts: vec![("log", Verdict::Invalid(Box::new(witness)))], not_applicable: vec![], facts: Facts::default() };
-        let report = RunReport::of(&Judging { scenario: "s", seed: "1", nodes: 3, sometimes: &[], canary: None }, judged, "d");
-        FailureSummary::of(&report, &history, &|checker, kind| Some(format!("{checker} {kind}")))
+        let (at, ops) = (
+            SimTime(ms * 1_000_000),
+            ops.iter().copied().map(OpId).collect(),
+        );
+        let witness = Witness {
+            kind: "kind",
+            summary: summary.into(),
+            details: vec![],
+            at,
+            ops,
+            surviving: vec![],
+        };
+        let judged = Judged {
+            verdicts: vec![("log", Verdict::Invalid(Box::new(witness)))],
+            not_applicable: vec![],
+            facts: Facts::default(),
+        };
+        let report = RunReport::of(
+            &Judging {
+                scenario: "s",
+                seed: "1",
+                nodes: 3,
+                sometimes: &[],
+                canary: None,
+            },
+            judged,
+            "d",
+        );
+        FailureSummary::of(&report, &history, &|checker, kind| {
+            Some(format!("{checker} {kind}"))
+        })
     }
 
     fn traffic() -> Vec<Entry> {
-        (0..500).flat_map(|i| operation(i * 10, i, "put", "ok")).collect()
+        (0..500)
+            .flat_map(|i| operation(i * 10, i, "put", "ok"))
+            .collect()
     }
 
     #[test]
@@ -160,19 +221,46 @@ mod tests {
         let summary = summarize(history, 3_005, "n1 removed\nan entry", &[]);
         let story = summary.story();
         let lines: Vec<&str> = story.lines().collect();
-        assert!(lines.len() <= 13 && story.contains("kill n1 (n1 was the leader)") && story.contains("n1 restarts"), "{story}");
-        assert!(lines[lines.len() - 2].ends_with("truncates its log after index 7"), "{story}");
-        assert!(lines[lines.len() - 1].starts_with("   3.005s  VIOLATION  n1 removed") && !story.contains("pause"), "{story}");
-        assert_eq!((summary.violations[0].faults, summary.violations[0].rule.as_deref()), (1, Some("log kind")));
+        assert!(
+            lines.len() <= 13
+                && story.contains("kill n1 (n1 was the leader)")
+                && story.contains("n1 restarts"),
+            "{story}"
+        );
+        assert!(
+            lines[lines.len() - 2].ends_with("truncates its log after index 7"),
+            "{story}"
+        );
+        assert!(
+            lines[lines.len() - 1].starts_with("   3.005s  VIOLATION  n1 removed")
+                && !story.contains("pause"),
+            "{story}"
+        );
+        assert_eq!(
+            (
+                summary.violations[0].faults,
+                summary.violations[0].rule.as_deref()
+            ),
+            (1, Some("log kind"))
+        );
     }
 
     #[test]
     fn the_witness_survives_any_amount_of_later_traffic() {
         let mut history = traffic();
-        history.extend([operation(15, 900, "put k", "done"), operation(4_505, 901, "get k", "nothing")].concat());
+        history.extend(
+            [
+                operation(15, 900, "put k", "done"),
+                operation(4_505, 901, "get k", "nothing"),
+            ]
+            .concat(),
+        );
         let story = summarize(history, 4_506, "stale", &[900, 901]).story();
         let lines: Vec<&str> = story.lines().collect();
-        assert!(lines.len() == 3 && lines[0].contains("put k") && lines[1].contains("nothing"), "{story}");
+        assert!(
+            lines.len() == 3 && lines[0].contains("put k") && lines[1].contains("nothing"),
+            "{story}"
+        );
     }
 
     #[test]
@@ -180,23 +268,47 @@ mod tests {
         let history = vec![
             effect(100, "kill-1", &[2], EffectChange::Kill, Started),
             effect(200, "kill-1", &[2], EffectChange::Boot, Stopped),
-            effect(8_000, "partition-1", &[], cut(&[(2, 1), (1, 2), (2, 3), (3, 2)]), Started),
+            effect(
+                8_000,
+                "partition-1",
+                &[],
+                cut(&[(2, 1), (1, 2), (2, 3), (3, 2)]),
+                Started,
+            ),
             effect(8_500, "pause-1", &[3], EffectChange::Pause, Started),
-            effect(8_900, "load-idle-1", &[], EffectChange::Load { times: 0 }, Started),
+            effect(
+                8_900,
+                "load-idle-1",
+                &[],
+                EffectChange::Load { times: 0 },
+                Started,
+            ),
             effect(8_950, "kill-2", &[2], EffectChange::Kill, NoTarget),
         ];
         let summary = summarize(history, 9_000, "n2 went back", &[]);
         let suspects = &summary.violations[0].suspects;
-        assert_eq!((suspects[0].text.as_str(), suspects[0].to_ns, suspects.len()), ("n2 cut off from n1, n3", None, 4));
+        assert_eq!(
+            (suspects[0].text.as_str(), suspects[0].to_ns, suspects.len()),
+            ("n2 cut off from n1, n3", None, 4)
+        );
     }
 
     #[test]
     fn a_fault_on_a_client_outside_the_witness_seems_unrelated() {
         let pausing = |client: u32| {
             let mut pause = effect(5, "pause-1", &[], EffectChange::Pause, Started);
-            let EntryKind::Effect(effect) = &mut pause.what else { unreachable!() };
+            let EntryKind::Effect(effect) = &mut pause.what else {
+                unreachable!()
+            };
             effect.on = vec![Party::Client(ClientId(client))];
-            summarize([&[pause], &operation(10, 1, "get", "old")[..]].concat(), 11, "stale", &[1]).violations[0].faults_seem_unrelated
+            summarize(
+                [&[pause], &operation(10, 1, "get", "old")[..]].concat(),
+                11,
+                "stale",
+                &[1],
+            )
+            .violations[0]
+                .faults_seem_unrelated
         };
         assert_eq!((pausing(1), pausing(2)), (false, true));
     }
@@ -205,6 +317,10 @@ mod tests {
     fn the_stored_form_is_read_back_and_a_newer_one_is_rejected() {
         let summary = summarize(traffic(), 50, "bad", &[]);
         assert_eq!(FailureSummary::from_json(&summary.to_json()), Ok(summary));
-        assert!(FailureSummary::from_json(r#"{"format":2}"#).unwrap_err().contains("upgrade"));
+        assert!(
+            FailureSummary::from_json(r#"{"format":2}"#)
+                .unwrap_err()
+                .contains("upgrade")
+        );
     }
 }

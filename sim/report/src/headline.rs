@@ -40,13 +40,21 @@ impl Sweep {
             ("not-run", "scenario not run", "scenarios not run"),
             ("coverage-gap", "coverage gap", "coverage gaps"),
         ] {
-            match problems.iter().filter(|problem| problem.kind == kind).count() {
+            match problems
+                .iter()
+                .filter(|problem| problem.kind == kind)
+                .count()
+            {
                 0 => {}
                 n => text.push_str(&format!(", {n} {}", if n == 1 { one } else { many })),
             }
         }
         let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + 0.0;
-        let reruns = if self.rechecked > 0 { format!("; {} rerun to check determinism", self.rechecked) } else { String::new() };
+        let reruns = if self.rechecked > 0 {
+            format!("; {} rerun to check determinism", self.rechecked)
+        } else {
+            String::new()
+        };
         text.push_str(&format!(" ({cpu:.1} CPU-s{reruns})"));
         if let Some(why) = &self.cut_short {
             text.push_str(&format!("; cut short: {why}"));
@@ -56,20 +64,31 @@ impl Sweep {
         let trials: u64 = self.tallies().map(|tally| tally.sound).sum();
         if failed == 0 && trials >= RUNS_FOR_BOUND {
             // The rule of three (Hanley and Lippman-Hand 1983).
-            text.push_str(&format!(" Failure rate below {} % at 95 % confidence.", two_digits(300.0 / trials as f64)));
+            text.push_str(&format!(
+                " Failure rate below {} % at 95 % confidence.",
+                two_digits(300.0 / trials as f64)
+            ));
         }
         text
     }
 
     /// Returns `PASS` or `FAIL`, followed by the summary.
     pub(crate) fn headline(&self) -> String {
-        format!("{}  {}", if self.passed() { "PASS" } else { "FAIL" }, self.summary())
+        format!(
+            "{}  {}",
+            if self.passed() { "PASS" } else { "FAIL" },
+            self.summary()
+        )
     }
 
     /// Returns the warnings that apply whatever the result, each with the number of affected runs.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let warning = |(event, text): (&str, &str)| {
-            let runs: u64 = self.tallies().filter_map(|tally| tally.events.get(event)).map(|seen| seen.runs).sum();
+            let runs: u64 = self
+                .tallies()
+                .filter_map(|tally| tally.events.get(event))
+                .map(|seen| seen.runs)
+                .sum();
             (runs > 0).then(|| format!("in {}, {text}", count(runs, "run")))
         };
         WARNINGS.into_iter().filter_map(warning).collect()
@@ -79,16 +98,37 @@ impl Sweep {
     ///
     /// Gaps that fail a strict sweep are left out there, because they are among its problems.
     pub(crate) fn coverage_gaps(&self) -> Vec<(&str, String)> {
-        let mut gaps = if self.context.strict { vec![] } else { self.gap_messages() };
-        for (scenario, checker, runs) in self.unjudged().into_iter().filter(|(_, _, runs)| *runs < SEEDS_FOR_SOMETIMES) {
-            gaps.push((scenario, format!("`{checker}` had nothing to check in {}", count(runs as u64, "run"))));
+        let mut gaps = if self.context.strict {
+            vec![]
+        } else {
+            self.gap_messages()
+        };
+        for (scenario, checker, runs) in self
+            .unjudged()
+            .into_iter()
+            .filter(|(_, _, runs)| *runs < SEEDS_FOR_SOMETIMES)
+        {
+            gaps.push((
+                scenario,
+                format!(
+                    "`{checker}` had nothing to check in {}",
+                    count(runs as u64, "run")
+                ),
+            ));
         }
         for (scenario, fault) in self.idle_faults() {
             gaps.push((scenario, format!("the fault `{fault}` never had an effect: no running target, or its trigger never occurred")));
         }
         let pending = self.not_yet();
         for events in pending.chunk_by(|a, b| a.0 == b.0) {
-            let (scenario, names) = (events[0].0, events.iter().map(|(_, event)| format!("`{event}`")).collect::<Vec<_>>().join(", "));
+            let (scenario, names) = (
+                events[0].0,
+                events
+                    .iter()
+                    .map(|(_, event)| format!("`{event}`"))
+                    .collect::<Vec<_>>()
+                    .join(", "),
+            );
             let runs = count(self.runs_of(scenario) as u64, "run");
             gaps.push((scenario, format!("{names} did not happen in {runs} (`sometimes` is checked from {SEEDS_FOR_SOMETIMES} runs on)")));
         }
@@ -98,9 +138,18 @@ impl Sweep {
     /// Returns the other rules that the runs of `group` violate, each with its number of runs.
     pub(crate) fn other_violations(&self, group: &Group<'_>) -> Vec<(&str, u64)> {
         let mut counts = std::collections::BTreeMap::new();
-        for record in self.failures().into_iter().filter(|record| record.group() == group.fingerprint) {
-            let is_other = |kind: &&String| !group.fingerprint.split('/').take(2).eq(kind.split('/'));
-            record.broken.keys().filter(is_other).for_each(|kind| *counts.entry(kind.as_str()).or_default() += 1);
+        for record in self
+            .failures()
+            .into_iter()
+            .filter(|record| record.group() == group.fingerprint)
+        {
+            let is_other =
+                |kind: &&String| !group.fingerprint.split('/').take(2).eq(kind.split('/'));
+            record
+                .broken
+                .keys()
+                .filter(is_other)
+                .for_each(|kind| *counts.entry(kind.as_str()).or_default() += 1);
         }
         counts.into_iter().collect()
     }
@@ -108,25 +157,48 @@ impl Sweep {
     /// Returns the fault kind that best separates the runs of `group` from the passing runs of the same scenario, if one clearly does.
     pub(crate) fn correlation(&self, group: &Group<'_>) -> Option<Correlation<'_>> {
         let tally = self.tally(&group.cheapest.scenario);
-        let failing: Vec<_> = tally.telling().filter(|record| record.group() == group.fingerprint).collect();
+        let failing: Vec<_> = tally
+            .telling()
+            .filter(|record| record.group() == group.fingerprint)
+            .collect();
         let passed = tally.len() - tally.telling().count();
         if failing.len() < 3 || passed < 3 {
             return None;
         }
         let correlations = tally.faults.iter().map(|(kind, seen)| {
-            let in_failing = failing.iter().filter(|record| record.faults.contains_key(kind)).count();
-            let in_passing = (seen.runs as usize).saturating_sub(tally.telling().filter(|record| record.faults.contains_key(kind)).count());
-            Correlation { kind, failing: (in_failing, failing.len()), passing: (in_passing, passed) }
+            let in_failing = failing
+                .iter()
+                .filter(|record| record.faults.contains_key(kind))
+                .count();
+            let in_passing = (seen.runs as usize).saturating_sub(
+                tally
+                    .telling()
+                    .filter(|record| record.faults.contains_key(kind))
+                    .count(),
+            );
+            Correlation {
+                kind,
+                failing: (in_failing, failing.len()),
+                passing: (in_passing, passed),
+            }
         });
         let percent = |(some, all): (usize, usize)| some * 100 / all;
-        let margin = |correlation: &Correlation<'_>| percent(correlation.failing).saturating_sub(percent(correlation.passing));
-        correlations.filter(|correlation| percent(correlation.failing) >= 90 && margin(correlation) >= 50).max_by_key(margin)
+        let margin = |correlation: &Correlation<'_>| {
+            percent(correlation.failing).saturating_sub(percent(correlation.passing))
+        };
+        correlations
+            .filter(|correlation| percent(correlation.failing) >= 90 && margin(correlation) >= 50)
+            .max_by_key(margin)
     }
 }
 
 impl std::fmt::Display for Correlation<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Correlation { kind, failing, passing } = self;
+        let Correlation {
+            kind,
+            failing,
+            passing,
+        } = self;
         write!(
             f,
             "`{kind}` fired in {} of {} runs with this failure, and in {} of {} passing runs",
@@ -139,5 +211,9 @@ impl std::fmt::Display for Correlation<'_> {
 fn two_digits(x: f64) -> String {
     let decimals = (1 - x.log10().floor() as i32).max(0);
     let scale = 10_f64.powi(decimals);
-    format!("{:.*}", decimals as usize, (x * scale - 1e-9).ceil() / scale)
+    format!(
+        "{:.*}",
+        decimals as usize,
+        (x * scale - 1e-9).ceil() / scale
+    )
 }

@@ -1,7 +1,10 @@
 //! Works out which nodes and clients each fault affected, in what way and for how long.
 
 use squall_collections::CollectTree;
-use squall_history::{Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation, Party, Role, SimTime};
+use squall_history::{
+    Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation, Party,
+    Role, SimTime,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How a fault affects its targets.
@@ -55,8 +58,14 @@ fn kind_of(change: &EffectChange) -> Option<ImpactKind> {
         C::Kill | C::Stop { .. } | C::PowerLoss { .. } | C::Wipe => ImpactKind::Down,
         C::Pause => ImpactKind::Paused,
         C::Cut { .. } => ImpactKind::Partitioned,
-        C::Shape { .. } | C::ResetConnections { .. } | C::Refuse | C::Http2 { .. } => ImpactKind::Degraded,
-        C::Admin { .. } | C::Clock { .. } | C::Failpoint { .. } | C::Disk { .. } | C::Damage { .. } => ImpactKind::Other,
+        C::Shape { .. } | C::ResetConnections { .. } | C::Refuse | C::Http2 { .. } => {
+            ImpactKind::Degraded
+        }
+        C::Admin { .. }
+        | C::Clock { .. }
+        | C::Failpoint { .. }
+        | C::Disk { .. }
+        | C::Damage { .. } => ImpactKind::Other,
         C::Join | C::Leave | C::Said { .. } => ImpactKind::Other,
         C::Load { .. } => ImpactKind::Load,
         C::Boot | C::Nothing | C::Healed => return None,
@@ -64,7 +73,10 @@ fn kind_of(change: &EffectChange) -> Option<ImpactKind> {
 }
 
 fn links_of(change: &EffectChange) -> Option<&[(Party, Party)]> {
-    let (EffectChange::Cut { links } | EffectChange::Shape { links, .. } | EffectChange::ResetConnections { links, .. }) = change else {
+    let (EffectChange::Cut { links }
+    | EffectChange::Shape { links, .. }
+    | EffectChange::ResetConnections { links, .. }) = change
+    else {
         return None;
     };
     Some(links)
@@ -85,34 +97,72 @@ pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
         };
         match &entry.what {
             EntryKind::Node { node, saw } => {
-                let is_on_node = |impact: &Impact<'_>, kind| impact.kind == kind && impact.targets == [Party::Node(*node)];
+                let is_on_node = |impact: &Impact<'_>, kind| {
+                    impact.kind == kind && impact.targets == [Party::Node(*node)]
+                };
                 if matches!(saw, Observation::Booted { .. }) {
                     close(&|impact| is_on_node(impact, ImpactKind::Down));
                 } else if *saw == Observation::Stopped {
                     close(&|impact| is_on_node(impact, ImpactKind::Paused));
                 }
-                if matches!(saw, Observation::Role { role: Role::Leader, .. }) {
+                if matches!(
+                    saw,
+                    Observation::Role {
+                        role: Role::Leader,
+                        ..
+                    }
+                ) {
                     leader = Some((*node, SimTime::MAX));
                 } else if matches!(saw, Observation::Role { .. } | Observation::Stopped) {
-                    leader = leader.map(|(id, until)| (id, if id == *node { until.min(entry.t) } else { until }));
+                    leader = leader.map(|(id, until)| {
+                        (
+                            id,
+                            if id == *node {
+                                until.min(entry.t)
+                            } else {
+                                until
+                            },
+                        )
+                    });
                 }
             }
-            EntryKind::Effect(effect) if effect.change == EffectChange::Healed => close(&|impact| impact.kind != ImpactKind::Down),
-            EntryKind::Effect(effect) if effect.change == EffectChange::Boot && effect.result != EffectResult::NoTarget => {
+            EntryKind::Effect(effect) if effect.change == EffectChange::Healed => {
+                close(&|impact| impact.kind != ImpactKind::Down)
+            }
+            EntryKind::Effect(effect)
+                if effect.change == EffectChange::Boot
+                    && effect.result != EffectResult::NoTarget =>
+            {
                 close(&|impact| impact.kind == ImpactKind::Down && impact.effect.on == effect.on);
             }
             EntryKind::Effect(effect) if effect.ends_something() => close(&|impact| {
                 (impact.fault().id == effect.fault.id || effect.fault.is_heal())
-                    && (impact.effect.on == effect.on && kind_of(&effect.change) == Some(impact.kind))
+                    && (impact.effect.on == effect.on
+                        && kind_of(&effect.change) == Some(impact.kind))
                     && links_of(&impact.effect.change) == links_of(&effect.change)
             }),
-            EntryKind::Effect(effect) if !effect.fault.is_heal() && (effect.did_something() || effect.result == EffectResult::Asked) => {
-                let Some(kind) = kind_of(&effect.change) else { continue };
+            EntryKind::Effect(effect)
+                if !effect.fault.is_heal()
+                    && (effect.did_something() || effect.result == EffectResult::Asked) =>
+            {
+                let Some(kind) = kind_of(&effect.change) else {
+                    continue;
+                };
                 let targets = links_of(&effect.change).map_or_else(|| effect.on.clone(), isolated);
-                let leader = leader.filter(|(id, until)| *until >= entry.t && targets.contains(&Party::Node(*id))).map(|(id, _)| id);
+                let leader = leader
+                    .filter(|(id, until)| *until >= entry.t && targets.contains(&Party::Node(*id)))
+                    .map(|(id, _)| id);
                 let lasts = effect.result == EffectResult::Started || kind == ImpactKind::Down;
                 open.extend(lasts.then_some(all.len()));
-                all.push(Impact { effect, index, kind, targets, leader, from: entry.t, to: (!lasts).then_some(entry.t) });
+                all.push(Impact {
+                    effect,
+                    index,
+                    kind,
+                    targets,
+                    leader,
+                    from: entry.t,
+                    to: (!lasts).then_some(entry.t),
+                });
             }
             _ => {}
         }
@@ -131,11 +181,23 @@ fn peers(links: impl Iterator<Item = (Party, Party)>) -> Peers {
 /// Covers links with pairs of sets: every link from the first set to the second. The party with the most links comes first.
 fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> {
     let mut sides = Vec::new();
-    while let Some(right) = peers.values().rev().max_by_key(|set| set.len()).filter(|set| !set.is_empty()).cloned() {
-        let left: Vec<Party> = peers.iter().filter(|(_, set)| **set == right).map(|(party, _)| *party).collect();
+    while let Some(right) = peers
+        .values()
+        .rev()
+        .max_by_key(|set| set.len())
+        .filter(|set| !set.is_empty())
+        .cloned()
+    {
+        let left: Vec<Party> = peers
+            .iter()
+            .filter(|(_, set)| **set == right)
+            .map(|(party, _)| *party)
+            .collect();
         peers.retain(|party, _| !left.contains(party));
         if is_symmetric {
-            peers.values_mut().for_each(|set| set.retain(|party| !left.contains(party)));
+            peers
+                .values_mut()
+                .for_each(|set| set.retain(|party| !left.contains(party)));
         }
         sides.push((left, right.into_iter().collect()));
     }
@@ -146,34 +208,59 @@ fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> 
 fn isolated(links: &[(Party, Party)]) -> Vec<Party> {
     let peers = peers(links.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]));
     let most = peers.values().map(BTreeSet::len).max();
-    let mut parties: BTreeSet<Party> = peers.iter().filter(|(_, set)| Some(set.len()) == most).map(|(party, _)| *party).collect_tree();
+    let mut parties: BTreeSet<Party> = peers
+        .iter()
+        .filter(|(_, set)| Some(set.len()) == most)
+        .map(|(party, _)| *party)
+        .collect_tree();
     parties.extend(sides(peers, true).into_iter().flat_map(|(left, _)| left));
     parties.into_iter().collect()
 }
 
 fn names(parties: &[Party]) -> String {
-    parties.iter().map(Party::to_string).collect::<Vec<_>>().join(", ")
+    parties
+        .iter()
+        .map(Party::to_string)
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// Describes an effect like its `Display` does, but names the sides of a partition instead of listing its links.
 pub(crate) fn describe(effect: &Effect) -> String {
-    let Some(links) = links_of(&effect.change).filter(|links| !links.is_empty() && effect.did_something()) else {
+    let Some(links) =
+        links_of(&effect.change).filter(|links| !links.is_empty() && effect.did_something())
+    else {
         return effect.to_string();
     };
     let all: BTreeSet<(Party, Party)> = links.iter().copied().collect_tree();
     let phrases = |is_symmetric: bool, phrase: &dyn Fn(String, String) -> String| -> Vec<String> {
-        let links = all.iter().copied().filter(|(a, b)| all.contains(&(*b, *a)) == is_symmetric);
-        sides(peers(links), is_symmetric).iter().map(|(left, right)| phrase(names(left), names(right))).collect()
+        let links = all
+            .iter()
+            .copied()
+            .filter(|(a, b)| all.contains(&(*b, *a)) == is_symmetric);
+        sides(peers(links), is_symmetric)
+            .iter()
+            .map(|(left, right)| phrase(names(left), names(right)))
+            .collect()
     };
-    let between = || [phrases(true, &|a, b| format!("between {a} and {b}")), phrases(false, &|a, b| format!("from {a} to {b}"))].concat();
+    let between = || {
+        [
+            phrases(true, &|a, b| format!("between {a} and {b}")),
+            phrases(false, &|a, b| format!("from {a} to {b}")),
+        ]
+        .concat()
+    };
     if let EffectChange::Shape { how, .. } = &effect.change {
         format!("{how} {}", between().join("; "))
     } else if let EffectChange::ResetConnections { .. } = &effect.change {
         format!("connections reset {}", between().join("; "))
     } else {
-        [phrases(true, &|a, b| format!("{a} cut off from {b}")), phrases(false, &|a, b| format!("{a} cannot send to {b}"))]
-            .concat()
-            .join("; ")
+        [
+            phrases(true, &|a, b| format!("{a} cut off from {b}")),
+            phrases(false, &|a, b| format!("{a} cannot send to {b}")),
+        ]
+        .concat()
+        .join("; ")
     }
 }
 
@@ -185,16 +272,34 @@ mod tests {
 
     #[test]
     fn a_partition_is_described_by_its_sides() {
-        let both = |pairs: &[(u32, u32)]| pairs.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]).collect::<Vec<_>>();
+        let both = |pairs: &[(u32, u32)]| {
+            pairs
+                .iter()
+                .flat_map(|(a, b)| [(*a, *b), (*b, *a)])
+                .collect::<Vec<_>>()
+        };
         for (links, text, targets) in [
             (both(&[(2, 1), (2, 3)]), "n2 cut off from n1, n3", "n2"),
-            (both(&[(1, 3), (1, 4), (1, 5), (2, 3), (2, 4), (2, 5)]), "n1, n2 cut off from n3, n4, n5", "n1, n2"),
+            (
+                both(&[(1, 3), (1, 4), (1, 5), (2, 3), (2, 4), (2, 5)]),
+                "n1, n2 cut off from n3, n4, n5",
+                "n1, n2",
+            ),
             (both(&[(1, 3)]), "n1 cut off from n3", "n1, n3"),
             (vec![(1, 3), (2, 3)], "n1, n2 cannot send to n3", "n3"),
         ] {
-            let history = [effect(1, "partition-1", &[], cut(&links), EffectResult::Started)];
+            let history = [effect(
+                1,
+                "partition-1",
+                &[],
+                cut(&links),
+                EffectResult::Started,
+            )];
             let impact = &impacts(&history)[0];
-            assert_eq!((impact.text().as_str(), names(&impact.targets).as_str()), (text, targets));
+            assert_eq!(
+                (impact.text().as_str(), names(&impact.targets).as_str()),
+                (text, targets)
+            );
         }
     }
 
@@ -204,15 +309,59 @@ mod tests {
             leads(1, 1, 1),
             observed(2, 1, Observation::Stopped),
             effect(2, "kill-1", &[1], EffectChange::Kill, EffectResult::Started),
-            effect(3, "pause-1", &[2], EffectChange::Pause, EffectResult::Started),
-            effect(3, "pause-1", &[3], EffectChange::Pause, EffectResult::Started),
-            effect(4, "kill-2", &[1], EffectChange::Kill, EffectResult::NoTarget),
-            effect(5, "pause-1", &[2], EffectChange::Pause, EffectResult::Stopped),
-            observed(6, 1, Observation::Booted { incarnation: 2, data: BootData::Kept }),
+            effect(
+                3,
+                "pause-1",
+                &[2],
+                EffectChange::Pause,
+                EffectResult::Started,
+            ),
+            effect(
+                3,
+                "pause-1",
+                &[3],
+                EffectChange::Pause,
+                EffectResult::Started,
+            ),
+            effect(
+                4,
+                "kill-2",
+                &[1],
+                EffectChange::Kill,
+                EffectResult::NoTarget,
+            ),
+            effect(
+                5,
+                "pause-1",
+                &[2],
+                EffectChange::Pause,
+                EffectResult::Stopped,
+            ),
+            observed(
+                6,
+                1,
+                Observation::Booted {
+                    incarnation: 2,
+                    data: BootData::Kept,
+                },
+            ),
         ];
         let all = impacts(&history);
-        let spans: Vec<_> = all.iter().map(|impact| (impact.kind, impact.targets[0], impact.to.map(|to| to.0 / 1_000_000))).collect();
-        let expected = [(ImpactKind::Down, node(1), Some(6)), (ImpactKind::Paused, node(2), Some(5)), (ImpactKind::Paused, node(3), None)];
+        let spans: Vec<_> = all
+            .iter()
+            .map(|impact| {
+                (
+                    impact.kind,
+                    impact.targets[0],
+                    impact.to.map(|to| to.0 / 1_000_000),
+                )
+            })
+            .collect();
+        let expected = [
+            (ImpactKind::Down, node(1), Some(6)),
+            (ImpactKind::Paused, node(2), Some(5)),
+            (ImpactKind::Paused, node(3), None),
+        ];
         assert_eq!(spans, expected);
         assert_eq!(all[0].text(), "kill n1 (n1 was the leader)");
     }

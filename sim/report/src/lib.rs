@@ -38,7 +38,9 @@ pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
 pub use model::{Judging, RunReport};
 pub use moment::Moment;
-pub use nights::{Finding, Found, Known, Night, NightHistory, NightLine, Ran, Status, findings, sorted};
+pub use nights::{
+    Finding, Found, Known, Night, NightHistory, NightLine, Ran, Status, findings, sorted,
+};
 pub use plain::fit;
 pub use problems::Problem;
 pub use program::{CommandLine, command, program, was_started_as};
@@ -48,4 +50,6 @@ pub use sweep::{Broken, Group, Selected, Small, Sweep};
 pub use tally::{Added, Promise};
 pub use trace::trace;
 pub use writers::nights;
-pub use writers::{CannotWrite, Format, Kind, REGISTRY, Runs, kept_files, kept_files_with, run_page};
+pub use writers::{
+    CannotWrite, Format, Kind, REGISTRY, Runs, kept_files, kept_files_with, run_page,
+};

@@ -62,12 +62,20 @@ pub struct RunReport {
 impl RunReport {
     /// The seed, to be put behind the scenario's name. A plan that was written by hand has none.
     pub(crate) fn comma_seed(&self) -> String {
-        if self.seed.is_empty() { String::new() } else { format!(", seed {}", self.seed) }
+        if self.seed.is_empty() {
+            String::new()
+        } else {
+            format!(", seed {}", self.seed)
+        }
     }
 
     /// What is shown of a history that was judged so.
     pub fn of(plan: &Judging<'_>, judged: Judged, digest: &str) -> RunReport {
-        let Judged { verdicts, not_applicable, facts } = judged;
+        let Judged {
+            verdicts,
+            not_applicable,
+            facts,
+        } = judged;
         RunReport {
             scenario: plan.scenario.to_string(),
             seed: plan.seed.to_string(),
@@ -96,6 +104,10 @@ impl RunReport {
 
     /// The checkers that found a violation.
     pub fn violated(&self) -> Vec<&'static str> {
-        self.verdicts.iter().filter(|(_, v)| matches!(v, Verdict::Invalid(_))).map(|(name, _)| *name).collect()
+        self.verdicts
+            .iter()
+            .filter(|(_, v)| matches!(v, Verdict::Invalid(_)))
+            .map(|(name, _)| *name)
+            .collect()
     }
 }

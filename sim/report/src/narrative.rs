@@ -8,7 +8,10 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::{Lookup, TinySort};
-use squall_history::{CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime, View, asked_nodes};
+use squall_history::{
+    CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime, View,
+    asked_nodes,
+};
 use squall_judge::Witness;
 use std::{cmp::Reverse, collections::BTreeSet};
 
@@ -66,7 +69,12 @@ impl Reason {
         match self {
             Reason::WitnessOperation | Reason::Fault => 5,
             Reason::NodeChange => 3,
-            Reason::Culprit | Reason::Damage | Reason::Leader | Reason::FaultEnd | Reason::Routine | Reason::Operation => 2,
+            Reason::Culprit
+            | Reason::Damage
+            | Reason::Leader
+            | Reason::FaultEnd
+            | Reason::Routine
+            | Reason::Operation => 2,
             Reason::Heal | Reason::FailedOperation => 1,
         }
     }
@@ -94,16 +102,29 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
         O::Group { saw, .. } => node_reason(saw, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
         O::Lost { .. } => is_involved.then_some(Reason::Damage),
-        O::Role { role: Role::Leader, .. } => Some(Reason::Leader),
+        O::Role {
+            role: Role::Leader, ..
+        } => Some(Reason::Leader),
         O::Shard { .. } => Some(Reason::NodeChange),
         O::Booted { incarnation: 1, .. } => None,
-        O::Booted { .. } | O::Truncate { .. } | O::SnapshotInstalled { .. } | O::Restored { .. } | O::Members { .. } | O::Forgot { .. } => {
-            is_involved.then_some(Reason::NodeChange)
-        }
-        O::Append { .. } | O::Commit { .. } | O::SnapshotBuilt { .. } | O::Purge { .. } | O::State { .. } | O::Reached { .. } => {
-            is_involved.then_some(Reason::Routine)
-        }
-        O::Stopped | O::Vote { .. } | O::Role { .. } | O::Synced { .. } | O::Membership { .. } | O::Apply { .. } => None,
+        O::Booted { .. }
+        | O::Truncate { .. }
+        | O::SnapshotInstalled { .. }
+        | O::Restored { .. }
+        | O::Members { .. }
+        | O::Forgot { .. } => is_involved.then_some(Reason::NodeChange),
+        O::Append { .. }
+        | O::Commit { .. }
+        | O::SnapshotBuilt { .. }
+        | O::Purge { .. }
+        | O::State { .. }
+        | O::Reached { .. } => is_involved.then_some(Reason::Routine),
+        O::Stopped
+        | O::Vote { .. }
+        | O::Role { .. }
+        | O::Synced { .. }
+        | O::Membership { .. }
+        | O::Apply { .. } => None,
         O::ClockBound { .. } | O::Failpoint { .. } | O::Disk { .. } | O::Final { .. } => None,
     }
 }
@@ -113,7 +134,10 @@ fn is_initial(observation: &Observation) -> bool {
     if let Observation::Group { saw, .. } = observation {
         return is_initial(saw);
     }
-    matches!(observation, Observation::Forgot { before: 0 | 1 } | Observation::Members { index: 0, .. })
+    matches!(
+        observation,
+        Observation::Forgot { before: 0 | 1 } | Observation::Members { index: 0, .. }
+    )
 }
 
 /// Returns a short story in order of time. Its last line is the violation.
@@ -124,7 +148,10 @@ pub(crate) fn narrative(
     suspects: &[Suspect],
     involved: &BTreeSet<NodeId>,
 ) -> Vec<Line> {
-    let end = history.iter().rposition(|entry| entry.t <= witness.at).map_or(0, |last| last + 1);
+    let end = history
+        .iter()
+        .rposition(|entry| entry.t <= witness.at)
+        .map_or(0, |last| last + 1);
     let view = View::new(history);
     let mut errors: Lookup<OpId, (usize, &str)> = Lookup::default();
     let mut candidates = Vec::new();
@@ -134,22 +161,46 @@ pub(crate) fn narrative(
                 let is_involved = involved.is_empty() || involved.contains(node);
                 // If operations show the violation, a node's routine work does not explain it.
                 let is_culprit = entry.t == witness.at && is_involved && witness.ops.is_empty();
-                let reason = node_reason(saw, is_involved).filter(|reason| *reason != Reason::Routine || witness.ops.is_empty());
-                let reason = if is_culprit { Some(Reason::Culprit) } else { reason };
-                candidates.extend(reason.map(|reason| Candidate { reason, index, subject: Subject::Node(*node, saw) }));
+                let reason = node_reason(saw, is_involved)
+                    .filter(|reason| *reason != Reason::Routine || witness.ops.is_empty());
+                let reason = if is_culprit {
+                    Some(Reason::Culprit)
+                } else {
+                    reason
+                };
+                candidates.extend(reason.map(|reason| Candidate {
+                    reason,
+                    index,
+                    subject: Subject::Node(*node, saw),
+                }));
             }
-            EntryKind::Healed { .. } => candidates.push(Candidate { reason: Reason::Heal, index, subject: Subject::Heal }),
-            EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => _ = errors.insert(*op, (index, why.as_str())),
+            EntryKind::Healed { .. } => candidates.push(Candidate {
+                reason: Reason::Heal,
+                index,
+                subject: Subject::Heal,
+            }),
+            EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => {
+                _ = errors.insert(*op, (index, why.as_str()))
+            }
             _ => {}
         }
     }
     // Other traffic helps only if there is little of it, or if nothing else shows the violation.
-    let has_culprit = candidates.iter().any(|candidate| candidate.reason == Reason::Culprit);
+    let has_culprit = candidates
+        .iter()
+        .any(|candidate| candidate.reason == Reason::Culprit);
     let ops: Vec<&CompletedOp> = view.ops().iter().filter(|op| op.invoked_at < end).collect();
     let shows_traffic = witness.ops.is_empty() && (!has_culprit || ops.len() <= LINES_MAX / 2);
     for op in ops {
         let error = errors.get(&op.id);
-        let index = error.map_or(if op.ended_at < end { op.ended_at } else { op.invoked_at }, |(index, _)| *index);
+        let index = error.map_or(
+            if op.ended_at < end {
+                op.ended_at
+            } else {
+                op.invoked_at
+            },
+            |(index, _)| *index,
+        );
         let reason = match (witness.ops.contains(&op.id), shows_traffic, error) {
             (true, ..) => Reason::WitnessOperation,
             (false, true, Some(_)) => Reason::FailedOperation,
@@ -157,19 +208,42 @@ pub(crate) fn narrative(
             (false, false, _) => continue,
         };
         // An operation with an unknown outcome may take effect at any time after its invocation.
-        let index = if reason == Reason::WitnessOperation && op.end == OpEnd::Open { op.invoked_at } else { index };
-        candidates.push(Candidate { reason, index, subject: Subject::Operation(op) });
+        let index = if reason == Reason::WitnessOperation && op.end == OpEnd::Open {
+            op.invoked_at
+        } else {
+            index
+        };
+        candidates.push(Candidate {
+            reason,
+            index,
+            subject: Subject::Operation(op),
+        });
     }
     let shown = &suspects[..suspects.len().min(SUSPECTS_SHOWN)];
     for suspect in shown {
         // Every suspect gets a line. Of a fault with many effects, these are the last ones.
-        let effects = impacts.iter().filter(|impact| impact.index < end && impact.fault().id == suspect.id);
-        for impact in effects.rev().take(if shown.len() == 1 { 3 } else { 1 } + usize::from(suspect.id == shown[0].id)) {
-            candidates.push(Candidate { reason: Reason::Fault, index: impact.index, subject: Subject::Effect(impact) });
-            let ends = impact.to.filter(|to| *to > impact.from && *to <= witness.at);
+        let effects = impacts
+            .iter()
+            .filter(|impact| impact.index < end && impact.fault().id == suspect.id);
+        for impact in effects
+            .rev()
+            .take(if shown.len() == 1 { 3 } else { 1 } + usize::from(suspect.id == shown[0].id))
+        {
+            candidates.push(Candidate {
+                reason: Reason::Fault,
+                index: impact.index,
+                subject: Subject::Effect(impact),
+            });
+            let ends = impact
+                .to
+                .filter(|to| *to > impact.from && *to <= witness.at);
             if let Some(to) = ends {
                 let index = history.partition_point(|entry| entry.t < to);
-                candidates.push(Candidate { reason: Reason::FaultEnd, index, subject: Subject::EffectEnd(impact) });
+                candidates.push(Candidate {
+                    reason: Reason::FaultEnd,
+                    index,
+                    subject: Subject::EffectEnd(impact),
+                });
             }
         }
     }
@@ -178,22 +252,58 @@ pub(crate) fn narrative(
     let line = |candidate: Candidate<'_>| {
         let (actor, text, kind) = match candidate.subject {
             Subject::Node(node, observation) => {
-                let kind = if candidate.reason == Reason::Culprit { LineKind::Witness } else { LineKind::Context };
-                (node.to_string(), one_line(&describe(observation), 2 * TEXT_MAX), kind)
+                let kind = if candidate.reason == Reason::Culprit {
+                    LineKind::Witness
+                } else {
+                    LineKind::Context
+                };
+                (
+                    node.to_string(),
+                    one_line(&describe(observation), 2 * TEXT_MAX),
+                    kind,
+                )
             }
             Subject::Operation(op) => {
-                let kind = if candidate.reason == Reason::WitnessOperation { LineKind::Witness } else { LineKind::Context };
+                let kind = if candidate.reason == Reason::WitnessOperation {
+                    LineKind::Witness
+                } else {
+                    LineKind::Context
+                };
                 let error = errors.get(&op.id).map(|(_, why)| *why);
-                (op.client.to_string(), operation(op, nodes.get(&op.id), error, op.ended_at < end), kind)
+                (
+                    op.client.to_string(),
+                    operation(op, nodes.get(&op.id), error, op.ended_at < end),
+                    kind,
+                )
             }
-            Subject::Effect(impact) => (impact.fault().id.clone(), one_line(&impact.text(), 2 * TEXT_MAX), LineKind::Fault),
-            Subject::EffectEnd(impact) => (impact.fault().id.clone(), ending(impact), LineKind::Context),
-            Subject::Heal => ("heal".to_string(), "the fault phase ends".to_string(), LineKind::Context),
+            Subject::Effect(impact) => (
+                impact.fault().id.clone(),
+                one_line(&impact.text(), 2 * TEXT_MAX),
+                LineKind::Fault,
+            ),
+            Subject::EffectEnd(impact) => {
+                (impact.fault().id.clone(), ending(impact), LineKind::Context)
+            }
+            Subject::Heal => (
+                "heal".to_string(),
+                "the fault phase ends".to_string(),
+                LineKind::Context,
+            ),
         };
-        Line { at_ns: history[candidate.index].t.0, actor, text, kind }
+        Line {
+            at_ns: history[candidate.index].t.0,
+            actor,
+            text,
+            kind,
+        }
     };
     let mut lines: Vec<Line> = select(candidates, history).into_iter().map(line).collect();
-    lines.push(Line { at_ns: witness.at.0, actor: "VIOLATION".to_string(), text: witness.summary.clone(), kind: LineKind::Violation });
+    lines.push(Line {
+        at_ns: witness.at.0,
+        actor: "VIOLATION".to_string(),
+        text: witness.summary.clone(),
+        kind: LineKind::Violation,
+    });
     lines
 }
 
@@ -202,11 +312,16 @@ fn select<'h>(mut candidates: Vec<Candidate<'h>>, history: &[Entry]) -> Vec<Cand
     candidates.tiny_sort_by_key(|candidate| (candidate.reason, Reverse(candidate.index)));
     let mut chosen: Vec<Candidate<'h>> = Vec::new();
     for candidate in candidates {
-        let is_in_quota = chosen.iter().filter(|other| other.reason == candidate.reason).count() < candidate.reason.quota();
+        let is_in_quota = chosen
+            .iter()
+            .filter(|other| other.reason == candidate.reason)
+            .count()
+            < candidate.reason.quota();
         // The end of a kill is the node's restart, which needs only one line.
         let restates = |other: &Candidate<'_>| match (&candidate.subject, &other.subject) {
             (Subject::Node(node, Observation::Booted { .. }), Subject::EffectEnd(impact)) => {
-                impact.targets == [Party::Node(*node)] && impact.to == Some(history[candidate.index].t)
+                impact.targets == [Party::Node(*node)]
+                    && impact.to == Some(history[candidate.index].t)
             }
             _ => false,
         };
@@ -215,12 +330,23 @@ fn select<'h>(mut candidates: Vec<Candidate<'h>>, history: &[Entry]) -> Vec<Cand
         }
     }
     // A fault may be recorded just after its consequences.
-    chosen.tiny_sort_by_key(|candidate| (history[candidate.index].t, candidate.reason != Reason::Fault, candidate.index));
+    chosen.tiny_sort_by_key(|candidate| {
+        (
+            history[candidate.index].t,
+            candidate.reason != Reason::Fault,
+            candidate.index,
+        )
+    });
     chosen
 }
 
 fn ending(impact: &Impact<'_>) -> String {
-    let targets = impact.targets.iter().map(Party::to_string).collect::<Vec<_>>().join(", ");
+    let targets = impact
+        .targets
+        .iter()
+        .map(Party::to_string)
+        .collect::<Vec<_>>()
+        .join(", ");
     match impact.kind {
         ImpactKind::Down => format!("{targets} restarts"),
         ImpactKind::Paused => format!("the pause of {targets} ends"),
@@ -230,7 +356,12 @@ fn ending(impact: &Impact<'_>) -> String {
 }
 
 /// Describes an operation. `is_complete` says whether it completed before the violation.
-fn operation(op: &CompletedOp, node: Option<&NodeId>, error: Option<&str>, is_complete: bool) -> String {
+fn operation(
+    op: &CompletedOp,
+    node: Option<&NodeId>,
+    error: Option<&str>,
+    is_complete: bool,
+) -> String {
     let short = |text: &str| one_line(text, TEXT_MAX);
     let result = match (&op.end, error) {
         (OpEnd::Ok(_, output), _) if is_complete => short(&output.to_string()),
@@ -239,10 +370,19 @@ fn operation(op: &CompletedOp, node: Option<&NodeId>, error: Option<&str>, is_co
         _ => "not completed yet".to_string(),
     };
     let node = node.map_or(String::new(), |node| format!(" to {node}"));
-    format!("{} → {result} ({}, sent{node} at {})", short(&op.ask.to_string()), op.id, seconds(op.invoked))
+    format!(
+        "{} → {result} ({}, sent{node} at {})",
+        short(&op.ask.to_string()),
+        op.id,
+        seconds(op.invoked)
+    )
 }
 
 /// Formats a time to the millisecond.
 pub(crate) fn seconds(time: SimTime) -> String {
-    format!("{}.{:03}s", time.0 / 1_000_000_000, time.0 / 1_000_000 % 1_000)
+    format!(
+        "{}.{:03}s",
+        time.0 / 1_000_000_000,
+        time.0 / 1_000_000 % 1_000
+    )
 }

@@ -150,20 +150,45 @@ impl Night {
         let ran = |s: &crate::Selected| {
             let tally = sweep.tally(&s.scenario);
             let caught = s.canary.is_some().then(|| sweep.is_caught(&s.scenario));
-            (s.scenario.clone(), Ran { runs: tally.len() as u64, cpu_s: tally.cpu_s(), caught })
+            (
+                s.scenario.clone(),
+                Ran {
+                    runs: tally.len() as u64,
+                    cpu_s: tally.cpu_s(),
+                    caught,
+                },
+            )
         };
         let mut found: BTreeMap<(String, String), Found> = BTreeMap::new();
         let mut cheapest: Lookup<(String, String), f64> = Lookup::default();
         for record in sweep.failures() {
-            let fingerprint = record.fingerprint.clone().unwrap_or_else(|| record.verdict.word().to_string());
+            let fingerprint = record
+                .fingerprint
+                .clone()
+                .unwrap_or_else(|| record.verdict.word().to_string());
             let key = (record.scenario.clone(), fingerprint.clone());
             let count = found.get(&key).map_or(0, |known| known.count) + 1;
             let best = cheapest.entry(key.clone()).or_insert(f64::MAX);
             if record.cpu_s < *best {
                 *best = record.cpu_s;
-                let (scenario, seed, why) = (record.scenario.clone(), record.seed.clone(), record.main_reason().to_string());
+                let (scenario, seed, why) = (
+                    record.scenario.clone(),
+                    record.seed.clone(),
+                    record.main_reason().to_string(),
+                );
                 let file = file(&scenario);
-                found.insert(key.clone(), Found { scenario, file, fingerprint, count, seed, why, kept: record.kept.clone() });
+                found.insert(
+                    key.clone(),
+                    Found {
+                        scenario,
+                        file,
+                        fingerprint,
+                        count,
+                        seed,
+                        why,
+                        kept: record.kept.clone(),
+                    },
+                );
             }
             found.entry(key).and_modify(|known| known.count = count);
         }
@@ -213,14 +238,27 @@ impl NightHistory {
     pub fn line(night: &Night, sweep: &Sweep) -> String {
         let failures = sweep.failures();
         let stored = |found: &Found| {
-            let arguments = match failures.iter().find(|record| record.scenario == found.scenario && record.seed == found.seed) {
+            let arguments = match failures
+                .iter()
+                .find(|record| record.scenario == found.scenario && record.seed == found.seed)
+            {
                 Some(record) if found.fingerprint != NOT_CAUGHT => sweep.rerun_command(record),
-                _ => sweep.canary_command(sweep.selected.iter().find(|selected| selected.scenario == found.scenario)?),
+                _ => sweep.canary_command(
+                    sweep
+                        .selected
+                        .iter()
+                        .find(|selected| selected.scenario == found.scenario)?,
+                ),
             };
-            Some(StoredCommand { scenario: found.scenario.clone(), fingerprint: found.fingerprint.clone(), arguments: arguments? })
+            Some(StoredCommand {
+                scenario: found.scenario.clone(),
+                fingerprint: found.fingerprint.clone(),
+                arguments: arguments?,
+            })
         };
         let mut line = serde_json::json!({ "night": night });
-        line["night"]["commands"] = serde_json::json!(night.found.iter().filter_map(stored).collect::<Vec<_>>());
+        line["night"]["commands"] =
+            serde_json::json!(night.found.iter().filter_map(stored).collect::<Vec<_>>());
         line.to_string()
     }
 
@@ -231,36 +269,72 @@ impl NightHistory {
     pub fn read(&mut self, bytes: &[u8]) -> Result<Vec<usize>, String> {
         let text = String::from_utf8_lossy(bytes);
         let (before, mut damaged, mut foreign) = (self.lines.len(), Vec::new(), None);
-        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
-            if self.read_line(line).map_err(|why| format!("line {number} {why}"))? {
+        for (number, line) in (1..)
+            .zip(text.lines())
+            .filter(|(_, line)| !line.trim().is_empty())
+        {
+            if self
+                .read_line(line)
+                .map_err(|why| format!("line {number} {why}"))?
+            {
                 continue;
             }
             damaged.push(number);
             // Concatenating two files can join a torn line and a complete one.
-            if let Some(start) = LINE_STARTS.iter().filter_map(|start| line.rfind(start)).max().filter(|start| *start > 0) {
-                self.read_line(&line[start..]).map_err(|why| format!("line {number} {why}"))?;
+            if let Some(start) = LINE_STARTS
+                .iter()
+                .filter_map(|start| line.rfind(start))
+                .max()
+                .filter(|start| *start > 0)
+            {
+                self.read_line(&line[start..])
+                    .map_err(|why| format!("line {number} {why}"))?;
             }
             let line = line.trim_matches('\0');
-            if !LINE_STARTS.iter().any(|start| line.starts_with(start) || start.starts_with(line)) {
+            if !LINE_STARTS
+                .iter()
+                .any(|start| line.starts_with(start) || start.starts_with(line))
+            {
                 foreign.get_or_insert(number);
             }
         }
         match foreign.filter(|_| self.lines.len() == before) {
-            Some(number) => Err(format!("not a history of nightly runs: line {number} is neither a `night` nor a `known` entry")),
+            Some(number) => Err(format!(
+                "not a history of nightly runs: line {number} is neither a `night` nor a `known` entry"
+            )),
             None => Ok(damaged),
         }
     }
 
     /// Adds one line, and returns whether it was intact.
     fn read_line(&mut self, line: &str) -> Result<bool, String> {
-        let Ok(value) = serde_json::from_str::<serde_json::Value>(line) else { return Ok(false) };
-        if let Some(format) = value["night"]["format"].as_u64().filter(|format| *format > u64::from(FORMAT)) {
-            return Err(format!("has format {format}, but this version reads up to {FORMAT}: use a newer version of Squall"));
+        let Ok(value) = serde_json::from_str::<serde_json::Value>(line) else {
+            return Ok(false);
+        };
+        if let Some(format) = value["night"]["format"]
+            .as_u64()
+            .filter(|format| *format > u64::from(FORMAT))
+        {
+            return Err(format!(
+                "has format {format}, but this version reads up to {FORMAT}: use a newer version of Squall"
+            ));
         }
-        let Ok(line) = NightLine::deserialize(&value) else { return Ok(false) };
+        let Ok(line) = NightLine::deserialize(&value) else {
+            return Ok(false);
+        };
         if let NightLine::Night(night) = &line {
-            for stored in Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default() {
-                self.commands.insert((night.at, night.digest.clone(), stored.scenario, stored.fingerprint), stored.arguments);
+            for stored in
+                Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default()
+            {
+                self.commands.insert(
+                    (
+                        night.at,
+                        night.digest.clone(),
+                        stored.scenario,
+                        stored.fingerprint,
+                    ),
+                    stored.arguments,
+                );
             }
         }
         self.lines.push(line);
@@ -275,11 +349,22 @@ impl NightHistory {
     /// Returns the command that reproduces the latest occurrence of a finding.
     pub fn command(&self, finding: &Finding<'_>) -> CommandLine {
         let (night, found) = (finding.nights.1, finding.last);
-        let stored = self.commands.get(&(night.at, night.digest.clone(), found.scenario.clone(), found.fingerprint.clone()));
-        stored.cloned().unwrap_or_else(|| match found.fingerprint.as_str() {
-            NOT_CAUGHT => CommandLine::new("sweep").path(&found.file).arg("--no-regressions"),
-            _ => CommandLine::new("run").path(&found.file).option("--seed", &found.seed),
-        })
+        let stored = self.commands.get(&(
+            night.at,
+            night.digest.clone(),
+            found.scenario.clone(),
+            found.fingerprint.clone(),
+        ));
+        stored
+            .cloned()
+            .unwrap_or_else(|| match found.fingerprint.as_str() {
+                NOT_CAUGHT => CommandLine::new("sweep")
+                    .path(&found.file)
+                    .arg("--no-regressions"),
+                _ => CommandLine::new("run")
+                    .path(&found.file)
+                    .option("--seed", &found.seed),
+            })
     }
 }
 
@@ -301,44 +386,93 @@ pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Kn
 
 /// Returns whether `stored` equals `current` or is a prefix of it. Earlier releases stored fingerprints without the cause.
 pub(crate) fn covers(stored: &str, current: &str) -> bool {
-    current.strip_prefix(stored).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    current
+        .strip_prefix(stored)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// What is to be said of every finding after the last night; what is news comes first. `now`: in milliseconds since 1970.
 pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Finding<'n>> {
-    let all: BTreeSet<(&str, &str)> =
-        nights.iter().flat_map(|night| &night.found).map(|found| (found.scenario.as_str(), found.fingerprint.as_str())).collect_tree();
+    let all: BTreeSet<(&str, &str)> = nights
+        .iter()
+        .flat_map(|night| &night.found)
+        .map(|found| (found.scenario.as_str(), found.fingerprint.as_str()))
+        .collect_tree();
     // A fingerprint without a cause is superseded by one with a cause, unless the last night reported it.
     let is_superseded = |(scenario, short): &(&str, &str)| {
-        let is_current = |night: &Night| night.found.iter().any(|found| found.scenario == *scenario && found.fingerprint == *short);
-        !nights.last().is_some_and(is_current) && all.iter().any(|(other, long)| other == scenario && long != short && covers(short, long))
+        let is_current = |night: &Night| {
+            night
+                .found
+                .iter()
+                .any(|found| found.scenario == *scenario && found.fingerprint == *short)
+        };
+        !nights.last().is_some_and(is_current)
+            && all
+                .iter()
+                .any(|(other, long)| other == scenario && long != short && covers(short, long))
     };
-    let mut findings: Vec<Finding<'n>> =
-        all.iter().copied().filter(|which| !is_superseded(which)).filter_map(|which| finding(nights, known, now, which)).collect();
+    let mut findings: Vec<Finding<'n>> = all
+        .iter()
+        .copied()
+        .filter(|which| !is_superseded(which))
+        .filter_map(|which| finding(nights, known, now, which))
+        .collect();
     findings.tiny_sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
     findings
 }
 
-fn finding<'n>(nights: &'n [Night], known: &'n [Known], now: u64, (scenario, fingerprint): (&str, &str)) -> Option<Finding<'n>> {
+fn finding<'n>(
+    nights: &'n [Night],
+    known: &'n [Known],
+    now: u64,
+    (scenario, fingerprint): (&str, &str),
+) -> Option<Finding<'n>> {
     let mut so_far: Option<Finding<'n>> = None;
     // Of all runs of the scenario since it was first seen; and of those since it was last seen.
     let (mut runs, mut since) = (0, 0);
     for night in nights {
         // A night in which the scenario did not run is no evidence.
-        let Some(ran) = night.scenarios.get(scenario).filter(|ran| ran.runs > 0) else { continue };
-        let matching = night.found.iter().filter(|found| found.scenario == scenario && covers(&found.fingerprint, fingerprint));
+        let Some(ran) = night.scenarios.get(scenario).filter(|ran| ran.runs > 0) else {
+            continue;
+        };
+        let matching = night
+            .found
+            .iter()
+            .filter(|found| found.scenario == scenario && covers(&found.fingerprint, fingerprint));
         let found = matching.max_by_key(|found| found.fingerprint.len());
-        runs += if so_far.is_some() || found.is_some() { ran.runs } else { 0 };
+        runs += if so_far.is_some() || found.is_some() {
+            ran.runs
+        } else {
+            0
+        };
         so_far = match (so_far, found) {
             (None, None) => None,
             (None, Some(last)) => {
-                let known = known.iter().rfind(|known| covers(&known.fingerprint, fingerprint) && known.until >= now);
-                Some(Finding { status: Status::New, last, nights: (night, night), count: last.count, known })
+                let known = known
+                    .iter()
+                    .rfind(|known| covers(&known.fingerprint, fingerprint) && known.until >= now);
+                Some(Finding {
+                    status: Status::New,
+                    last,
+                    nights: (night, night),
+                    count: last.count,
+                    known,
+                })
             }
             (Some(before), Some(last)) => {
                 since = 0;
-                let status = if before.status == Status::Resolved { Status::Regressed } else { Status::Ongoing };
-                Some(Finding { status, last, nights: (before.nights.0, night), count: before.count + last.count, known: before.known })
+                let status = if before.status == Status::Resolved {
+                    Status::Regressed
+                } else {
+                    Status::Ongoing
+                };
+                Some(Finding {
+                    status,
+                    last,
+                    nights: (before.nights.0, night),
+                    count: before.count + last.count,
+                    known: before.known,
+                })
             }
             (Some(before), None) => {
                 since += ran.runs;
@@ -346,8 +480,12 @@ fn finding<'n>(nights: &'n [Night], known: &'n [Known], now: u64, (scenario, fin
                 let rate = before.count as f64 / (runs - since).max(1) as f64;
                 let luck = (1.0 - rate.min(1.0)).powf(since as f64);
                 let is_caught_again = fingerprint == NOT_CAUGHT && ran.caught == Some(true);
-                let status =
-                    if before.status == Status::Resolved || is_caught_again || luck < LUCK { Status::Resolved } else { Status::Quiet };
+                let status = if before.status == Status::Resolved || is_caught_again || luck < LUCK
+                {
+                    Status::Resolved
+                } else {
+                    Status::Quiet
+                };
                 Some(Finding { status, ..before })
             }
         };
@@ -374,7 +512,15 @@ mod tests {
             at,
             commit: format!("c{at}"),
             digest: format!("d{at}"),
-            scenarios: [("s".to_string(), Ran { runs, cpu_s: 1.0, caught: None })].into(),
+            scenarios: [(
+                "s".to_string(),
+                Ran {
+                    runs,
+                    cpu_s: 1.0,
+                    caught: None,
+                },
+            )]
+            .into(),
             found: if failed > 0 { vec![found] } else { vec![] },
             coverage: 7,
             leaderless_s: 0.5,
@@ -384,27 +530,75 @@ mod tests {
     #[test]
     fn a_finding_is_new_ongoing_quiet_resolved_or_back() {
         // Failures of 100 runs, night by night, and what is to be said after each.
-        let nights: Vec<Night> = [0, 3, 2, 0, 0, 0, 1, 1].into_iter().zip(1..).map(|(failed, at)| night(at, 100, failed)).collect();
-        let said = |until: usize| findings(&nights[..until], &[], 9).first().map(|finding| finding.status.word());
+        let nights: Vec<Night> = [0, 3, 2, 0, 0, 0, 1, 1]
+            .into_iter()
+            .zip(1..)
+            .map(|(failed, at)| night(at, 100, failed))
+            .collect();
+        let said = |until: usize| {
+            findings(&nights[..until], &[], 9)
+                .first()
+                .map(|finding| finding.status.word())
+        };
         let all: Vec<_> = (1..=nights.len()).map(said).collect();
-        let expect =
-            [None, Some("new"), Some("ongoing"), Some("quiet"), Some("resolved"), Some("resolved"), Some("regressed"), Some("ongoing")];
-        assert_eq!(all, expect, "0 of 100 runs is luck where 2.5 % fail, and 0 of 200 is not");
+        let expect = [
+            None,
+            Some("new"),
+            Some("ongoing"),
+            Some("quiet"),
+            Some("resolved"),
+            Some("resolved"),
+            Some("regressed"),
+            Some("ongoing"),
+        ];
+        assert_eq!(
+            all, expect,
+            "0 of 100 runs is luck where 2.5 % fail, and 0 of 200 is not"
+        );
         let last = &findings(&nights, &[], 9)[0];
-        assert_eq!((last.count, last.nights.0.commit.as_str(), last.last.seed.as_str()), (7, "c2", "8"));
+        assert_eq!(
+            (
+                last.count,
+                last.nights.0.commit.as_str(),
+                last.last.seed.as_str()
+            ),
+            (7, "c2", "8")
+        );
         // A night without the scenario says nothing.
         let mut other = night(20, 100, 0);
-        other.scenarios = [("t".to_string(), Ran { runs: 100, cpu_s: 1.0, caught: None })].into();
+        other.scenarios = [(
+            "t".to_string(),
+            Ran {
+                runs: 100,
+                cpu_s: 1.0,
+                caught: None,
+            },
+        )]
+        .into();
         let more: Vec<Night> = nights.iter().cloned().chain([other]).collect();
         assert_eq!(findings(&more, &[], 9)[0].status, Status::Ongoing);
     }
 
     #[test]
     fn damaged_lines_are_skipped_wherever_they_are() {
-        let line = |at: u64| serde_json::to_string(&NightLine::Night(night(at, 10, 1))).unwrap().replace("two entries", "é");
+        let line = |at: u64| {
+            serde_json::to_string(&NightLine::Night(night(at, 10, 1)))
+                .unwrap()
+                .replace("two entries", "é")
+        };
         let read = |bytes: &[u8]| {
             let mut history = NightHistory::default();
-            history.read(bytes).map(|damaged| (damaged, history.sorted().0.iter().map(|night| night.at).collect::<Vec<_>>()))
+            history.read(bytes).map(|damaged| {
+                (
+                    damaged,
+                    history
+                        .sorted()
+                        .0
+                        .iter()
+                        .map(|night| night.at)
+                        .collect::<Vec<_>>(),
+                )
+            })
         };
         let (first, torn, last) = (line(1) + "\n", line(2), line(3) + "\n");
         // One cut is inside a character.
@@ -412,12 +606,30 @@ mod tests {
             let torn = &torn.as_bytes()[..cut];
             assert_eq!(read(torn), Ok((vec![1], vec![])), "{cut}");
             for separator in ["\n", "", "\0\0\n"] {
-                let file = [first.as_bytes(), torn, separator.as_bytes(), last.as_bytes()].concat();
-                assert_eq!(read(&file), Ok((vec![2], vec![1, 3])), "{cut} {separator:?}");
+                let file = [
+                    first.as_bytes(),
+                    torn,
+                    separator.as_bytes(),
+                    last.as_bytes(),
+                ]
+                .concat();
+                assert_eq!(
+                    read(&file),
+                    Ok((vec![2], vec![1, 3])),
+                    "{cut} {separator:?}"
+                );
             }
         }
-        assert!(read(b"format: 1\nname: s\n").unwrap_err().contains("not a history"));
-        assert!(read(first.replace(r#""format":1"#, r#""format":2"#).as_bytes()).unwrap_err().contains("line 1 has format 2"));
+        assert!(
+            read(b"format: 1\nname: s\n")
+                .unwrap_err()
+                .contains("not a history")
+        );
+        assert!(
+            read(first.replace(r#""format":1"#, r#""format":2"#).as_bytes())
+                .unwrap_err()
+                .contains("line 1 has format 2")
+        );
     }
 
     #[test]
@@ -434,22 +646,52 @@ mod tests {
     fn a_fingerprint_that_gained_a_cause_continues_its_finding() {
         let mut nights = [night(1, 10, 1), night(2, 10, 1)];
         nights[1].found[0].fingerprint += "/cause";
-        let known = [Known { fingerprint: "raft/log-matching".into(), link: "TICKET".into(), until: 50 }];
+        let known = [Known {
+            fingerprint: "raft/log-matching".into(),
+            link: "TICKET".into(),
+            until: 50,
+        }];
         let all = findings(&nights, &known, 9);
-        assert_eq!((all.len(), all[0].status, all[0].count, all[0].known.is_some()), (1, Status::Ongoing, 2, true));
+        assert_eq!(
+            (
+                all.len(),
+                all[0].status,
+                all[0].count,
+                all[0].known.is_some()
+            ),
+            (1, Status::Ongoing, 2, true)
+        );
     }
 
     #[test]
     fn histories_are_merged_in_any_order_and_what_is_known_runs_out() {
-        let known = Known { fingerprint: "raft/log-matching".into(), link: "https://example.org/7".into(), until: 50 };
-        let lines = vec![NightLine::Night(night(2, 10, 1)), NightLine::Known(known.clone()), NightLine::Night(night(1, 10, 0))];
+        let known = Known {
+            fingerprint: "raft/log-matching".into(),
+            link: "https://example.org/7".into(),
+            until: 50,
+        };
+        let lines = vec![
+            NightLine::Night(night(2, 10, 1)),
+            NightLine::Known(known.clone()),
+            NightLine::Night(night(1, 10, 0)),
+        ];
         let twice: Vec<NightLine> = lines.iter().rev().chain(&lines).cloned().collect();
         assert_eq!(sorted(twice), sorted(lines.clone()));
         let (nights, all) = sorted(lines);
-        assert_eq!(nights.iter().map(|night| night.at).collect::<Vec<_>>(), [1, 2]);
+        assert_eq!(
+            nights.iter().map(|night| night.at).collect::<Vec<_>>(),
+            [1, 2]
+        );
         assert_eq!(findings(&nights, &all, 50)[0].known, Some(&known));
-        assert_eq!(findings(&nights, &all, 51)[0].known, None, "it is news again");
+        assert_eq!(
+            findings(&nights, &all, 51)[0].known,
+            None,
+            "it is news again"
+        );
         let line = serde_json::to_string(&NightLine::Night(night(1, 10, 1))).unwrap();
-        assert_eq!(serde_json::from_str::<NightLine>(&line).unwrap(), NightLine::Night(night(1, 10, 1)));
+        assert_eq!(
+            serde_json::from_str::<NightLine>(&line).unwrap(),
+            NightLine::Night(night(1, 10, 1))
+        );
     }
 }

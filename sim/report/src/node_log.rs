@@ -1,6 +1,8 @@
 //! The log of one node, derived from its observations and the faults that hit it.
 
-use squall_history::{BootData, DiskHealth, Entry, EntryKind, Loss, NodeId, Observation, Party, Role};
+use squall_history::{
+    BootData, DiskHealth, Entry, EntryKind, Loss, NodeId, Observation, Party, Role,
+};
 use std::fmt::Write as _;
 
 /// What one node was seen to do, and what was done to it, line by line, with virtual time.
@@ -9,21 +11,43 @@ pub fn node_log(history: &[Entry], node: NodeId) -> String {
     for entry in history {
         let line = match &entry.what {
             EntryKind::Node { node: of, saw } if *of == node => describe(saw),
-            EntryKind::Effect(effect) if effect.concerns(Party::Node(node)) => format!("[{}] {effect}", effect.fault.id),
+            EntryKind::Effect(effect) if effect.concerns(Party::Node(node)) => {
+                format!("[{}] {effect}", effect.fault.id)
+            }
             _ => continue,
         };
-        writeln!(out, "{:>14}  {}", entry.t.to_string(), crate::plain::printable(&line).replace('\n', " ")).expect("a String takes it");
+        writeln!(
+            out,
+            "{:>14}  {}",
+            entry.t.to_string(),
+            crate::plain::printable(&line).replace('\n', " ")
+        )
+        .expect("a String takes it");
     }
     out
 }
 
 /// Describes an observation as a sentence without its subject.
 pub(crate) fn describe(observation: &Observation) -> String {
-    let learners = |names: String| if names.is_empty() { names } else { format!(", learners {names}") };
+    let learners = |names: String| {
+        if names.is_empty() {
+            names
+        } else {
+            format!(", learners {names}")
+        }
+    };
     match observation {
         Observation::Booted { incarnation, data } => {
-            let boot = if *incarnation == 1 { "first boot".to_string() } else { format!("restarts (boot {incarnation})") };
-            if *data == BootData::Empty { format!("{boot}, empty disk") } else { boot }
+            let boot = if *incarnation == 1 {
+                "first boot".to_string()
+            } else {
+                format!("restarts (boot {incarnation})")
+            };
+            if *data == BootData::Empty {
+                format!("{boot}, empty disk")
+            } else {
+                boot
+            }
         }
         Observation::Stopped => "is down".to_string(),
         Observation::Lost { files } => {
@@ -32,60 +56,137 @@ pub(crate) fn describe(observation: &Observation) -> String {
                 Loss::Back => format!("deleted {file} is back"),
                 Loss::From(byte) => format!("{file} from byte {byte}"),
             });
-            format!("loses unsynced data: {}", losses.collect::<Vec<_>>().join(", "))
+            format!(
+                "loses unsynced data: {}",
+                losses.collect::<Vec<_>>().join(", ")
+            )
         }
         Observation::Refused { why } => format!("exits with an error: {why}"),
         Observation::Panicked { message } => format!("panics: {message}"),
-        Observation::Vote { term, voted_for: None, .. } => format!("enters term {term} without a vote"),
-        Observation::Vote { term, voted_for: Some(node), granted } => {
-            format!("{} {node} in term {term}", if *granted { "follows" } else { "votes for" })
+        Observation::Vote {
+            term,
+            voted_for: None,
+            ..
+        } => format!("enters term {term} without a vote"),
+        Observation::Vote {
+            term,
+            voted_for: Some(node),
+            granted,
+        } => {
+            format!(
+                "{} {node} in term {term}",
+                if *granted { "follows" } else { "votes for" }
+            )
         }
         Observation::Role { term, role, .. } => format!("is {} of term {term}", role_word(*role)),
         Observation::Append { entries } => match (entries.first(), entries.last()) {
             (Some(first), Some(last)) => {
-                let terms = if first.1 == last.1 { format!("term {}", first.1) } else { format!("terms {} to {}", first.1, last.1) };
+                let terms = if first.1 == last.1 {
+                    format!("term {}", first.1)
+                } else {
+                    format!("terms {} to {}", first.1, last.1)
+                };
                 format!("appends index {} ({terms})", span(first.0, last.0))
             }
             _ => "appends nothing".to_string(),
         },
-        Observation::Shard { shard, epoch, here, .. } => {
-            format!("{} shard {shard} in epoch {epoch}", if *here { "takes over" } else { "hands off" })
+        Observation::Shard {
+            shard, epoch, here, ..
+        } => {
+            format!(
+                "{} shard {shard} in epoch {epoch}",
+                if *here { "takes over" } else { "hands off" }
+            )
         }
         Observation::Forgot { before } => format!("retains history from position {before}"),
         Observation::Synced { index } => format!("syncs its log up to index {index}"),
-        Observation::Membership { index, voters, learners: others } => {
+        Observation::Membership {
+            index,
+            voters,
+            learners: others,
+        } => {
             let set = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
-            let sets = voters.iter().map(|ids| set(ids)).collect::<Vec<_>>().join(" and ");
-            format!("has a membership entry at index {index}: voters {sets}{}", learners(set(others)))
+            let sets = voters
+                .iter()
+                .map(|ids| set(ids))
+                .collect::<Vec<_>>()
+                .join(" and ");
+            format!(
+                "has a membership entry at index {index}: voters {sets}{}",
+                learners(set(others))
+            )
         }
-        Observation::Truncate { after: Some(index) } => format!("truncates its log after index {index}"),
+        Observation::Truncate { after: Some(index) } => {
+            format!("truncates its log after index {index}")
+        }
         Observation::Truncate { after: None } => "truncates its whole log".to_string(),
-        Observation::Purge { upto, term } => format!("purges its log up to index {upto} (term {term})"),
+        Observation::Purge { upto, term } => {
+            format!("purges its log up to index {upto} (term {term})")
+        }
         Observation::Commit { index, term } => format!("commits index {index} (term {term})"),
-        Observation::Apply { first, state } => format!("applies index {}", span(*first, first + (state.len() as u64).max(1) - 1)),
-        Observation::SnapshotBuilt { index, term } => format!("builds a snapshot up to index {index} (term {term})"),
-        Observation::SnapshotInstalled { index, term, .. } => format!("installs a snapshot up to index {index} (term {term})"),
-        Observation::Restored { index, term, .. } => format!("restores a snapshot up to index {index} (term {term})"),
+        Observation::Apply { first, state } => format!(
+            "applies index {}",
+            span(*first, first + (state.len() as u64).max(1) - 1)
+        ),
+        Observation::SnapshotBuilt { index, term } => {
+            format!("builds a snapshot up to index {index} (term {term})")
+        }
+        Observation::SnapshotInstalled { index, term, .. } => {
+            format!("installs a snapshot up to index {index} (term {term})")
+        }
+        Observation::Restored { index, term, .. } => {
+            format!("restores a snapshot up to index {index} (term {term})")
+        }
         Observation::Failpoint { point } => format!("hits the failpoint {point}"),
-        Observation::Disk { disk: DiskHealth::Damaged } => "has a damaged disk".to_string(),
-        Observation::Disk { disk: DiskHealth::Failing } => "has a disk that returns errors".to_string(),
-        Observation::Disk { disk: DiskHealth::Sound } => "has a disk that works again".to_string(),
-        Observation::ClockBound { off_ppm, leapt: 0 } => format!("has a clock drift of at most {off_ppm} ppm"),
-        Observation::ClockBound { leapt, .. } => format!("has a clock that jumped by {} ms", leapt / 1_000_000),
-        Observation::Members { index, voters, learners: others } => {
-            let names = |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
-            format!("applies the membership at index {index}: voters {}{}", names(voters), learners(names(others)))
+        Observation::Disk {
+            disk: DiskHealth::Damaged,
+        } => "has a damaged disk".to_string(),
+        Observation::Disk {
+            disk: DiskHealth::Failing,
+        } => "has a disk that returns errors".to_string(),
+        Observation::Disk {
+            disk: DiskHealth::Sound,
+        } => "has a disk that works again".to_string(),
+        Observation::ClockBound { off_ppm, leapt: 0 } => {
+            format!("has a clock drift of at most {off_ppm} ppm")
+        }
+        Observation::ClockBound { leapt, .. } => {
+            format!("has a clock that jumped by {} ms", leapt / 1_000_000)
+        }
+        Observation::Members {
+            index,
+            voters,
+            learners: others,
+        } => {
+            let names = |nodes: &[NodeId]| {
+                nodes
+                    .iter()
+                    .map(NodeId::to_string)
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            };
+            format!(
+                "applies the membership at index {index}: voters {}{}",
+                names(voters),
+                learners(names(others))
+            )
         }
         Observation::Reached { place } => format!("reaches {place}"),
         Observation::State { state } => format!("reports the state {state}"),
         Observation::Group { group, saw } => format!("{}, in group {group}", describe(saw)),
-        Observation::Final { applied, hash } => format!("has the state hash {hash:016x} at index {applied}"),
+        Observation::Final { applied, hash } => {
+            format!("has the state hash {hash:016x} at index {applied}")
+        }
     }
 }
 
 /// `5`, or `5 to 9`.
 fn span(first: u64, last: u64) -> String {
-    if first == last { first.to_string() } else { format!("{first} to {last}") }
+    if first == last {
+        first.to_string()
+    } else {
+        format!("{first} to {last}")
+    }
 }
 
 pub(crate) fn role_word(role: Role) -> &'static str {
@@ -104,8 +205,19 @@ mod tests {
 
     #[test]
     fn what_a_power_loss_took_is_said_by_file() {
-        let files = [("a".to_string(), Loss::Gone), ("b".into(), Loss::Back), ("c".into(), Loss::From(7))].into();
-        let lost = Entry { t: SimTime(0), what: EntryKind::Node { node: NodeId(2), saw: Observation::Lost { files } } };
+        let files = [
+            ("a".to_string(), Loss::Gone),
+            ("b".into(), Loss::Back),
+            ("c".into(), Loss::From(7)),
+        ]
+        .into();
+        let lost = Entry {
+            t: SimTime(0),
+            what: EntryKind::Node {
+                node: NodeId(2),
+                saw: Observation::Lost { files },
+            },
+        };
         let expect = "loses unsynced data: a is missing, deleted b is back, c from byte 7\n";
         assert!(node_log(std::slice::from_ref(&lost), NodeId(2)).ends_with(expect));
         assert_eq!(node_log(&[lost], NodeId(1)), "");

@@ -28,13 +28,23 @@ struct Widths {
 
 impl Widths {
     /// Where there is room enough.
-    const WIDE: Widths = Widths { names: 26, columns: 56, notes: 400 };
+    const WIDE: Widths = Widths {
+        names: 26,
+        columns: 56,
+        notes: 400,
+    };
 
     /// For a terminal of this many columns.
     fn of(terminal: Option<usize>) -> Widths {
-        let Some(columns) = terminal.filter(|columns| *columns < 110) else { return Widths::WIDE };
+        let Some(columns) = terminal.filter(|columns| *columns < 110) else {
+            return Widths::WIDE;
+        };
         let (names, notes) = ((columns / 4).max(10), (columns / 4).max(10));
-        Widths { names, columns: columns.saturating_sub(names + notes + 6).max(20), notes }
+        Widths {
+            names,
+            columns: columns.saturating_sub(names + notes + 6).max(20),
+            notes,
+        }
     }
 }
 
@@ -42,9 +52,17 @@ const OPS_MAX: usize = 30;
 const BANDS_MAX: usize = 12;
 
 /// A picture of what a witness is about: its operations; or, where it names none, what the nodes were at then.
-pub(crate) fn picture(history: &[Entry], witness: &Witness, terminal: Option<usize>) -> Option<String> {
+pub(crate) fn picture(
+    history: &[Entry],
+    witness: &Witness,
+    terminal: Option<usize>,
+) -> Option<String> {
     let widths = Widths::of(terminal);
-    if witness.ops.is_empty() { Some(nodes(history, witness.at, widths)) } else { operations(history, witness, widths) }
+    if witness.ops.is_empty() {
+        Some(nodes(history, witness.at, widths))
+    } else {
+        operations(history, witness, widths)
+    }
 }
 
 /// How much of the time before a violation is shown.
@@ -65,20 +83,52 @@ fn nodes(history: &[Entry], at: SimTime, widths: Widths) -> String {
     for (node, lane) in node_lanes(history, (first, last), widths.columns, 'C') {
         lanes.lane(&node.to_string(), &lane, "");
     }
-    draw_bands(&mut lanes, history, (first, last), BANDS_MAX, widths.notes.min(26));
+    draw_bands(
+        &mut lanes,
+        history,
+        (first, last),
+        BANDS_MAX,
+        widths.notes.min(26),
+    );
     let drawn = lanes.text();
-    format!("{drawn}\n  L leader   C candidate   · running   x down\n\n{}\n", crate::moment::node_table(history, at))
+    format!(
+        "{drawn}\n  L leader   C candidate   · running   x down\n\n{}\n",
+        crate::moment::node_table(history, at)
+    )
 }
 
 fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<String> {
-    let ops: Vec<CompletedOp> = View::new(history).ops().iter().filter(|op| witness.ops.contains(&op.id)).cloned().collect();
+    let ops: Vec<CompletedOp> = View::new(history)
+        .ops()
+        .iter()
+        .filter(|op| witness.ops.contains(&op.id))
+        .cloned()
+        .collect();
     let first = ops.iter().map(|op| op.invoked).min()?;
-    let ended = |op: &CompletedOp| if let OpEnd::Ok(at, _) | OpEnd::Fail(at) = op.end { at } else { SimTime(0) };
-    let last = ops.iter().map(ended).max()?.max(witness.at).max(first + Duration::from_millis(1));
+    let ended = |op: &CompletedOp| {
+        if let OpEnd::Ok(at, _) | OpEnd::Fail(at) = op.end {
+            at
+        } else {
+            SimTime(0)
+        }
+    };
+    let last = ops
+        .iter()
+        .map(ended)
+        .max()?
+        .max(witness.at)
+        .max(first + Duration::from_millis(1));
 
     // What had just ended when they began has its part in it, as a rule.
     let before = SimTime(first.0.saturating_sub((last.0 - first.0) / 10));
-    let first = if bands(history, before, first).iter().any(|(_, _, _, to)| *to < first) { before } else { first };
+    let first = if bands(history, before, first)
+        .iter()
+        .any(|(_, _, _, to)| *to < first)
+    {
+        before
+    } else {
+        first
+    };
 
     let mut lanes = lanes(first, last, widths);
     let asked = asked_nodes(history);
@@ -91,11 +141,23 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
         let [from, to] = [op.invoked, to].map(|at| lanes.column(at.0, first.0, last.0));
         let bar = lanes.bar(from, to, op.end == OpEnd::Open);
         // Who answered, or was asked last.
-        let by = asked.get(&op.id).map_or(String::new(), |node| format!("{node}: "));
-        lanes.lane(&flat(&format!("{} {}", op.client, op.ask)), &bar, &one_line(&format!("{by}{answer}"), widths.notes));
+        let by = asked
+            .get(&op.id)
+            .map_or(String::new(), |node| format!("{node}: "));
+        lanes.lane(
+            &flat(&format!("{} {}", op.client, op.ask)),
+            &bar,
+            &one_line(&format!("{by}{answer}"), widths.notes),
+        );
     }
     lanes.more(ops.len().saturating_sub(OPS_MAX), "operations");
-    draw_bands(&mut lanes, history, (first, last), BANDS_MAX, widths.notes.min(26));
+    draw_bands(
+        &mut lanes,
+        history,
+        (first, last),
+        BANDS_MAX,
+        widths.notes.min(26),
+    );
     Some(lanes.text())
 }
 
@@ -108,7 +170,14 @@ mod tests {
     fn the_nodes_before_a_violation_are_drawn_however_close_their_changes_are() {
         let role = |ms: u64, node, role| Entry {
             t: SimTime(ms * 1_000_000),
-            what: EntryKind::Node { node: NodeId(node), saw: Observation::Role { term: 2, role, leader: None } },
+            what: EntryKind::Node {
+                node: NodeId(node),
+                saw: Observation::Role {
+                    term: 2,
+                    role,
+                    leader: None,
+                },
+            },
         };
         let history = [
             role(100, 1, Role::Follower),
@@ -120,8 +189,17 @@ mod tests {
         ];
         let shown = nodes(&history, SimTime(4_000_000_000), Widths::WIDE);
         let lanes: Vec<&str> = shown.lines().skip(1).take(2).collect();
-        assert!(lanes[0].starts_with("  n1") && lanes[0].contains("·····") && lanes[0].ends_with('L'), "{shown}");
-        assert!(lanes[1].starts_with("  n2") && lanes[1].contains("LLLLL"), "{shown}");
-        assert!(shown.contains("n1     ") && shown.contains("leader"), "{shown}");
+        assert!(
+            lanes[0].starts_with("  n1") && lanes[0].contains("·····") && lanes[0].ends_with('L'),
+            "{shown}"
+        );
+        assert!(
+            lanes[1].starts_with("  n2") && lanes[1].contains("LLLLL"),
+            "{shown}"
+        );
+        assert!(
+            shown.contains("n1     ") && shown.contains("leader"),
+            "{shown}"
+        );
     }
 }

@@ -2,7 +2,15 @@
 
 /// Control characters would let a history write on the reader's terminal.
 pub(crate) fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() && c != '\n' { '\u{fffd}' } else { c }).collect()
+    text.chars()
+        .map(|c| {
+            if c.is_control() && c != '\n' {
+                '\u{fffd}'
+            } else {
+                c
+            }
+        })
+        .collect()
 }
 
 /// A text on one line: what is in it can begin none.
@@ -15,7 +23,9 @@ pub(crate) fn flat(text: &str) -> String {
     if rest.is_empty() {
         return text.to_string();
     }
-    text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect()
+    text.chars()
+        .map(|c| if c.is_control() { '\u{fffd}' } else { c })
+        .collect()
 }
 
 /// A whole document of XML, without the characters that XML has in no form.
@@ -28,13 +38,22 @@ pub(crate) fn xml(text: &str) -> String {
 pub fn fit(text: &str, columns: usize) -> String {
     let program = crate::command("");
     let fit = |line: &str| {
-        if line.chars().count() <= columns || line.starts_with("replay ") || line.trim_start().starts_with(&program) {
+        if line.chars().count() <= columns
+            || line.starts_with("replay ")
+            || line.trim_start().starts_with(&program)
+        {
             return line.to_string();
         }
         let begins = line.len() - line.trim_start().len();
         // Behind a word that stands in a column of its own, what goes on stands under the rest.
-        let named = line.get(..12).is_some_and(|name| begins == 0 && name.ends_with(' ') && !name.trim_end().contains("  "));
-        let further = if named && line.as_bytes()[12] != b' ' { 12 } else { begins + 2 };
+        let named = line.get(..12).is_some_and(|name| {
+            begins == 0 && name.ends_with(' ') && !name.trim_end().contains("  ")
+        });
+        let further = if named && line.as_bytes()[12] != b' ' {
+            12
+        } else {
+            begins + 2
+        };
         let (first, rest) = (" ".repeat(begins), " ".repeat(further.min(columns / 2)));
         textwrap::fill(
             line.trim_start(),
@@ -44,7 +63,9 @@ pub fn fit(text: &str, columns: usize) -> String {
                 .subsequent_indent(&rest),
         )
     };
-    text.split_inclusive('\n').map(|line| fit(line.trim_end_matches('\n')) + if line.ends_with('\n') { "\n" } else { "" }).collect()
+    text.split_inclusive('\n')
+        .map(|line| fit(line.trim_end_matches('\n')) + if line.ends_with('\n') { "\n" } else { "" })
+        .collect()
 }
 
 /// Returns a number with its noun, such as `1 run` or `2 runs`.
@@ -54,8 +75,15 @@ pub(crate) fn count(number: u64, noun: &str) -> String {
 
 /// A text on one line, cut to this many characters.
 pub(crate) fn one_line(text: &str, columns: usize) -> String {
-    let flat: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    if flat.chars().count() <= columns { flat } else { flat.chars().take(columns - 1).chain(['…']).collect() }
+    let flat: String = text
+        .chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect();
+    if flat.chars().count() <= columns {
+        flat
+    } else {
+        flat.chars().take(columns - 1).chain(['…']).collect()
+    }
 }
 
 #[cfg(test)]

@@ -24,26 +24,58 @@ impl Sweep {
 
     /// Returns every reason for a nonzero exit code except the failed runs. Coverage gaps count only in a strict sweep.
     pub fn problems(&self) -> Vec<Problem> {
-        let problem =
-            |scenario: Option<&str>, kind, message| Problem { scenario: scenario.map(str::to_string), kind, message, command: None };
+        let problem = |scenario: Option<&str>, kind, message| Problem {
+            scenario: scenario.map(str::to_string),
+            kind,
+            message,
+            command: None,
+        };
         let mut all = Vec::new();
         for canary in self.mute_canaries() {
             let checker = canary.canary.as_deref().unwrap_or_default();
-            let message = format!("canary not caught: `{checker}` found no violation in {} seeds", self.runs_of(&canary.scenario));
-            all.push(Problem { command: self.canary_command(canary), ..problem(Some(&canary.scenario), "mute-canary", message) });
+            let message = format!(
+                "canary not caught: `{checker}` found no violation in {} seeds",
+                self.runs_of(&canary.scenario)
+            );
+            all.push(Problem {
+                command: self.canary_command(canary),
+                ..problem(Some(&canary.scenario), "mute-canary", message)
+            });
         }
         for canary in self.undecided_canaries() {
-            let message = format!("canary undecided: only {} of its {} seeds ran", self.runs_of(&canary.scenario), canary.seeds);
+            let message = format!(
+                "canary undecided: only {} of its {} seeds ran",
+                self.runs_of(&canary.scenario),
+                canary.seeds
+            );
             all.push(problem(Some(&canary.scenario), "undecided-canary", message));
         }
         if self.context.strict {
-            for selected in self.selected.iter().filter(|s| s.canary.is_none() && self.runs_of(&s.scenario) == 0) {
-                all.push(problem(Some(&selected.scenario), "not-run", "the sweep stopped before this scenario ran".to_string()));
+            for selected in self
+                .selected
+                .iter()
+                .filter(|s| s.canary.is_none() && self.runs_of(&s.scenario) == 0)
+            {
+                all.push(problem(
+                    Some(&selected.scenario),
+                    "not-run",
+                    "the sweep stopped before this scenario ran".to_string(),
+                ));
             }
-            all.extend(self.gap_messages().into_iter().map(|(scenario, message)| problem(Some(scenario), "coverage-gap", message)));
+            all.extend(
+                self.gap_messages()
+                    .into_iter()
+                    .map(|(scenario, message)| problem(Some(scenario), "coverage-gap", message)),
+            );
         }
         let nothing_ran = (self.runs() == 0).then(|| "no run was completed".to_string());
-        all.extend(self.context.incomplete.clone().or(nothing_ran).map(|message| problem(None, "incomplete", message)));
+        all.extend(
+            self.context
+                .incomplete
+                .clone()
+                .or(nothing_ran)
+                .map(|message| problem(None, "incomplete", message)),
+        );
         all
     }
 
@@ -51,16 +83,29 @@ impl Sweep {
     pub(crate) fn gap_messages(&self) -> Vec<(&str, String)> {
         let mut gaps = Vec::new();
         for (scenario, event) in self.vacuous() {
-            gaps.push((scenario, format!("`{event}` is listed under `sometimes` but never happened")));
+            gaps.push((
+                scenario,
+                format!("`{event}` is listed under `sometimes` but never happened"),
+            ));
         }
         for (scenario, fault) in self.unfired_faults() {
             gaps.push((scenario, format!("the fault `{fault}` never fired")));
         }
         for (scenario, verb, count) in self.unanswered() {
-            gaps.push((scenario, format!("none of {count} `{verb}` operations succeeded")));
+            gaps.push((
+                scenario,
+                format!("none of {count} `{verb}` operations succeeded"),
+            ));
         }
-        for (scenario, checker, runs) in self.unjudged().into_iter().filter(|(_, _, runs)| *runs >= SEEDS_FOR_SOMETIMES) {
-            gaps.push((scenario, format!("`{checker}` had nothing to check in {runs} runs")));
+        for (scenario, checker, runs) in self
+            .unjudged()
+            .into_iter()
+            .filter(|(_, _, runs)| *runs >= SEEDS_FOR_SOMETIMES)
+        {
+            gaps.push((
+                scenario,
+                format!("`{checker}` had nothing to check in {runs} runs"),
+            ));
         }
         gaps
     }

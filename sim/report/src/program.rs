@@ -14,7 +14,10 @@ static STARTED_AS: OnceLock<String> = OnceLock::new();
 ///
 /// Use it to identify the program. To print a command, use [`CommandLine`].
 pub fn program() -> &'static str {
-    STARTED_AS.get().filter(|path| file_name(path) != "squall").map_or("squall", String::as_str)
+    STARTED_AS
+        .get()
+        .filter(|path| file_name(path) != "squall")
+        .map_or("squall", String::as_str)
 }
 
 /// Records how this program was started, such as `target/release/harness`. Only the first call has an effect.
@@ -36,9 +39,21 @@ fn file_name(path: &str) -> &str {
 /// Returns the file name of `started_as` if a search of `search_path` finds the same file, and otherwise `started_as` itself.
 fn shortest_name<'a>(started_as: &'a str, search_path: &OsStr) -> &'a str {
     let name = file_name(started_as);
-    let found = std::env::split_paths(search_path).map(|dir| dir.join(name)).find(|file| file.is_file());
-    let is_same = |file: &Path| file.canonicalize().is_ok_and(|file| Path::new(started_as).canonicalize().is_ok_and(|own| own == file));
-    if found.is_some_and(|file| is_same(&file)) { name } else { started_as }
+    let found = std::env::split_paths(search_path)
+        .map(|dir| dir.join(name))
+        .find(|file| file.is_file());
+    let is_same = |file: &Path| {
+        file.canonicalize().is_ok_and(|file| {
+            Path::new(started_as)
+                .canonicalize()
+                .is_ok_and(|own| own == file)
+        })
+    };
+    if found.is_some_and(|file| is_same(&file)) {
+        name
+    } else {
+        started_as
+    }
 }
 
 /// A command of this program. It displays as one line of printable text, quoted for a POSIX shell.
@@ -80,7 +95,10 @@ impl CommandLine {
     pub fn arg(mut self, word: impl AsRef<OsStr>) -> CommandLine {
         let word = word.as_ref();
         let bytes = || Argument::Bytes(word.as_encoded_bytes().to_vec());
-        self.arguments.push(word.to_str().map_or_else(bytes, |text| Argument::Text(text.to_string())));
+        self.arguments.push(
+            word.to_str()
+                .map_or_else(bytes, |text| Argument::Text(text.to_string())),
+        );
         self
     }
 
@@ -88,20 +106,30 @@ impl CommandLine {
     #[must_use]
     pub fn path(self, path: impl AsRef<Path>) -> CommandLine {
         let path = path.as_ref();
-        if path.as_os_str().as_encoded_bytes().starts_with(b"-") { self.arg(Path::new(".").join(path)) } else { self.arg(path) }
+        if path.as_os_str().as_encoded_bytes().starts_with(b"-") {
+            self.arg(Path::new(".").join(path))
+        } else {
+            self.arg(path)
+        }
     }
 
     /// Appends an option and its value. A value with a leading dash is joined to the option by `=`.
     #[must_use]
     pub fn option(self, name: &str, value: impl fmt::Display) -> CommandLine {
         let value = value.to_string();
-        if value.starts_with('-') { self.arg(format!("{name}={value}")) } else { self.arg(name).arg(value) }
+        if value.starts_with('-') {
+            self.arg(format!("{name}={value}"))
+        } else {
+            self.arg(name).arg(value)
+        }
     }
 
     /// Returns the unquoted word that starts this program from the current directory: its name if it is on `PATH`, otherwise its path.
     pub fn program() -> &'static str {
         static NAME: OnceLock<&str> = OnceLock::new();
-        let Some(path) = STARTED_AS.get() else { return "squall" };
+        let Some(path) = STARTED_AS.get() else {
+            return "squall";
+        };
         NAME.get_or_init(|| shortest_name(path, &std::env::var_os("PATH").unwrap_or_default()))
     }
 
@@ -117,24 +145,32 @@ impl CommandLine {
 impl fmt::Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&CommandLine::quote(CommandLine::program()))?;
-        self.arguments.iter().try_for_each(|argument| match argument {
-            Argument::Text(text) => write!(f, " {}", quote(text.as_bytes())),
-            Argument::Bytes(bytes) => write!(f, " {}", quote(bytes)),
-        })
+        self.arguments
+            .iter()
+            .try_for_each(|argument| match argument {
+                Argument::Text(text) => write!(f, " {}", quote(text.as_bytes())),
+                Argument::Bytes(bytes) => write!(f, " {}", quote(bytes)),
+            })
     }
 }
 
 /// Returns whether a terminal or a browser shows `c` as itself.
 fn is_visible(c: char) -> bool {
     let is_formatting = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
-    c == ' ' || !(c.is_control() || c.is_whitespace() || is_formatting || matches!(c, '\u{fffe}' | '\u{ffff}'))
+    c == ' '
+        || !(c.is_control()
+            || c.is_whitespace()
+            || is_formatting
+            || matches!(c, '\u{fffe}' | '\u{ffff}'))
 }
 
 fn quote(word: &[u8]) -> String {
     let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"/:@._-+,%".contains(byte);
     match std::str::from_utf8(word) {
         Ok(text) if !text.is_empty() && word.iter().all(is_plain) => text.to_string(),
-        Ok(text) if text.chars().all(is_visible) && !text.contains("  ") => format!("'{}'", text.replace('\'', r"'\''")),
+        Ok(text) if text.chars().all(is_visible) && !text.contains("  ") => {
+            format!("'{}'", text.replace('\'', r"'\''"))
+        }
         _ => {
             // dash has no $'...'. Command substitution drops final newlines, so these come from IFS, which is space, tab, newline.
             let newlines = word.iter().rev().take_while(|byte| **byte == b'\n').count();
@@ -157,33 +193,74 @@ mod tests {
 
     #[test]
     fn a_shell_reads_back_every_quoted_word() {
-        let texts =
-            ["", "a b", "it's", "$HOME `id` \"x\" \\n", "a\nb", "end\n\n", "\n", "-\x1b[0m%s", "a  b", "é\u{202e}1", "~*#;&|<>(){}!"];
+        let texts = [
+            "",
+            "a b",
+            "it's",
+            "$HOME `id` \"x\" \\n",
+            "a\nb",
+            "end\n\n",
+            "\n",
+            "-\x1b[0m%s",
+            "a  b",
+            "é\u{202e}1",
+            "~*#;&|<>(){}!",
+        ];
         let mut words: Vec<&[u8]> = texts.iter().map(|text| text.as_bytes()).collect();
         words.push(b"\xff1");
         let quoted: Vec<String> = words.iter().map(|word| quote(word)).collect();
-        assert!(quoted.iter().all(|word| word.chars().all(is_visible) && !word.contains("  ")), "{quoted:?}");
-        let expected: Vec<u8> = words.iter().flat_map(|word| [*word, b"\0"].concat()).collect();
+        assert!(
+            quoted
+                .iter()
+                .all(|word| word.chars().all(is_visible) && !word.contains("  ")),
+            "{quoted:?}"
+        );
+        let expected: Vec<u8> = words
+            .iter()
+            .flat_map(|word| [*word, b"\0"].concat())
+            .collect();
         for shell in ["sh", "bash"] {
-            let output = std::process::Command::new(shell).arg("-c").arg(format!("printf '%s\\0' {}", quoted.join(" "))).output().unwrap();
+            let output = std::process::Command::new(shell)
+                .arg("-c")
+                .arg(format!("printf '%s\\0' {}", quoted.join(" ")))
+                .output()
+                .unwrap();
             assert_eq!(output.stdout, expected, "{shell}: {quoted:?}");
         }
     }
 
     #[test]
     fn paths_and_values_are_not_taken_for_options() {
-        let command = CommandLine::new("run").path("-x.yaml").option("--seed", 3).option("--bug", "-b");
-        assert_eq!(command.to_string(), "squall run ./-x.yaml --seed 3 '--bug=-b'");
-        assert_eq!(CommandLine::replay("rep dir/runs/1").to_string(), "squall replay 'rep dir/runs/1'");
-        assert_eq!(serde_json::to_string(&command).unwrap(), r#"["run","./-x.yaml","--seed","3","--bug=-b"]"#);
+        let command = CommandLine::new("run")
+            .path("-x.yaml")
+            .option("--seed", 3)
+            .option("--bug", "-b");
+        assert_eq!(
+            command.to_string(),
+            "squall run ./-x.yaml --seed 3 '--bug=-b'"
+        );
+        assert_eq!(
+            CommandLine::replay("rep dir/runs/1").to_string(),
+            "squall replay 'rep dir/runs/1'"
+        );
+        assert_eq!(
+            serde_json::to_string(&command).unwrap(),
+            r#"["run","./-x.yaml","--seed","3","--bug=-b"]"#
+        );
     }
 
     #[test]
     fn the_bare_name_is_used_only_if_path_finds_this_program() {
         let own = std::env::current_exe().unwrap();
         let path = own.to_str().unwrap();
-        assert_eq!(shortest_name(path, own.parent().unwrap().as_os_str()), file_name(path));
+        assert_eq!(
+            shortest_name(path, own.parent().unwrap().as_os_str()),
+            file_name(path)
+        );
         assert_eq!(shortest_name(path, OsStr::new("/bin")), path);
-        assert_eq!(shortest_name("elsewhere/sh", OsStr::new("/bin")), "elsewhere/sh");
+        assert_eq!(
+            shortest_name("elsewhere/sh", OsStr::new("/bin")),
+            "elsewhere/sh"
+        );
     }
 }

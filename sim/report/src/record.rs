@@ -70,7 +70,10 @@ impl Meaning {
     pub fn of(ending: Ending, canary: Option<bool>) -> Meaning {
         match (ending, canary) {
             // Without a verdict nobody was caught, and nothing was met.
-            (Ending::Crashed | Ending::TimedOut | Ending::OutOfMemory | Ending::NonDeterministic, _) => Meaning::Failed,
+            (
+                Ending::Crashed | Ending::TimedOut | Ending::OutOfMemory | Ending::NonDeterministic,
+                _,
+            ) => Meaning::Failed,
             (Ending::Valid | Ending::Unknown | Ending::Invalid, Some(true)) => Meaning::Caught,
             (Ending::Valid | Ending::Unknown | Ending::Invalid, Some(false)) => Meaning::Met,
             (Ending::Valid, None) => Meaning::Met,
@@ -222,20 +225,42 @@ fn rounded(x: f64) -> f64 {
 }
 
 /// The most telling checker first: what breaks inside is nearer to the cause than what clients see of it.
-const TELLING: &[&str] = &["raft", "replicas-equal", "linearizable", "durable", "no-panic", "liveness", "available", "prompt"];
+const TELLING: &[&str] = &[
+    "raft",
+    "replicas-equal",
+    "linearizable",
+    "durable",
+    "no-panic",
+    "liveness",
+    "available",
+    "prompt",
+];
 
 /// Returns the checker and the kind of the main violation, such as `liveness/not-served`. [`Record::fingerprint`] may add a cause.
 pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     // What other services promise stands where what clients see does.
     let rank = |name: &str| TELLING.iter().position(|t| *t == name).unwrap_or(3);
-    let broken = verdicts.iter().filter_map(|(name, v)| if let Verdict::Invalid(witness) = v { Some((*name, witness.kind)) } else { None });
-    broken.min_by_key(|(name, _)| rank(name)).map(|(name, kind)| format!("{name}/{kind}"))
+    let broken = verdicts.iter().filter_map(|(name, v)| {
+        if let Verdict::Invalid(witness) = v {
+            Some((*name, witness.kind))
+        } else {
+            None
+        }
+    });
+    broken
+        .min_by_key(|(name, _)| rank(name))
+        .map(|(name, kind)| format!("{name}/{kind}"))
 }
 
 /// `liveness/not-served`, and when.
 fn broken(name: &str, verdict: &Verdict) -> Option<(String, f64)> {
-    let Verdict::Invalid(witness) = verdict else { return None };
-    Some((format!("{name}/{}", witness.kind), rounded(witness.at.0 as f64 / 1e9)))
+    let Verdict::Invalid(witness) = verdict else {
+        return None;
+    };
+    Some((
+        format!("{name}/{}", witness.kind),
+        rounded(witness.at.0 as f64 / 1e9),
+    ))
 }
 
 impl Record {
@@ -246,7 +271,8 @@ impl Record {
             Verdict::Unknown(why) => Some(why.clone()),
             Verdict::Invalid(witness) => Some(witness.summary.clone()),
         };
-        let (mut faults, mut named): (BTreeMap<String, u64>, BTreeMap<String, u64>) = Default::default();
+        let (mut faults, mut named): (BTreeMap<String, u64>, BTreeMap<String, u64>) =
+            Default::default();
         for fault in r.facts.faults.keys() {
             *faults.entry(fault.kind.clone()).or_default() += 1;
             if fault.name() != fault.kind {
@@ -254,7 +280,10 @@ impl Record {
             }
         }
         let verdict = Ending::of(r);
-        let canary = canary.map(|checker| Canary { checker: checker.to_string(), caught: r.violated().contains(&checker) });
+        let canary = canary.map(|checker| Canary {
+            checker: checker.to_string(),
+            caught: r.violated().contains(&checker),
+        });
         Record {
             format: FORMAT,
             scenario: r.scenario.clone(),
@@ -262,15 +291,48 @@ impl Record {
             verdict,
             met: Meaning::of(verdict, canary.as_ref().map(|c| c.caught)) != Meaning::Failed,
             canary,
-            checkers: r.verdicts.iter().map(|(name, v)| ((*name).to_string(), v.word().to_string())).collect_tree(),
-            reasons: r.verdicts.iter().filter_map(|(name, v)| Some(((*name).to_string(), reason(v)?))).collect_tree(),
+            checkers: r
+                .verdicts
+                .iter()
+                .map(|(name, v)| ((*name).to_string(), v.word().to_string()))
+                .collect_tree(),
+            reasons: r
+                .verdicts
+                .iter()
+                .filter_map(|(name, v)| Some(((*name).to_string(), reason(v)?)))
+                .collect_tree(),
             fingerprint: cause::extend(fingerprint(&r.verdicts), &r.verdicts),
-            broken: r.verdicts.iter().filter_map(|(name, v)| broken(name, v)).collect_tree(),
-            sometimes: r.sometimes.iter().map(|e| (e.name().to_string(), r.facts.events.get(e).copied().unwrap_or(0))).collect_tree(),
-            events: r.facts.events.iter().map(|(e, n)| (e.name().to_string(), *n)).collect_tree(),
+            broken: r
+                .verdicts
+                .iter()
+                .filter_map(|(name, v)| broken(name, v))
+                .collect_tree(),
+            sometimes: r
+                .sometimes
+                .iter()
+                .map(|e| {
+                    (
+                        e.name().to_string(),
+                        r.facts.events.get(e).copied().unwrap_or(0),
+                    )
+                })
+                .collect_tree(),
+            events: r
+                .facts
+                .events
+                .iter()
+                .map(|(e, n)| (e.name().to_string(), *n))
+                .collect_tree(),
             faults,
             named,
-            missed: r.facts.missed.iter().map(|fault| fault.name().to_string()).collect_tree::<BTreeSet<_>>().into_iter().collect(),
+            missed: r
+                .facts
+                .missed
+                .iter()
+                .map(|fault| fault.name().to_string())
+                .collect_tree::<BTreeSet<_>>()
+                .into_iter()
+                .collect(),
             digest: r.digest.clone(),
             nodes: r.nodes,
             sim_s: rounded(r.facts.sim_s),
@@ -278,8 +340,16 @@ impl Record {
             rss_mb: rounded(r.rss_mb),
             ops: r.facts.ops,
             kinds: r.facts.kinds.clone(),
-            answered_by: r.facts.answered_by.iter().map(|(node, n)| (node.to_string(), *n)).collect_tree(),
-            latency_ms: Latency { p50: rounded(r.facts.latency.p50), p99: rounded(r.facts.latency.p99) },
+            answered_by: r
+                .facts
+                .answered_by
+                .iter()
+                .map(|(node, n)| (node.to_string(), *n))
+                .collect_tree(),
+            latency_ms: Latency {
+                p50: rounded(r.facts.latency.p50),
+                p99: rounded(r.facts.latency.p99),
+            },
             leaderless_s: rounded(r.facts.leaderless_s),
             recovery: r.facts.recovery.clone(),
             made: None,
@@ -303,9 +373,35 @@ impl Record {
         if !some.met || some.canary.is_some() || some.verdict != Ending::Valid {
             return serde_json::from_slice(line);
         }
-        let Counted { format, scenario, seed, verdict, met, canary, checkers, events, faults, named, missed, digest, .. } = some;
-        let Counted { sim_s, cpu_s, ops, kinds, latency_ms, leaderless_s, recovery, made, kept, .. } = some;
-        let (reasons, sometimes, answered_by, fingerprint, broken, nodes, rss_mb) = Default::default();
+        let Counted {
+            format,
+            scenario,
+            seed,
+            verdict,
+            met,
+            canary,
+            checkers,
+            events,
+            faults,
+            named,
+            missed,
+            digest,
+            ..
+        } = some;
+        let Counted {
+            sim_s,
+            cpu_s,
+            ops,
+            kinds,
+            latency_ms,
+            leaderless_s,
+            recovery,
+            made,
+            kept,
+            ..
+        } = some;
+        let (reasons, sometimes, answered_by, fingerprint, broken, nodes, rss_mb) =
+            Default::default();
         Ok(Record {
             format,
             scenario,
@@ -340,7 +436,11 @@ impl Record {
 
     /// The record of a run that came to no verdict.
     pub fn of_no_run(scenario: &str, seed: &str, verdict: Ending, why: String) -> Record {
-        let cause = if verdict == Ending::Crashed { format!("/{}", cause::of_crash(&why)) } else { String::new() };
+        let cause = if verdict == Ending::Crashed {
+            format!("/{}", cause::of_crash(&why))
+        } else {
+            String::new()
+        };
         Record {
             format: FORMAT,
             scenario: scenario.to_string(),
@@ -385,7 +485,12 @@ impl Record {
 
     /// Why, as the checker says that the fingerprint names.
     pub fn main_reason(&self) -> &str {
-        let reason = self.group().split('/').take(2).find_map(|checker| self.reasons.get(checker)).or_else(|| self.reasons.values().next());
+        let reason = self
+            .group()
+            .split('/')
+            .take(2)
+            .find_map(|checker| self.reasons.get(checker))
+            .or_else(|| self.reasons.values().next());
         reason.map_or("", String::as_str)
     }
 

@@ -7,7 +7,11 @@ use squall_history::Recovery;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Times([Vec<u32>; 3]);
 
-const KINDS: [&str; 3] = ["without a leader", "from the heal to the first write", "a client's longest wait"];
+const KINDS: [&str; 3] = [
+    "without a leader",
+    "from the heal to the first write",
+    "a client's longest wait",
+];
 
 impl Times {
     pub(crate) fn add(&mut self, run: &Recovery) {
@@ -21,15 +25,24 @@ impl Times {
 
 /// Over many runs: how many, the median, the 90th percentile, the longest; in seconds. `None`: it never happened.
 fn spread<'t>(all: impl Iterator<Item = &'t Times>, kind: usize) -> Option<[f64; 4]> {
-    let mut times: Vec<u32> = all.flat_map(|times| times.0[kind].iter().copied()).collect();
+    let mut times: Vec<u32> = all
+        .flat_map(|times| times.0[kind].iter().copied())
+        .collect();
     times.tiny_sort();
-    let at = |percent: usize| f64::from(times[(times.len() * percent / 100).min(times.len() - 1)]) / 1e3;
+    let at =
+        |percent: usize| f64::from(times[(times.len() * percent / 100).min(times.len() - 1)]) / 1e3;
     (!times.is_empty()).then(|| [times.len() as f64, at(50), at(90), at(100)])
 }
 
 /// The distributions of all kinds, a line each.
-pub(crate) fn distributions<'t>(all: impl Iterator<Item = &'t Times> + Clone) -> Vec<(&'static str, [f64; 4])> {
-    KINDS.into_iter().enumerate().filter_map(|(kind, name)| Some((name, spread(all.clone(), kind)?))).collect()
+pub(crate) fn distributions<'t>(
+    all: impl Iterator<Item = &'t Times> + Clone,
+) -> Vec<(&'static str, [f64; 4])> {
+    KINDS
+        .into_iter()
+        .enumerate()
+        .filter_map(|(kind, name)| Some((name, spread(all.clone(), kind)?)))
+        .collect()
 }
 
 /// The 90th percentile of the time without a leader, in seconds.
@@ -44,8 +57,18 @@ mod tests {
     #[test]
     fn what_never_happened_has_no_line() {
         let mut times = Times::default();
-        times.add(&Recovery { leaderless: vec![4.0, 2.0], first_write: None, longest_gaps: vec![1.0, 6.0, 2.0] });
+        times.add(&Recovery {
+            leaderless: vec![4.0, 2.0],
+            first_write: None,
+            longest_gaps: vec![1.0, 6.0, 2.0],
+        });
         let told = distributions([&times].into_iter());
-        assert_eq!(told, [("without a leader", [2.0, 4.0, 4.0, 4.0]), ("a client's longest wait", [3.0, 2.0, 6.0, 6.0])]);
+        assert_eq!(
+            told,
+            [
+                ("without a leader", [2.0, 4.0, 4.0, 4.0]),
+                ("a client's longest wait", [3.0, 2.0, 6.0, 6.0])
+            ]
+        );
     }
 }

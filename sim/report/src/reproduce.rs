@@ -6,26 +6,46 @@ impl Sweep {
     /// Returns the command that replays the saved run of `record`, or `None` if there is none or a replay would not fail.
     pub fn replay_command(&self, record: &Record) -> Option<CommandLine> {
         // A single replay cannot show that two runs differ.
-        record.kept.as_ref().filter(|_| record.verdict != Ending::NonDeterministic).map(CommandLine::replay)
+        record
+            .kept
+            .as_ref()
+            .filter(|_| record.verdict != Ending::NonDeterministic)
+            .map(CommandLine::replay)
     }
 
     /// Returns the command that reproduces `record` from its scenario file, or `None` if that file is unknown.
     pub fn rerun_command(&self, record: &Record) -> Option<CommandLine> {
-        let (file, is_plan) = &self.selected.iter().find(|selected| selected.scenario == record.scenario)?.file;
-        let file = self.context.plan_files.get(&(record.scenario.clone(), record.seed.clone())).unwrap_or(file);
+        let (file, is_plan) = &self
+            .selected
+            .iter()
+            .find(|selected| selected.scenario == record.scenario)?
+            .file;
+        let file = self
+            .context
+            .plan_files
+            .get(&(record.scenario.clone(), record.seed.clone()))
+            .unwrap_or(file);
         if file.is_empty() {
             return None;
         }
-        let seed = if *is_plan { None } else { Some(record.seed.parse::<u64>().ok()?) };
+        let seed = if *is_plan {
+            None
+        } else {
+            Some(record.seed.parse::<u64>().ok()?)
+        };
         // Only a sweep enforces limits and compares two processes.
         let sweep = || {
             let command = CommandLine::new("sweep").path(file).arg("--no-regressions");
-            seed.into_iter().fold(command, |command, seed| command.option("--seeds", format!("{seed}..{}", seed.saturating_add(1))))
+            seed.into_iter().fold(command, |command, seed| {
+                command.option("--seeds", format!("{seed}..{}", seed.saturating_add(1)))
+            })
         };
         let command = match record.verdict {
-            Ending::Valid | Ending::Unknown | Ending::Invalid => {
-                seed.into_iter().fold(CommandLine::new("run").path(file), |command, seed| command.option("--seed", seed))
-            }
+            Ending::Valid | Ending::Unknown | Ending::Invalid => seed
+                .into_iter()
+                .fold(CommandLine::new("run").path(file), |command, seed| {
+                    command.option("--seed", seed)
+                }),
             Ending::Crashed => sweep(),
             Ending::NonDeterministic => sweep().option("--recheck", "100%"),
             Ending::TimedOut | Ending::OutOfMemory => self.with_limits(sweep()),
@@ -35,7 +55,10 @@ impl Sweep {
 
     /// Returns the commands to print for a failed run: the replay first, then the rerun.
     pub fn commands(&self, record: &Record) -> Vec<CommandLine> {
-        self.replay_command(record).into_iter().chain(self.rerun_command(record)).collect()
+        self.replay_command(record)
+            .into_iter()
+            .chain(self.rerun_command(record))
+            .collect()
     }
 
     /// Returns the command that runs all seeds of a canary again, or `None` if its file is unknown.
@@ -44,17 +67,30 @@ impl Sweep {
         let first = self.context.first_seed;
         let command = CommandLine::new("sweep").path(file).arg("--no-regressions");
         let seeds = format!("{first}..{}", first.saturating_add(canary.seeds.max(1)));
-        (!file.is_empty()).then(|| self.with_bugs(if *is_plan { command } else { command.option("--seeds", seeds) }))
+        (!file.is_empty()).then(|| {
+            self.with_bugs(if *is_plan {
+                command
+            } else {
+                command.option("--seeds", seeds)
+            })
+        })
     }
 
     fn with_bugs(&self, command: CommandLine) -> CommandLine {
-        self.context.bugs.iter().fold(command, |command, bug| command.option("--bug", bug))
+        self.context
+            .bugs
+            .iter()
+            .fold(command, |command, bug| command.option("--bug", bug))
     }
 
     fn with_limits(&self, mut command: CommandLine) -> CommandLine {
         if let Some(timeout) = self.context.timeout {
             let is_whole = timeout.subsec_nanos() == 0;
-            let text = if is_whole { format!("{}s", timeout.as_secs()) } else { format!("{}ms", timeout.as_millis().max(1)) };
+            let text = if is_whole {
+                format!("{}s", timeout.as_secs())
+            } else {
+                format!("{}ms", timeout.as_millis().max(1))
+            };
             command = command.option("--timeout", text);
         }
         if let Some(bytes) = self.context.memory_limit {

@@ -6,15 +6,31 @@ use squall_linear::Lanes;
 use std::collections::BTreeMap;
 
 /// When each node became what: `L` leads, `C` stands for election, `·` runs, `x` is down; and in which term, where that says one.
-pub(crate) fn changes(history: &[Entry]) -> impl Iterator<Item = (SimTime, NodeId, char, Option<u64>)> {
+pub(crate) fn changes(
+    history: &[Entry],
+) -> impl Iterator<Item = (SimTime, NodeId, char, Option<u64>)> {
     history.iter().filter_map(|entry| {
-        let EntryKind::Node { node, saw } = &entry.what else { return None };
+        let EntryKind::Node { node, saw } = &entry.what else {
+            return None;
+        };
         let (state, term) = match saw {
             Observation::Booted { .. } => ('·', None),
-            Observation::Role { role: Role::Follower | Role::Learner, term, .. } => ('·', Some(*term)),
+            Observation::Role {
+                role: Role::Follower | Role::Learner,
+                term,
+                ..
+            } => ('·', Some(*term)),
             Observation::Stopped => ('x', None),
-            Observation::Role { role: Role::Leader, term, .. } => ('L', Some(*term)),
-            Observation::Role { role: Role::Candidate, term, .. } => ('C', Some(*term)),
+            Observation::Role {
+                role: Role::Leader,
+                term,
+                ..
+            } => ('L', Some(*term)),
+            Observation::Role {
+                role: Role::Candidate,
+                term,
+                ..
+            } => ('C', Some(*term)),
             _ => return None,
         };
         Some((entry.t, *node, state, term))
@@ -32,13 +48,22 @@ struct States {
 
 /// The lane of each node that told something, from one moment to another: `L` leads, `·` runs, `x` is down; `candidate`: what
 /// stands for a candidate.
-pub(crate) fn node_lanes(history: &[Entry], (first, last): (SimTime, SimTime), columns: usize, candidate: char) -> Vec<(NodeId, String)> {
+pub(crate) fn node_lanes(
+    history: &[Entry],
+    (first, last): (SimTime, SimTime),
+    columns: usize,
+    candidate: char,
+) -> Vec<(NodeId, String)> {
     let scale = Lanes::new(0, columns);
     let mut lanes: BTreeMap<NodeId, States> = BTreeMap::new();
     for (at, node, state, _) in changes(history).take_while(|(at, ..)| *at <= last) {
         let state = if state == 'C' { candidate } else { state };
         let column = scale.column(at.0, first.0, last.0);
-        let lane = lanes.entry(node).or_insert_with(|| States { cells: vec![' '; columns], from: 0, now: ' ' });
+        let lane = lanes.entry(node).or_insert_with(|| States {
+            cells: vec![' '; columns],
+            from: 0,
+            now: ' ',
+        });
         if lane.from < column {
             lane.cells[lane.from..column].fill(lane.now);
         }
@@ -49,7 +74,14 @@ pub(crate) fn node_lanes(history: &[Entry], (first, last): (SimTime, SimTime), c
         }
         (lane.from, lane.now) = (column + usize::from(within), state);
     }
-    let whole = |(node, States { mut cells, from, now }): (NodeId, States)| {
+    let whole = |(
+        node,
+        States {
+            mut cells,
+            from,
+            now,
+        },
+    ): (NodeId, States)| {
         cells[from..].fill(now);
         (node, cells.into_iter().collect())
     };
@@ -57,11 +89,23 @@ pub(crate) fn node_lanes(history: &[Entry], (first, last): (SimTime, SimTime), c
 }
 
 /// The lane of each client until this moment, so many columns wide: `█` answered, `?` of unknown outcome, `!` refused, `─` waits.
-pub(crate) fn client_lanes(history: &[Entry], last: SimTime, columns: usize) -> BTreeMap<ClientId, String> {
+pub(crate) fn client_lanes(
+    history: &[Entry],
+    last: SimTime,
+    columns: usize,
+) -> BTreeMap<ClientId, String> {
     let scale = Lanes::new(0, columns);
     let mut lanes: BTreeMap<ClientId, Vec<char>> = BTreeMap::new();
-    let ended: Lookup<_, SimTime> =
-        history.iter().filter_map(|e| if let EntryKind::Info { op, .. } = &e.what { Some((*op, e.t)) } else { None }).collect();
+    let ended: Lookup<_, SimTime> = history
+        .iter()
+        .filter_map(|e| {
+            if let EntryKind::Info { op, .. } = &e.what {
+                Some((*op, e.t))
+            } else {
+                None
+            }
+        })
+        .collect();
     for op in View::new(history).ops() {
         let lane = lanes.entry(op.client).or_insert_with(|| vec![' '; columns]);
         let (at, mark) = match op.end {
@@ -70,14 +114,20 @@ pub(crate) fn client_lanes(history: &[Entry], last: SimTime, columns: usize) -> 
             OpEnd::Open => (ended.get(&op.id).copied().unwrap_or(last), '?'),
         };
         let [from, to] = [op.invoked, at].map(|at| scale.column(at.0, 0, last.0));
-        lane[from..to].iter_mut().filter(|c| **c == ' ').for_each(|c| *c = '─');
+        lane[from..to]
+            .iter_mut()
+            .filter(|c| **c == ' ')
+            .for_each(|c| *c = '─');
         // The worst that happened in a column is what it shows.
         let rank = |c: char| " ─█!?".chars().position(|r| r == c);
         if rank(mark) > rank(lane[to]) {
             lane[to] = mark;
         }
     }
-    lanes.into_iter().map(|(client, lane)| (client, lane.into_iter().collect())).collect_tree()
+    lanes
+        .into_iter()
+        .map(|(client, lane)| (client, lane.into_iter().collect()))
+        .collect_tree()
 }
 
 #[cfg(test)]
@@ -86,8 +136,18 @@ mod tests {
 
     #[test]
     fn who_led_for_less_than_a_column_is_seen_and_so_is_what_was_before_the_window() {
-        let entry = |ms: u64, node, saw| Entry { t: SimTime(ms * 1_000_000), what: EntryKind::Node { node: NodeId(node), saw } };
-        let role = |role| Observation::Role { term: 1, role, leader: None };
+        let entry = |ms: u64, node, saw| Entry {
+            t: SimTime(ms * 1_000_000),
+            what: EntryKind::Node {
+                node: NodeId(node),
+                saw,
+            },
+        };
+        let role = |role| Observation::Role {
+            term: 1,
+            role,
+            leader: None,
+        };
         let history = [
             entry(10, 1, role(Role::Leader)),
             entry(20, 3, role(Role::Leader)),
@@ -100,10 +160,24 @@ mod tests {
             entry(1200, 2, role(Role::Leader)),
         ];
         let drawn = |candidate| {
-            let lanes = node_lanes(&history, (SimTime(100_000_000), SimTime(1_100_000_000)), 11, candidate);
-            lanes.into_iter().map(|(node, lane)| format!("{node} {lane}")).collect::<Vec<_>>()
+            let lanes = node_lanes(
+                &history,
+                (SimTime(100_000_000), SimTime(1_100_000_000)),
+                11,
+                candidate,
+            );
+            lanes
+                .into_iter()
+                .map(|(node, lane)| format!("{node} {lane}"))
+                .collect::<Vec<_>>()
         };
-        assert_eq!(drawn('C'), ["n1 LLLLLLxxxxx", "n2 CCCCL···xxx", "n3 ···········"]);
-        assert_eq!(drawn('·'), ["n1 LLLLLLxxxxx", "n2 ····L···xxx", "n3 ···········"]);
+        assert_eq!(
+            drawn('C'),
+            ["n1 LLLLLLxxxxx", "n2 CCCCL···xxx", "n3 ···········"]
+        );
+        assert_eq!(
+            drawn('·'),
+            ["n1 LLLLLLxxxxx", "n2 ····L···xxx", "n3 ···········"]
+        );
     }
 }

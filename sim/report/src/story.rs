@@ -19,12 +19,18 @@ fn line(entry: &Entry, asked: &mut Lookup<OpId, String>) -> Option<(String, Stri
         EntryKind::Ok { op, output, .. } => (asked.get(op)?.clone(), format!("ok {output}")),
         EntryKind::Fail { op, why, .. } => (asked.get(op)?.clone(), format!("fail ({why})")),
         EntryKind::Info { op, why } => (asked.get(op)?.clone(), format!("unknown ({why})")),
-        EntryKind::Effect(effect) if effect.change != EffectChange::Nothing => (effect.fault.id.clone(), effect.to_string()),
+        EntryKind::Effect(effect) if effect.change != EffectChange::Nothing => {
+            (effect.fault.id.clone(), effect.to_string())
+        }
         EntryKind::Node { node: who, saw } => match saw {
             Observation::Stopped => return node(who, "is down"),
-            Observation::Booted { incarnation, .. } if *incarnation > 1 => return node(who, "restarts"),
+            Observation::Booted { incarnation, .. } if *incarnation > 1 => {
+                return node(who, "restarts");
+            }
             Observation::Lost { .. } => return node(who, "loses unsynced data"),
-            Observation::Refused { why } => (who.to_string(), format!("exits with an error: {why}")),
+            Observation::Refused { why } => {
+                (who.to_string(), format!("exits with an error: {why}"))
+            }
             Observation::Panicked { message } => (who.to_string(), format!("panicked: {message}")),
             _ => return None,
         },
@@ -38,12 +44,24 @@ pub fn story(history: &[Entry], told: &[Told]) -> String {
     let mut lines: Vec<(SimTime, String)> = vec![];
     for entry in history {
         if let Some((who, what)) = line(entry, &mut asked) {
-            lines.push((entry.t, format!("{:>12} {who:<10} {}\n", entry.t.to_string(), one_line(&what, TEXT))));
+            lines.push((
+                entry.t,
+                format!(
+                    "{:>12} {who:<10} {}\n",
+                    entry.t.to_string(),
+                    one_line(&what, TEXT)
+                ),
+            ));
         }
     }
     let is_client = |party: &Party| matches!(party, Party::Client(_));
-    let with_client = |told: &&Told| matches!(&told.to, To::Host(to) if is_client(&told.from) || is_client(to));
-    lines.extend(told.iter().filter(with_client).map(|told| (told.at, trace([told]))));
+    let with_client =
+        |told: &&Told| matches!(&told.to, To::Host(to) if is_client(&told.from) || is_client(to));
+    lines.extend(
+        told.iter()
+            .filter(with_client)
+            .map(|told| (told.at, trace([told]))),
+    );
     // Of one moment, what is asked comes before the message that asks.
     lines.tiny_sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(_, line)| line).collect()
@@ -57,11 +75,34 @@ mod tests {
     #[test]
     fn a_run_is_told_in_order_with_what_was_said_to_clients() {
         let (client, node) = (ClientId(1), NodeId(2));
-        let entry = |t, what| Entry { t: SimTime(t), what };
+        let entry = |t, what| Entry {
+            t: SimTime(t),
+            what,
+        };
         let history = [
-            entry(1, EntryKind::Invoke { client, op: OpId(1), ask: Untyped("deposit 26".into()).into() }),
-            entry(3, EntryKind::Node { node, saw: Observation::Stopped }),
-            entry(9, EntryKind::Ok { op: OpId(1), output: Untyped("done".into()).into(), position: None }),
+            entry(
+                1,
+                EntryKind::Invoke {
+                    client,
+                    op: OpId(1),
+                    ask: Untyped("deposit 26".into()).into(),
+                },
+            ),
+            entry(
+                3,
+                EntryKind::Node {
+                    node,
+                    saw: Observation::Stopped,
+                },
+            ),
+            entry(
+                9,
+                EntryKind::Ok {
+                    op: OpId(1),
+                    output: Untyped("done".into()).into(),
+                    position: None,
+                },
+            ),
         ];
         let sent = |at, from, to: To| Told {
             at: SimTime(at),
@@ -74,9 +115,16 @@ mod tests {
             because: None,
         };
         let (client, node) = (Party::Client(client), Party::Node(node));
-        let told = [sent(1, client, To::Host(node)), sent(2, node, To::Disk), sent(5, client, To::Host(node))];
+        let told = [
+            sent(1, client, To::Host(node)),
+            sent(2, node, To::Disk),
+            sent(5, client, To::Host(node)),
+        ];
         let said = story(&history, &told);
-        let words: Vec<&str> = said.lines().map(|line| line.split_whitespace().nth(2).unwrap()).collect();
+        let words: Vec<&str> = said
+            .lines()
+            .map(|line| line.split_whitespace().nth(2).unwrap())
+            .collect();
         assert_eq!(words, ["invoke", ">", "is", ">", "ok"], "{said}");
     }
 }

@@ -28,33 +28,66 @@ pub(crate) struct Suspect {
 pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<NodeId> {
     let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
     let mut nodes = BTreeSet::new();
-    nodes.extend(words.filter_map(|word| word.strip_prefix('n')?.parse().ok()).map(NodeId));
+    nodes.extend(
+        words
+            .filter_map(|word| word.strip_prefix('n')?.parse().ok())
+            .map(NodeId),
+    );
     let view = View::new(history);
-    let completed = view.ops().iter().filter(|op| witness.ops.contains(&op.id) && op.end != OpEnd::Open);
-    nodes.extend(completed.max_by_key(|op| op.ended_at).and_then(|last| asked_nodes(history).get(&last.id).copied()));
+    let completed = view
+        .ops()
+        .iter()
+        .filter(|op| witness.ops.contains(&op.id) && op.end != OpEnd::Open);
+    nodes.extend(
+        completed
+            .max_by_key(|op| op.ended_at)
+            .and_then(|last| asked_nodes(history).get(&last.id).copied()),
+    );
     nodes
 }
 
 /// Returns whether the faults before the violation hit only clients without an operation in the witness.
 pub(crate) fn are_unrelated(history: &[Entry], witness: &Witness, impacts: &[Impact<'_>]) -> bool {
     let view = View::new(history);
-    let clients: Vec<Party> = view.ops().iter().filter(|op| witness.ops.contains(&op.id)).map(|op| Party::Client(op.client)).collect();
-    let is_bystander = |party: &Party| matches!(party, Party::Client(_)) && !clients.contains(party);
-    let is_unrelated = |impact: &Impact<'_>| !impact.targets.is_empty() && impact.targets.iter().all(is_bystander);
-    !clients.is_empty() && impacts.iter().filter(|impact| impact.from <= witness.at).all(is_unrelated)
+    let clients: Vec<Party> = view
+        .ops()
+        .iter()
+        .filter(|op| witness.ops.contains(&op.id))
+        .map(|op| Party::Client(op.client))
+        .collect();
+    let is_bystander =
+        |party: &Party| matches!(party, Party::Client(_)) && !clients.contains(party);
+    let is_unrelated =
+        |impact: &Impact<'_>| !impact.targets.is_empty() && impact.targets.iter().all(is_bystander);
+    !clients.is_empty()
+        && impacts
+            .iter()
+            .filter(|impact| impact.from <= witness.at)
+            .all(is_unrelated)
 }
 
 /// Scores an effect: disruptive ones, recent ones and those on an involved node or the leader score higher.
 fn score(impact: &Impact<'_>, at: SimTime, involved: &BTreeSet<NodeId>) -> f64 {
     let severity = match impact.kind {
         // These are aimed at one delicate place, and their consequences may take long to appear.
-        _ if matches!(impact.effect.change, EffectChange::Failpoint { .. } | EffectChange::Damage { .. } | EffectChange::Wipe) => 1.4,
+        _ if matches!(
+            impact.effect.change,
+            EffectChange::Failpoint { .. } | EffectChange::Damage { .. } | EffectChange::Wipe
+        ) =>
+        {
+            1.4
+        }
         ImpactKind::Down | ImpactKind::Partitioned | ImpactKind::Paused => 1.0,
         ImpactKind::Other => 0.7,
         ImpactKind::Degraded => 0.3,
         ImpactKind::Load => 0.1,
     };
-    let hits = |is_wanted: &dyn Fn(&NodeId) -> bool| impact.targets.iter().any(|party| matches!(party, Party::Node(id) if is_wanted(id)));
+    let hits = |is_wanted: &dyn Fn(&NodeId) -> bool| {
+        impact
+            .targets
+            .iter()
+            .any(|party| matches!(party, Party::Node(id) if is_wanted(id)))
+    };
     let relevance = match (hits(&|id| involved.contains(id)), impact.leader.is_some()) {
         (true, true) => 1.0,
         (true, false) | (false, true) => 0.8,
@@ -66,7 +99,11 @@ fn score(impact: &Impact<'_>, at: SimTime, involved: &BTreeSet<NodeId>) -> f64 {
 }
 
 /// Returns the faults that took effect up to `at`, the likeliest trigger first.
-pub(crate) fn suspects(impacts: &[Impact<'_>], at: SimTime, involved: &BTreeSet<NodeId>) -> Vec<Suspect> {
+pub(crate) fn suspects(
+    impacts: &[Impact<'_>],
+    at: SimTime,
+    involved: &BTreeSet<NodeId>,
+) -> Vec<Suspect> {
     let mut by_fault: BTreeMap<&str, Vec<&Impact<'_>>> = BTreeMap::new();
     for impact in impacts.iter().filter(|impact| impact.from <= at) {
         by_fault.entry(&impact.fault().id).or_default().push(impact);
@@ -78,11 +115,27 @@ pub(crate) fn suspects(impacts: &[Impact<'_>], at: SimTime, involved: &BTreeSet<
                 texts.push(text);
             }
         }
-        let end = effects.iter().map(|impact| impact.to.unwrap_or(SimTime::MAX)).max().filter(|end| *end <= at);
+        let end = effects
+            .iter()
+            .map(|impact| impact.to.unwrap_or(SimTime::MAX))
+            .max()
+            .filter(|end| *end <= at);
         let (fault, from_ns) = (effects[0].fault(), effects[0].from.0);
         let text = one_line(&texts.join("; "), 200);
-        let suspect = Suspect { id: fault.id.clone(), kind: fault.kind.clone(), text, from_ns, to_ns: end.map(|end| end.0) };
-        (effects.iter().map(|impact| score(impact, at, involved)).fold(0.0, f64::max), suspect)
+        let suspect = Suspect {
+            id: fault.id.clone(),
+            kind: fault.kind.clone(),
+            text,
+            from_ns,
+            to_ns: end.map(|end| end.0),
+        };
+        (
+            effects
+                .iter()
+                .map(|impact| score(impact, at, involved))
+                .fold(0.0, f64::max),
+            suspect,
+        )
     };
     let mut scored: Vec<(f64, Suspect)> = by_fault.into_values().map(summarize).collect();
     scored.tiny_sort_by(|a, b| b.0.total_cmp(&a.0));

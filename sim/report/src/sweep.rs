@@ -92,7 +92,10 @@ const ASKED_OFTEN: u64 = 20;
 impl Sweep {
     /// What is known of these runs, in whichever order they come.
     pub fn of(selected: Vec<Selected>, records: impl IntoIterator<Item = Record>) -> Sweep {
-        let mut sweep = Sweep { selected, ..Sweep::default() };
+        let mut sweep = Sweep {
+            selected,
+            ..Sweep::default()
+        };
         records.into_iter().for_each(|record| _ = sweep.add(record));
         sweep
     }
@@ -101,16 +104,39 @@ impl Sweep {
     pub fn add(&mut self, record: Record) -> Added {
         match self.tallies.get_mut(&record.scenario) {
             Some(tally) => tally.add(record),
-            None => self.tallies.entry(record.scenario.clone()).or_default().add(record),
+            None => self
+                .tallies
+                .entry(record.scenario.clone())
+                .or_default()
+                .add(record),
         }
     }
 
     /// One run, as a sweep of one seed.
     pub(crate) fn of_one(report: &RunReport) -> Sweep {
-        let sometimes = report.sometimes.iter().map(|event| event.name().to_string()).collect();
-        let (scenario, canary, file) = (report.scenario.clone(), report.canary.clone(), Default::default());
-        let selected = Selected { scenario, file, canary, sometimes, checkers: vec![], faults: vec![], seeds: 1 };
-        Sweep::of(vec![selected], [Record::of(report, report.canary.as_deref())])
+        let sometimes = report
+            .sometimes
+            .iter()
+            .map(|event| event.name().to_string())
+            .collect();
+        let (scenario, canary, file) = (
+            report.scenario.clone(),
+            report.canary.clone(),
+            Default::default(),
+        );
+        let selected = Selected {
+            scenario,
+            file,
+            canary,
+            sometimes,
+            checkers: vec![],
+            faults: vec![],
+            seeds: 1,
+        };
+        Sweep::of(
+            vec![selected],
+            [Record::of(report, report.canary.as_deref())],
+        )
     }
 
     /// The runs of a scenario.
@@ -140,7 +166,10 @@ impl Sweep {
 
     /// When its first run began, in milliseconds since 1970, and the commit of the program.
     pub fn made(&self) -> (u64, String) {
-        self.tallies().filter_map(|tally| tally.made.clone()).min().unwrap_or((0, "unknown".to_string()))
+        self.tallies()
+            .filter_map(|tally| tally.made.clone())
+            .min()
+            .unwrap_or((0, "unknown".to_string()))
     }
 
     /// Whether an event happened in some run.
@@ -151,42 +180,68 @@ impl Sweep {
     /// A hash over what every run was: the same for the same seeds and code, on whatever machines, in whichever order.
     pub fn records_digest(&self) -> String {
         let mut hash = Sha256::new();
-        self.tallies.iter().flat_map(|(scenario, tally)| tally.digests(scenario)).for_each(|line| hash.update(line));
+        self.tallies
+            .iter()
+            .flat_map(|(scenario, tally)| tally.digests(scenario))
+            .for_each(|line| hash.update(line));
         hash.finalize().iter().map(|b| format!("{b:02x}")).collect()
     }
 
     /// The runs that failed, scenario by scenario.
     pub fn failures(&self) -> Vec<&Record> {
         // As they were selected; what nobody selected comes last.
-        let place = |name: &str| self.selected.iter().position(|s| s.scenario == name).unwrap_or(usize::MAX);
+        let place = |name: &str| {
+            self.selected
+                .iter()
+                .position(|s| s.scenario == name)
+                .unwrap_or(usize::MAX)
+        };
         let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
         all.tiny_sort_by_key(|(name, _)| place(name));
-        all.into_iter().flat_map(|(_, tally)| tally.telling()).filter(|r| r.meaning() == Meaning::Failed).collect()
+        all.into_iter()
+            .flat_map(|(_, tally)| tally.telling())
+            .filter(|r| r.meaning() == Meaning::Failed)
+            .collect()
     }
 
     /// The canaries that did not fail by their checker.
     pub fn mute_canaries(&self) -> Vec<&Selected> {
-        self.silent_canaries().filter(|s| self.runs_of(&s.scenario) as u64 >= s.seeds).collect()
+        self.silent_canaries()
+            .filter(|s| self.runs_of(&s.scenario) as u64 >= s.seeds)
+            .collect()
     }
 
     /// The canaries that did not fail yet, and were not given all of their seeds.
     pub fn undecided_canaries(&self) -> Vec<&Selected> {
-        self.silent_canaries().filter(|s| (self.runs_of(&s.scenario) as u64) < s.seeds).collect()
+        self.silent_canaries()
+            .filter(|s| (self.runs_of(&s.scenario) as u64) < s.seeds)
+            .collect()
     }
 
     pub(crate) fn silent_canaries(&self) -> impl Iterator<Item = &Selected> {
-        self.selected.iter().filter(|s| s.canary.is_some() && !self.is_caught(&s.scenario))
+        self.selected
+            .iter()
+            .filter(|s| s.canary.is_some() && !self.is_caught(&s.scenario))
     }
 
     /// Returns the checker and the first failing run of each canary that was caught.
     pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
-        let first = |scenario: &str| self.tally(scenario).telling().find(|record| record.meaning() == Meaning::Caught);
-        self.selected.iter().filter_map(|selected| Some((selected.canary.as_deref()?, first(&selected.scenario)?))).collect()
+        let first = |scenario: &str| {
+            self.tally(scenario)
+                .telling()
+                .find(|record| record.meaning() == Meaning::Caught)
+        };
+        self.selected
+            .iter()
+            .filter_map(|selected| Some((selected.canary.as_deref()?, first(&selected.scenario)?)))
+            .collect()
     }
 
     /// Whether a canary's checker has found it.
     pub fn is_caught(&self, scenario: &str) -> bool {
-        self.tally(scenario).telling().any(|r| r.meaning() == Meaning::Caught)
+        self.tally(scenario)
+            .telling()
+            .any(|r| r.meaning() == Meaning::Caught)
     }
 
     /// The events that never happened, although a scenario says that they do sometimes: (scenario, event).
@@ -204,7 +259,12 @@ impl Sweep {
         for s in &self.selected {
             let tally = self.tally(&s.scenario);
             if counts(tally.count(Ending::Valid) + tally.count(Ending::Invalid)) {
-                never.extend(s.sometimes.iter().filter(|e| !tally.happened(e)).map(|e| (s.scenario.as_str(), e.as_str())));
+                never.extend(
+                    s.sometimes
+                        .iter()
+                        .filter(|e| !tally.happened(e))
+                        .map(|e| (s.scenario.as_str(), e.as_str())),
+                );
             }
         }
         never
@@ -215,8 +275,15 @@ impl Sweep {
     pub fn unanswered(&self) -> Vec<(&str, &str, u64)> {
         let mut all = Vec::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
-            let unanswered = self.tally(&s.scenario).kinds.iter().filter(|(_, ops)| ops.ok == 0 && ops.fail + ops.info >= ASKED_OFTEN);
-            all.extend(unanswered.map(|(verb, ops)| (s.scenario.as_str(), verb.as_str(), ops.fail + ops.info)));
+            let unanswered = self
+                .tally(&s.scenario)
+                .kinds
+                .iter()
+                .filter(|(_, ops)| ops.ok == 0 && ops.fail + ops.info >= ASKED_OFTEN);
+            all.extend(
+                unanswered
+                    .map(|(verb, ops)| (s.scenario.as_str(), verb.as_str(), ops.fail + ops.info)),
+            );
         }
         all
     }
@@ -226,19 +293,28 @@ impl Sweep {
         let of = |(scenario, tally)| {
             let tally: &Tally = tally;
             let scenario: &String = scenario;
-            tally.missed.iter().filter(|id| !tally.did(id)).map(|id| (scenario.as_str(), id.as_str()))
+            tally
+                .missed
+                .iter()
+                .filter(|id| !tally.did(id))
+                .map(|id| (scenario.as_str(), id.as_str()))
         };
         self.tallies.iter().flat_map(of).collect_tree()
     }
 
     /// The faults that fired in no run, of scenarios that had enough: (scenario, fault).
     pub fn unfired_faults(&self) -> Vec<(&str, &str)> {
-        let enough = |s: &&Selected| s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES;
+        let enough =
+            |s: &&Selected| s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES;
         let fired = |tally: &Tally, fault: &str| tally.did(fault) || tally.missed.contains(fault);
         let of = |s| -> Vec<(&str, &str)> {
             let s: &Selected = s;
             let tally = self.tally(&s.scenario);
-            s.faults.iter().filter(|fault| !fired(tally, fault)).map(|fault| (s.scenario.as_str(), fault.as_str())).collect()
+            s.faults
+                .iter()
+                .filter(|fault| !fired(tally, fault))
+                .map(|fault| (s.scenario.as_str(), fault.as_str()))
+                .collect()
         };
         self.selected.iter().filter(enough).flat_map(of).collect()
     }
@@ -248,21 +324,41 @@ impl Sweep {
         let named = |s| -> Vec<(&str, &str, usize)> {
             let s: &Selected = s;
             let tally = self.tally(&s.scenario);
-            let judged = |name: &String| tally.promises.get(name).is_some_and(|promise| promise.held + promise.broken > 0);
-            let never = s.checkers.iter().filter(|name| tally.len() > 0 && !judged(name));
-            never.map(|name| (s.scenario.as_str(), name.as_str(), tally.len())).collect()
+            let judged = |name: &String| {
+                tally
+                    .promises
+                    .get(name)
+                    .is_some_and(|promise| promise.held + promise.broken > 0)
+            };
+            let never = s
+                .checkers
+                .iter()
+                .filter(|name| tally.len() > 0 && !judged(name));
+            never
+                .map(|name| (s.scenario.as_str(), name.as_str(), tally.len()))
+                .collect()
         };
-        self.selected.iter().filter(|s| s.canary.is_none()).flat_map(named).collect()
+        self.selected
+            .iter()
+            .filter(|s| s.canary.is_none())
+            .flat_map(named)
+            .collect()
     }
 
     /// How each promise fared, in all runs but those of canaries.
     pub fn promises(&self) -> BTreeMap<&str, Promise> {
         let mut all: BTreeMap<&str, Promise> = BTreeMap::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
-            s.checkers.iter().for_each(|name| _ = all.entry(name).or_default());
+            s.checkers
+                .iter()
+                .for_each(|name| _ = all.entry(name).or_default());
             for (name, more) in &self.tally(&s.scenario).promises {
                 let sum = all.entry(name).or_default();
-                (sum.held, sum.broken, sum.undecided) = (sum.held + more.held, sum.broken + more.broken, sum.undecided + more.undecided);
+                (sum.held, sum.broken, sum.undecided) = (
+                    sum.held + more.held,
+                    sum.broken + more.broken,
+                    sum.undecided + more.undecided,
+                );
             }
         }
         all
@@ -270,16 +366,29 @@ impl Sweep {
 
     /// Whether everything that its scenarios are about happened in some run.
     pub fn says_enough(&self) -> bool {
-        let unjudged = self.unjudged().into_iter().any(|(_, _, runs)| runs >= SEEDS_FOR_SOMETIMES);
-        self.vacuous().is_empty() && self.unfired_faults().is_empty() && self.unanswered().is_empty() && !unjudged
+        let unjudged = self
+            .unjudged()
+            .into_iter()
+            .any(|(_, _, runs)| runs >= SEEDS_FOR_SOMETIMES);
+        self.vacuous().is_empty()
+            && self.unfired_faults().is_empty()
+            && self.unanswered().is_empty()
+            && !unjudged
     }
 
     /// What happened over all runs, and in how many of them: faults that did something, and events.
     pub fn coverage(&self) -> [(&'static str, BTreeMap<&str, usize>); 2] {
-        let (mut faults, mut events): (BTreeMap<&str, usize>, BTreeMap<&str, usize>) = Default::default();
+        let (mut faults, mut events): (BTreeMap<&str, usize>, BTreeMap<&str, usize>) =
+            Default::default();
         for tally in self.tallies() {
-            tally.faults.iter().for_each(|(fault, seen)| *faults.entry(fault).or_default() += seen.runs as usize);
-            tally.events.iter().for_each(|(event, seen)| *events.entry(event).or_default() += seen.runs as usize);
+            tally
+                .faults
+                .iter()
+                .for_each(|(fault, seen)| *faults.entry(fault).or_default() += seen.runs as usize);
+            tally
+                .events
+                .iter()
+                .for_each(|(event, seen)| *events.entry(event).or_default() += seen.runs as usize);
         }
         [("faults", faults), ("events", events)]
     }
@@ -288,7 +397,10 @@ impl Sweep {
     pub fn groups(&self) -> Vec<Group<'_>> {
         let mut groups: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
         for record in self.failures() {
-            groups.entry(record.group().to_string()).or_default().push(record);
+            groups
+                .entry(record.group().to_string())
+                .or_default()
+                .push(record);
         }
         let mut groups: Vec<Group<'_>> = groups
             .into_iter()
@@ -296,10 +408,17 @@ impl Sweep {
                 fingerprint,
                 scenarios: records.iter().map(|r| r.scenario.as_str()).collect_tree(),
                 count: records.len() as u64,
-                cheapest: records.into_iter().min_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s)).expect("a group has a record"),
+                cheapest: records
+                    .into_iter()
+                    .min_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s))
+                    .expect("a group has a record"),
             })
             .collect();
-        groups.tiny_sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.fingerprint.cmp(&b.fingerprint)));
+        groups.tiny_sort_by(|a, b| {
+            b.count
+                .cmp(&a.count)
+                .then_with(|| a.fingerprint.cmp(&b.fingerprint))
+        });
         groups
     }
 
@@ -311,11 +430,22 @@ impl Sweep {
             for (kind, at) in &record.broken {
                 let (runs, before) = kinds.entry(kind).or_default();
                 *runs += 1;
-                record.broken.iter().filter(|(_, other)| *other < at).for_each(|(other, _)| *before.entry(other).or_default() += 1);
+                record
+                    .broken
+                    .iter()
+                    .filter(|(_, other)| *other < at)
+                    .for_each(|(other, _)| *before.entry(other).or_default() += 1);
             }
         }
         let after = |before: BTreeMap<_, usize>| before.into_iter().max_by_key(|(_, runs)| *runs);
-        let mut all: Vec<_> = kinds.into_iter().map(|(kind, (runs, before))| Broken { kind, runs, after: after(before) }).collect();
+        let mut all: Vec<_> = kinds
+            .into_iter()
+            .map(|(kind, (runs, before))| Broken {
+                kind,
+                runs,
+                after: after(before),
+            })
+            .collect();
         all.tiny_sort_by_key(|broken| std::cmp::Reverse(broken.runs));
         all
     }
@@ -324,7 +454,12 @@ impl Sweep {
     pub fn worst(&self) -> Option<Ending> {
         let mute = (!self.mute_canaries().is_empty()).then_some(Ending::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(Ending::Unknown);
-        self.failures().iter().map(|r| r.verdict).max().max(mute).max(undecided)
+        self.failures()
+            .iter()
+            .map(|r| r.verdict)
+            .max()
+            .max(mute)
+            .max(undecided)
     }
 }
 

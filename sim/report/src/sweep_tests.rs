@@ -43,7 +43,9 @@ fn sweep(records: Vec<Record>) -> Sweep {
 
 #[test]
 fn failures_are_grouped_and_the_cheapest_is_shown() {
-    let mut records: Vec<Record> = (0..3).map(|i| record("s", &i.to_string(), Ending::Invalid, "two leaders")).collect();
+    let mut records: Vec<Record> = (0..3)
+        .map(|i| record("s", &i.to_string(), Ending::Invalid, "two leaders"))
+        .collect();
     for (record, cpu) in records.iter_mut().zip([3.0, 1.0, 2.0]) {
         (record.cpu_s, record.kept) = (cpu, Some(format!("reports/s/{}", record.seed)));
     }
@@ -51,21 +53,47 @@ fn failures_are_grouped_and_the_cheapest_is_shown() {
     records.push(record("s", "8", Ending::Valid, ""));
     let sweep = sweep(records);
     let text = written("text", &sweep);
-    assert!(text.contains("raft/election-safety: 3 runs, such as s seed 1"), "{text}");
-    assert!(text.contains("squall replay reports/s/1") && text.contains("harness/timed-out: 1 run"), "{text}");
-    assert!(text.ends_with("\nFAIL  1 passed, 4 failed (6.0 CPU-s).\n"), "{text}");
+    assert!(
+        text.contains("raft/election-safety: 3 runs, such as s seed 1"),
+        "{text}"
+    );
+    assert!(
+        text.contains("squall replay reports/s/1") && text.contains("harness/timed-out: 1 run"),
+        "{text}"
+    );
+    assert!(
+        text.ends_with("\nFAIL  1 passed, 4 failed (6.0 CPU-s).\n"),
+        "{text}"
+    );
     assert_eq!(sweep.worst(), Some(Ending::TimedOut));
     assert_eq!(json(&sweep)["failures"].as_array().unwrap().len(), 4);
     assert!(text.lines().all(|l| l.chars().count() <= 100), "{text}");
     let table: Vec<&str> = text.lines().take(2).collect();
-    assert_eq!(table[0].split("  ").filter(|c| !c.trim().is_empty()).count(), 8, "{text}");
-    assert!(written("wide", &sweep).lines().next().unwrap().contains("no leader s"));
+    assert_eq!(
+        table[0]
+            .split("  ")
+            .filter(|c| !c.trim().is_empty())
+            .count(),
+        8,
+        "{text}"
+    );
+    assert!(
+        written("wide", &sweep)
+            .lines()
+            .next()
+            .unwrap()
+            .contains("no leader s")
+    );
 }
 
 #[test]
 fn nothing_failed_gives_the_bound_and_says_what_never_happened() {
     let of = |runs: u32| {
-        let mut quiet = sweep((0..runs).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect());
+        let mut quiet = sweep(
+            (0..runs)
+                .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+                .collect(),
+        );
         if runs > 0 {
             quiet.selected[0].sometimes = vec!["leader-changed".into()];
         }
@@ -73,23 +101,39 @@ fn nothing_failed_gives_the_bound_and_says_what_never_happened() {
     };
     let quiet = of(300);
     let text = written("text", &quiet);
-    assert!(text.contains("PASS  300 passed, 0 failed (0.0 CPU-s). Failure rate below 1.0 % at 95 % confidence."), "{text}");
-    assert!(text.contains("`leader-changed` is listed under `sometimes` but never happened"), "{text}");
+    assert!(
+        text.contains(
+            "PASS  300 passed, 0 failed (0.0 CPU-s). Failure rate below 1.0 % at 95 % confidence."
+        ),
+        "{text}"
+    );
+    assert!(
+        text.contains("`leader-changed` is listed under `sometimes` but never happened"),
+        "{text}"
+    );
     assert_eq!(quiet.worst(), None);
     let quiet = of(19);
     assert!(quiet.vacuous().is_empty(), "19 seeds say nothing");
     assert!(
-        written("text", &quiet).contains("s: `leader-changed` did not happen in 19 runs (`sometimes` is checked from 20 runs on)"),
+        written("text", &quiet).contains(
+            "s: `leader-changed` did not happen in 19 runs (`sometimes` is checked from 20 runs on)"
+        ),
         "and that is told"
     );
     let mut quiet = of(0);
     quiet.selected = of(1).selected;
-    assert!(!written("wide", &quiet).contains("-0"), "{}", written("wide", &quiet));
+    assert!(
+        !written("wide", &quiet).contains("-0"),
+        "{}",
+        written("wide", &quiet)
+    );
 }
 
 #[test]
 fn a_promise_is_held_broken_or_never_reached() {
-    let mut records: Vec<Record> = (0..20).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect();
+    let mut records: Vec<Record> = (0..20)
+        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .collect();
     for (i, record) in records.iter_mut().enumerate() {
         let word = ["invalid", "unknown", "valid"][i.min(2)];
         record.checkers = BTreeMap::from([("raft".to_string(), word.to_string())]);
@@ -97,31 +141,66 @@ fn a_promise_is_held_broken_or_never_reached() {
     let mut all = sweep(records);
     assert!(all.says_enough());
     all.selected[0].checkers = vec!["raft".into(), "lease".into()];
-    assert_eq!((all.unjudged(), all.says_enough()), (vec![("s", "lease", 20)], false));
-    assert!(written("text", &all).contains("s: `lease` had nothing to check in 20 runs"), "{}", written("text", &all));
-    assert_eq!(json(&all)["promises"]["raft"], serde_json::json!({ "held": 18, "broken": 1, "undecided": 1 }));
+    assert_eq!(
+        (all.unjudged(), all.says_enough()),
+        (vec![("s", "lease", 20)], false)
+    );
+    assert!(
+        written("text", &all).contains("s: `lease` had nothing to check in 20 runs"),
+        "{}",
+        written("text", &all)
+    );
+    assert_eq!(
+        json(&all)["promises"]["raft"],
+        serde_json::json!({ "held": 18, "broken": 1, "undecided": 1 })
+    );
     let page = written("html", &all);
-    assert!(page.contains("<td>lease<strong> had nothing to check</strong></td><td>0</td>"), "{page}");
+    assert!(
+        page.contains("<td>lease<strong> had nothing to check</strong></td><td>0</td>"),
+        "{page}"
+    );
 }
 
 #[test]
 fn a_fault_that_never_found_anybody_is_named() {
-    let mut records: Vec<Record> = (0..3).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect();
+    let mut records: Vec<Record> = (0..3)
+        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .collect();
     records[0].missed = vec!["cut-off".into(), "kill".into()];
     assert_eq!(sweep(records.clone()).idle_faults().len(), 2);
     records[2].faults = BTreeMap::from([("kill".to_string(), 1)]);
     let one = sweep(records.clone());
-    assert_eq!(one.idle_faults(), BTreeSet::from([("s", "cut-off")]), "another use of it, in another run, did something");
-    assert!(written("text", &one).contains("s: the fault `cut-off` never had an effect"), "{}", written("text", &one));
+    assert_eq!(
+        one.idle_faults(),
+        BTreeSet::from([("s", "cut-off")]),
+        "another use of it, in another run, did something"
+    );
+    assert!(
+        written("text", &one).contains("s: the fault `cut-off` never had an effect"),
+        "{}",
+        written("text", &one)
+    );
     records[1].scenario = "other".into();
     records[1].missed = vec!["kill".into()];
-    assert_eq!(sweep(records).idle_faults(), BTreeSet::from([("s", "cut-off"), ("other", "kill")]), "each scenario by itself");
+    assert_eq!(
+        sweep(records).idle_faults(),
+        BTreeSet::from([("s", "cut-off"), ("other", "kill")]),
+        "each scenario by itself"
+    );
 }
 
 #[test]
 fn a_canary_must_fail_by_its_checker() {
-    let caught = |caught| Some(Canary { checker: "raft".into(), caught });
-    let mut records = vec![record("c", "0", Ending::Valid, ""), record("c", "1", Ending::Invalid, "x")];
+    let caught = |caught| {
+        Some(Canary {
+            checker: "raft".into(),
+            caught,
+        })
+    };
+    let mut records = vec![
+        record("c", "0", Ending::Valid, ""),
+        record("c", "1", Ending::Invalid, "x"),
+    ];
     records.iter_mut().for_each(|r| r.canary = caught(false));
     let of = |records: &[Record], seeds: u64| {
         let mut canary = sweep(records.to_vec());
@@ -129,19 +208,41 @@ fn a_canary_must_fail_by_its_checker() {
         canary
     };
     let canary = of(&records, 10);
-    assert_eq!((canary.mute_canaries().len(), canary.worst()), (0, Some(Ending::Unknown)), "it was not given all its seeds");
+    assert_eq!(
+        (canary.mute_canaries().len(), canary.worst()),
+        (0, Some(Ending::Unknown)),
+        "it was not given all its seeds"
+    );
     assert!(written("text", &canary).contains("only 2 of its 10 seeds ran"));
     let canary = of(&records, 2);
-    assert_eq!((canary.failures().len(), canary.mute_canaries().len(), canary.worst()), (0, 1, Some(Ending::Invalid)));
+    assert_eq!(
+        (
+            canary.failures().len(),
+            canary.mute_canaries().len(),
+            canary.worst()
+        ),
+        (0, 1, Some(Ending::Invalid))
+    );
     assert!(written("text", &canary).contains("FAIL  c: canary not caught: `raft`"));
     records[1].canary = caught(true);
     let canary = of(&records, 2);
     assert_eq!((canary.mute_canaries().len(), canary.worst()), (0, None));
-    assert!(canary.summary().ends_with("0 failed (0.0 CPU-s)."), "no bound by canaries: {}", canary.summary());
+    assert!(
+        canary.summary().ends_with("0 failed (0.0 CPU-s)."),
+        "no bound by canaries: {}",
+        canary.summary()
+    );
     assert!(written("text", &canary).contains("1 of 1 canaries caught"));
-    records.push(Record { canary: caught(false), ..record("c", "2", Ending::Crashed, "boom") });
+    records.push(Record {
+        canary: caught(false),
+        ..record("c", "2", Ending::Crashed, "boom")
+    });
     let canary = of(&records, 2);
-    assert_eq!((canary.failures().len(), canary.worst()), (1, Some(Ending::Crashed)), "a crash finds nothing");
+    assert_eq!(
+        (canary.failures().len(), canary.worst()),
+        (1, Some(Ending::Crashed)),
+        "a crash finds nothing"
+    );
     records[2] = record("s", "0", Ending::Valid, "");
     let canary = of(&records, 2);
     assert!(!canary.summary().contains('%'), "{}", canary.summary());
@@ -150,18 +251,42 @@ fn a_canary_must_fail_by_its_checker() {
 #[test]
 fn what_follows_from_something_else_is_told_from_it() {
     let run = |seed: u32, broken: &[(&str, f64)]| Record {
-        broken: broken.iter().map(|(kind, at)| ((*kind).to_string(), *at)).collect(),
+        broken: broken
+            .iter()
+            .map(|(kind, at)| ((*kind).to_string(), *at))
+            .collect(),
         ..record("s", &seed.to_string(), Ending::Invalid, "x")
     };
     let (log, read) = ("raft/log-matching", "linearizable/stale-read");
-    let sweep =
-        sweep(vec![run(1, &[(log, 2.0), (read, 3.5)]), run(2, &[(log, 2.0), (read, 2.5)]), run(3, &[(read, 1.0)]), run(4, &[(log, 1.0)])]);
-    let told = |kind, after| Broken { kind, runs: 3, after };
-    assert_eq!(sweep.broken(), [told(read, Some((log, 2))), told(log, None)]);
+    let sweep = sweep(vec![
+        run(1, &[(log, 2.0), (read, 3.5)]),
+        run(2, &[(log, 2.0), (read, 2.5)]),
+        run(3, &[(read, 1.0)]),
+        run(4, &[(log, 1.0)]),
+    ]);
+    let told = |kind, after| Broken {
+        kind,
+        runs: 3,
+        after,
+    };
+    assert_eq!(
+        sweep.broken(),
+        [told(read, Some((log, 2))), told(log, None)]
+    );
     let text = written("text", &sweep);
-    assert!(text.contains("also:   linearizable/stale-read (3 runs), raft/log-matching (3 runs)\n"), "{text}");
-    assert!(text.contains("squall run scenarios/s.yaml --seed 1\n"), "it runs where nothing was kept: {text}");
-    assert!(written("github", &sweep).starts_with("::error file=scenarios/s.yaml,line=1,title=raft"), "{}", written("github", &sweep));
+    assert!(
+        text.contains("also:   linearizable/stale-read (3 runs), raft/log-matching (3 runs)\n"),
+        "{text}"
+    );
+    assert!(
+        text.contains("squall run scenarios/s.yaml --seed 1\n"),
+        "it runs where nothing was kept: {text}"
+    );
+    assert!(
+        written("github", &sweep).starts_with("::error file=scenarios/s.yaml,line=1,title=raft"),
+        "{}",
+        written("github", &sweep)
+    );
 }
 
 #[test]
@@ -169,33 +294,79 @@ fn what_is_read_for_counting_counts_the_same() {
     let mut good = record("s", "1", Ending::Valid, "");
     good.events = [("leader-changed".to_string(), 2)].into();
     (good.faults, good.missed) = ([("kill".to_string(), 1)].into(), vec!["wipe".into()]);
-    good.kinds = [("put".to_string(), OpCounts { ok: 1, fail: 2, info: 3 })].into();
-    (good.ops.ok, good.sim_s, good.cpu_s, good.digest, good.kept) = (7, 1.5, 0.25, "d".into(), Some("reports/s/1".into()));
-    (good.recovery.leaderless, good.latency_ms.p50, good.leaderless_s) = (vec![1.5], 3.5, 1.5);
-    let canary = Record { canary: Some(Canary { checker: "raft".into(), caught: false }), ..good.clone() };
-    for whole in [good, canary, record("s", "2", Ending::Invalid, "two leaders")] {
+    good.kinds = [(
+        "put".to_string(),
+        OpCounts {
+            ok: 1,
+            fail: 2,
+            info: 3,
+        },
+    )]
+    .into();
+    (good.ops.ok, good.sim_s, good.cpu_s, good.digest, good.kept) =
+        (7, 1.5, 0.25, "d".into(), Some("reports/s/1".into()));
+    (
+        good.recovery.leaderless,
+        good.latency_ms.p50,
+        good.leaderless_s,
+    ) = (vec![1.5], 3.5, 1.5);
+    let canary = Record {
+        canary: Some(Canary {
+            checker: "raft".into(),
+            caught: false,
+        }),
+        ..good.clone()
+    };
+    for whole in [
+        good,
+        canary,
+        record("s", "2", Ending::Invalid, "two leaders"),
+    ] {
         let counted = Record::to_count(whole.to_line().as_bytes()).unwrap();
         let [whole, counted] = [whole, counted].map(|record| sweep(vec![record]));
-        assert_eq!((json(&whole), written("wide", &whole)), (json(&counted), written("wide", &counted)));
+        assert_eq!(
+            (json(&whole), written("wide", &whole)),
+            (json(&counted), written("wide", &counted))
+        );
     }
 }
 
 #[test]
 fn a_seed_counts_once_however_often_it_comes() {
-    let run = |seed: &str, digest: &str| Record { digest: digest.into(), ..record("s", seed, Ending::Valid, "") };
+    let run = |seed: &str, digest: &str| Record {
+        digest: digest.into(),
+        ..record("s", seed, Ending::Valid, "")
+    };
     let mut all = sweep(vec![run("1", "a"), run("10", "b"), run("9", "c")]);
     let digest = all.records_digest();
     assert_eq!(all.add(run("9", "c")), Added::Again);
     assert_eq!((all.runs(), all.records_digest()), (3, digest.clone()));
-    assert_eq!(sweep(vec![run("9", "c"), run("10", "b"), run("1", "a")]).records_digest(), digest, "in whichever order");
+    assert_eq!(
+        sweep(vec![run("9", "c"), run("10", "b"), run("1", "a")]).records_digest(),
+        digest,
+        "in whichever order"
+    );
     // A run that came to no verdict is made good by one that did, and never the other way round.
     let died = record("s", "11", Ending::Crashed, "killed");
-    let (mut first, last) = (sweep(vec![died.clone(), run("11", "d")]), sweep(vec![run("11", "d"), died]));
-    assert_eq!((first.failures().len(), first.records_digest()), (0, last.records_digest()));
+    let (mut first, last) = (
+        sweep(vec![died.clone(), run("11", "d")]),
+        sweep(vec![run("11", "d"), died]),
+    );
+    assert_eq!(
+        (first.failures().len(), first.records_digest()),
+        (0, last.records_digest())
+    );
     // The same seed and another run: something is not as deterministic as it is to be.
-    assert_eq!((first.add(run("11", "e")), last.worst()), (Added::Differs, None));
+    assert_eq!(
+        (first.add(run("11", "e")), last.worst()),
+        (Added::Differs, None)
+    );
     assert_eq!(first.worst(), Some(Ending::NonDeterministic));
-    assert!(first.failures()[0].main_reason().contains("two different runs, d and e"));
+    assert!(
+        first.failures()[0]
+            .main_reason()
+            .contains("two different runs, d and e")
+    );
 }
 
 #[test]
@@ -225,13 +396,29 @@ fn hostile_strings_stay_text_in_every_form() {
 
     let text = written("wide", &sweep);
     assert!(!text.contains('\u{1b}') && !text.contains('\0'), "{text:?}");
-    assert!(text.lines().all(|line| !line.trim_start().starts_with("::")), "{text}");
+    assert!(
+        text.lines()
+            .all(|line| !line.trim_start().starts_with("::")),
+        "{text}"
+    );
 
     let annotations = written("github", &sweep);
-    assert_eq!(annotations.lines().count(), 1, "one command is one line: {annotations}");
+    assert_eq!(
+        annotations.lines().count(),
+        1,
+        "one command is one line: {annotations}"
+    );
     assert!(annotations.starts_with("::error file=") && !annotations.contains('\u{1b}'));
-    let (title, message) = annotations.split_once("title=").unwrap().1.split_once("::").unwrap();
-    assert!(!title.contains(':') && !title.contains(','), "a title ends where it must: {title}");
+    let (title, message) = annotations
+        .split_once("title=")
+        .unwrap()
+        .1
+        .split_once("::")
+        .unwrap();
+    assert!(
+        !title.contains(':') && !title.contains(','),
+        "a title ends where it must: {title}"
+    );
     assert!(message.contains("%0A"));
 
     let summary = written("markdown", &sweep);
@@ -239,13 +426,20 @@ fn hostile_strings_stay_text_in_every_form() {
         assert!(!summary.contains(markup), "{markup}: {summary}");
     }
     assert!(summary.contains("\\|\\`x\\`"), "{summary}");
-    assert_eq!(summary.lines().filter(|l| l.starts_with("| ")).count(), 3, "one row: {summary}");
+    assert_eq!(
+        summary.lines().filter(|l| l.starts_with("| ")).count(),
+        3,
+        "one row: {summary}"
+    );
 
     let xml = written("junit", &sweep);
     for markup in ["<b>", "</script>", "\u{1b}", "\0"] {
         assert!(!xml.contains(markup), "{markup}: {xml}");
     }
-    assert!(xml.contains("]]&gt;") || !xml.contains("]]>") || xml.contains("]]]]><![CDATA[>"), "{xml}");
+    assert!(
+        xml.contains("]]&gt;") || !xml.contains("]]>") || xml.contains("]]]]><![CDATA[>"),
+        "{xml}"
+    );
     assert_eq!(xml.matches("<testcase").count(), 1);
 
     let json = written("json", &sweep);
@@ -262,15 +456,29 @@ fn a_summary_is_bounded() {
         r
     });
     let summary = written("markdown", &sweep(many.collect()));
-    assert!(summary.len() < 300 << 10 && summary.contains("more"), "{}", summary.len());
+    assert!(
+        summary.len() < 300 << 10 && summary.contains("more"),
+        "{}",
+        summary.len()
+    );
 }
 
 #[test]
 fn what_fired_is_counted_and_what_never_did_is_named() {
-    let mut records: Vec<Record> = (0..40).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect();
+    let mut records: Vec<Record> = (0..40)
+        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .collect();
     for (i, record) in records.iter_mut().enumerate() {
-        record.faults = if i % 2 == 0 { [("kill".to_string(), 3)].into() } else { [].into() };
-        record.events = [("leader-changed".to_string(), 2), ("log-purged".to_string(), 0)].into();
+        record.faults = if i % 2 == 0 {
+            [("kill".to_string(), 3)].into()
+        } else {
+            [].into()
+        };
+        record.events = [
+            ("leader-changed".to_string(), 2),
+            ("log-purged".to_string(), 0),
+        ]
+        .into();
     }
     let of = |records: &[Record]| {
         let mut sweep = sweep(records.to_vec());
@@ -278,13 +486,33 @@ fn what_fired_is_counted_and_what_never_did_is_named() {
         sweep
     };
     let mut sweep = of(&records);
-    assert!(!written("text", &sweep).contains("kill") && written("text", &sweep).contains("never fired"), "only gaps are shown by default");
+    assert!(
+        !written("text", &sweep).contains("kill")
+            && written("text", &sweep).contains("never fired"),
+        "only gaps are shown by default"
+    );
     sweep.show_coverage = true;
-    assert_eq!(sweep.unfired_faults().iter().map(|(_, fault)| *fault).collect::<Vec<_>>(), ["wipe", "torn"]);
+    assert_eq!(
+        sweep
+            .unfired_faults()
+            .iter()
+            .map(|(_, fault)| *fault)
+            .collect::<Vec<_>>(),
+        ["wipe", "torn"]
+    );
     let text = written("text", &sweep);
     let kills = records.len().div_ceil(2);
-    assert!(text.contains(&format!("faults (number of runs):\n  kill {kills}\n")), "{text}");
-    assert!(text.contains(&format!("events (number of runs):\n  leader-changed {}\n", records.len())), "{text}");
+    assert!(
+        text.contains(&format!("faults (number of runs):\n  kill {kills}\n")),
+        "{text}"
+    );
+    assert!(
+        text.contains(&format!(
+            "events (number of runs):\n  leader-changed {}\n",
+            records.len()
+        )),
+        "{text}"
+    );
     assert!(text.contains("the fault `wipe` never fired"), "{text}");
     // Too few runs say nothing.
     assert!(of(&records[..10]).unfired_faults().is_empty());
@@ -292,15 +520,28 @@ fn what_fired_is_counted_and_what_never_did_is_named() {
 
 #[test]
 fn what_was_asked_often_and_never_answered_is_named() {
-    let mut records: Vec<Record> = (0..4).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect();
+    let mut records: Vec<Record> = (0..4)
+        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .collect();
     let ops = |ok, fail, info| OpCounts { ok, fail, info };
     for record in &mut records {
-        record.kinds = [("put".to_string(), ops(1, 99, 0)), ("work".into(), ops(0, 2, 4)), ("rare".into(), ops(0, 1, 0))].into();
+        record.kinds = [
+            ("put".to_string(), ops(1, 99, 0)),
+            ("work".into(), ops(0, 2, 4)),
+            ("rare".into(), ops(0, 1, 0)),
+        ]
+        .into();
     }
     let one = sweep(records.clone());
-    assert_eq!((one.unanswered(), one.says_enough()), (vec![("s", "work", 24)], false));
+    assert_eq!(
+        (one.unanswered(), one.says_enough()),
+        (vec![("s", "work", 24)], false)
+    );
     let text = written("text", &one);
-    assert!(text.contains("s: none of 24 `work` operations succeeded"), "{text}");
+    assert!(
+        text.contains("s: none of 24 `work` operations succeeded"),
+        "{text}"
+    );
     assert_eq!(json(&one)["unanswered"][0]["verb"], "work");
     assert!(written("github", &one).contains("::warning title=s::none of 24 `work` operations"));
     // A canary has other things to say.
@@ -317,20 +558,39 @@ fn what_was_asked_often_and_never_answered_is_named() {
 fn a_failure_has_its_full_reason_and_an_unbroken_command() {
     let reason = format!("{}the end", "a long reason ".repeat(40));
     let kept = format!("my reports/{}s/1", "deep/".repeat(30));
-    let sweep = sweep(vec![Record { kept: Some(kept.clone()), ..record("s", "1", Ending::Invalid, &reason) }]);
+    let sweep = sweep(vec![Record {
+        kept: Some(kept.clone()),
+        ..record("s", "1", Ending::Invalid, &reason)
+    }]);
     for format in ["text", "markdown", "github", "html"] {
         let text = written(format, &sweep);
-        assert!(text.contains(&reason) && text.contains(&format!("squall replay '{kept}'")), "{format}: {text}");
+        assert!(
+            text.contains(&reason) && text.contains(&format!("squall replay '{kept}'")),
+            "{format}: {text}"
+        );
         assert!(!text.contains("1 runs"), "{format}: {text}");
     }
-    assert!(crate::fit(&written("text", &sweep), 60).contains(&format!("\n  squall replay '{kept}'\n")));
+    assert!(
+        crate::fit(&written("text", &sweep), 60).contains(&format!("\n  squall replay '{kept}'\n"))
+    );
 }
 
 #[test]
 fn the_failure_rate_is_rounded_up_and_needs_enough_runs() {
-    let summary = |runs: u32| sweep((0..runs).map(|i| record("s", &i.to_string(), Ending::Valid, "")).collect()).summary();
+    let summary = |runs: u32| {
+        sweep(
+            (0..runs)
+                .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+                .collect(),
+        )
+        .summary()
+    };
     assert_eq!(summary(1), "1 passed, 0 failed (0.0 CPU-s).");
-    for (runs, bound) in [(10, "below 30 %"), (35, "below 8.6 %"), (700, "below 0.43 %")] {
+    for (runs, bound) in [
+        (10, "below 30 %"),
+        (35, "below 8.6 %"),
+        (700, "below 0.43 %"),
+    ] {
         assert!(summary(runs).contains(bound), "{}", summary(runs));
     }
 }
@@ -338,23 +598,42 @@ fn the_failure_rate_is_rounded_up_and_needs_enough_runs() {
 #[test]
 fn a_fault_that_only_failing_runs_have_is_named() {
     let run = |seed: u32| {
-        let mut record = record("s", &seed.to_string(), if seed < 4 { Ending::Invalid } else { Ending::Valid }, "x");
+        let mut record = record(
+            "s",
+            &seed.to_string(),
+            if seed < 4 {
+                Ending::Invalid
+            } else {
+                Ending::Valid
+            },
+            "x",
+        );
         record.faults.insert("pause".into(), 1);
-        record.faults.extend((seed < 5).then(|| ("wipe".to_string(), 1)));
+        record
+            .faults
+            .extend((seed < 5).then(|| ("wipe".to_string(), 1)));
         record
     };
     let text = written("text", &sweep((0..12).map(run).collect()));
     assert!(
-        text.contains("`wipe` fired in 4 of 4 runs with this failure, and in 1 of 8 passing runs") && !text.contains("pause"),
+        text.contains("`wipe` fired in 4 of 4 runs with this failure, and in 1 of 8 passing runs")
+            && !text.contains("pause"),
         "{text}"
     );
 }
 
 #[test]
 fn a_warning_is_shown_although_the_sweep_passes() {
-    let mut sweep = sweep(vec![Record { events: [("no-peer-messages".to_string(), 1)].into(), ..record("s", "1", Ending::Valid, "") }]);
+    let mut sweep = sweep(vec![Record {
+        events: [("no-peer-messages".to_string(), 1)].into(),
+        ..record("s", "1", Ending::Valid, "")
+    }]);
     sweep.context.strict = true;
     for format in ["text", "markdown", "github", "html"] {
-        assert!(sweep.passed() && written(format, &sweep).contains("in 1 run, the nodes exchanged no messages"), "{format}");
+        assert!(
+            sweep.passed()
+                && written(format, &sweep).contains("in 1 run, the nodes exchanged no messages"),
+            "{format}"
+        );
     }
 }

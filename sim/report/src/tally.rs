@@ -20,7 +20,8 @@ impl Seed {
 
 impl std::fmt::Display for Seed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.map_or(f.write_str(&self.1), |number| write!(f, "{number}"))
+        self.0
+            .map_or(f.write_str(&self.1), |number| write!(f, "{number}"))
     }
 }
 
@@ -109,7 +110,11 @@ fn count(into: &mut BTreeMap<String, Seen>, from: &BTreeMap<String, u64>, judged
             Some(seen) => seen,
             None => into.entry(name.clone()).or_default(),
         };
-        (seen.runs, seen.judged, seen.total) = (seen.runs + 1, seen.judged + u64::from(judged), seen.total + n);
+        (seen.runs, seen.judged, seen.total) = (
+            seen.runs + 1,
+            seen.judged + u64::from(judged),
+            seen.total + n,
+        );
     }
 }
 
@@ -121,7 +126,11 @@ impl Tally {
                 return Added::Again;
             }
             if is_judged(known.verdict) {
-                return if *known.digest == *record.digest { Added::Again } else { self.differs(seed, &record) };
+                return if *known.digest == *record.digest {
+                    Added::Again
+                } else {
+                    self.differs(seed, &record)
+                };
             }
             // The first one came to no verdict, and counted for nothing but itself.
             self.sound -= u64::from(record.canary.is_none());
@@ -134,9 +143,14 @@ impl Tally {
     }
 
     fn differs(&mut self, seed: Seed, other: &Record) -> Added {
-        let why = format!("the same seed produced two different runs, {} and {}", self.runs[&seed].digest, other.digest);
-        let record =
-            Record { canary: other.canary.clone(), ..Record::of_no_run(&other.scenario, &other.seed, Ending::NonDeterministic, why) };
+        let why = format!(
+            "the same seed produced two different runs, {} and {}",
+            self.runs[&seed].digest, other.digest
+        );
+        let record = Record {
+            canary: other.canary.clone(),
+            ..Record::of_no_run(&other.scenario, &other.seed, Ending::NonDeterministic, why)
+        };
         if let Some(brief) = self.runs.get_mut(&seed) {
             (brief.verdict, brief.meaning) = (record.verdict, record.meaning());
         }
@@ -160,7 +174,8 @@ impl Tally {
                 Some(sum) => sum,
                 None => self.kinds.entry(verb.clone()).or_default(),
             };
-            (sum.ok, sum.fail, sum.info) = (sum.ok + ops.ok, sum.fail + ops.fail, sum.info + ops.info);
+            (sum.ok, sum.fail, sum.info) =
+                (sum.ok + ops.ok, sum.fail + ops.fail, sum.info + ops.info);
         }
         for (checker, word) in &record.checkers {
             let promise = match self.promises.get_mut(checker) {
@@ -175,7 +190,11 @@ impl Tally {
             *count += 1;
         }
         self.times.add(&record.recovery);
-        if let Some(made) = record.made.as_ref().filter(|made| self.made.as_ref().is_none_or(|(at, _)| made.at < *at)) {
+        if let Some(made) = record
+            .made
+            .as_ref()
+            .filter(|made| self.made.as_ref().is_none_or(|(at, _)| made.at < *at))
+        {
             self.made = Some((made.at, made.commit.clone()));
         }
         let brief = Brief {
@@ -186,10 +205,22 @@ impl Tally {
             kept: record.kept.as_deref().map(Into::into),
         };
         self.runs.insert(seed.clone(), brief);
-        for name in record.named.keys().filter(|name| !self.named.contains(*name)).cloned().collect::<Vec<_>>() {
+        for name in record
+            .named
+            .keys()
+            .filter(|name| !self.named.contains(*name))
+            .cloned()
+            .collect::<Vec<_>>()
+        {
             self.named.insert(name);
         }
-        for name in record.missed.iter().filter(|name| !self.missed.contains(*name)).cloned().collect::<Vec<_>>() {
+        for name in record
+            .missed
+            .iter()
+            .filter(|name| !self.missed.contains(*name))
+            .cloned()
+            .collect::<Vec<_>>()
+        {
             self.missed.insert(name);
         }
         if meaning != Meaning::Met {
@@ -209,7 +240,9 @@ impl Tally {
 
     /// Every run with its seed, in order.
     pub(crate) fn runs(&self) -> impl Iterator<Item = (String, &Brief)> {
-        self.runs.iter().map(|(seed, brief)| (seed.to_string(), brief))
+        self.runs
+            .iter()
+            .map(|(seed, brief)| (seed.to_string(), brief))
     }
 
     /// Those that tell something: failures, and the canaries' catches.
@@ -223,11 +256,18 @@ impl Tally {
     }
 
     pub(crate) fn count(&self, ending: Ending) -> usize {
-        self.runs.values().filter(|run| run.verdict == ending).count()
+        self.runs
+            .values()
+            .filter(|run| run.verdict == ending)
+            .count()
     }
 
     pub(crate) fn cpu_s(&self) -> f64 {
-        self.runs.values().map(|run| u64::from(run.cpu_ms)).sum::<u64>() as f64 / 1e3
+        self.runs
+            .values()
+            .map(|run| u64::from(run.cpu_ms))
+            .sum::<u64>() as f64
+            / 1e3
     }
 
     /// Whether an event happened in a run that was judged.
@@ -242,6 +282,12 @@ impl Tally {
 
     /// A line for each run: what of it is the run's, and not the machine's.
     pub(crate) fn digests(&self, scenario: &str) -> impl Iterator<Item = String> {
-        self.runs.iter().map(move |(seed, run)| format!("{scenario:?} {seed} {} {}\n", run.verdict.word(), run.digest))
+        self.runs.iter().map(move |(seed, run)| {
+            format!(
+                "{scenario:?} {seed} {} {}\n",
+                run.verdict.word(),
+                run.digest
+            )
+        })
     }
 }

@@ -1,11 +1,15 @@
 //! Builds histories for tests. Times are in milliseconds.
 
 use squall_history::{
-    ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation, OpId, Party, Role, SimTime, Untyped,
+    ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation,
+    OpId, Party, Role, SimTime, Untyped,
 };
 
 pub(crate) fn entry(ms: u64, what: EntryKind) -> Entry {
-    Entry { t: SimTime(ms * 1_000_000), what }
+    Entry {
+        t: SimTime(ms * 1_000_000),
+        what,
+    }
 }
 
 pub(crate) fn node(id: u32) -> Party {
@@ -13,25 +17,72 @@ pub(crate) fn node(id: u32) -> Party {
 }
 
 pub(crate) fn observed(ms: u64, node: u32, saw: Observation) -> Entry {
-    entry(ms, EntryKind::Node { node: NodeId(node), saw })
+    entry(
+        ms,
+        EntryKind::Node {
+            node: NodeId(node),
+            saw,
+        },
+    )
 }
 
 pub(crate) fn leads(ms: u64, node: u32, term: u64) -> Entry {
-    observed(ms, node, Observation::Role { term, role: Role::Leader, leader: None })
+    observed(
+        ms,
+        node,
+        Observation::Role {
+            term,
+            role: Role::Leader,
+            leader: None,
+        },
+    )
 }
 
 pub(crate) fn cut(links: &[(u32, u32)]) -> EffectChange {
-    EffectChange::Cut { links: links.iter().map(|(from, to)| (node(*from), node(*to))).collect() }
+    EffectChange::Cut {
+        links: links
+            .iter()
+            .map(|(from, to)| (node(*from), node(*to)))
+            .collect(),
+    }
 }
 
-pub(crate) fn effect(ms: u64, id: &str, on: &[u32], change: EffectChange, result: EffectResult) -> Entry {
+pub(crate) fn effect(
+    ms: u64,
+    id: &str,
+    on: &[u32],
+    change: EffectChange,
+    result: EffectResult,
+) -> Entry {
     let on = on.iter().copied().map(node).collect();
-    entry(ms, EntryKind::Effect(Box::new(Effect { fault: FaultRef::of_planned(id), on, change, result })))
+    entry(
+        ms,
+        EntryKind::Effect(Box::new(Effect {
+            fault: FaultRef::of_planned(id),
+            on,
+            change,
+            result,
+        })),
+    )
 }
 
 /// An operation that takes one millisecond.
 pub(crate) fn operation(ms: u64, id: u64, request: &str, response: &str) -> [Entry; 2] {
     let op = OpId(id);
-    let invoke = EntryKind::Invoke { client: ClientId(1), op, ask: Untyped(request.into()).into() };
-    [entry(ms, invoke), entry(ms + 1, EntryKind::Ok { op, output: Untyped(response.into()).into(), position: None })]
+    let invoke = EntryKind::Invoke {
+        client: ClientId(1),
+        op,
+        ask: Untyped(request.into()).into(),
+    };
+    [
+        entry(ms, invoke),
+        entry(
+            ms + 1,
+            EntryKind::Ok {
+                op,
+                output: Untyped(response.into()).into(),
+                position: None,
+            },
+        ),
+    ]
 }

@@ -34,7 +34,11 @@ pub fn trace<'t>(all: impl IntoIterator<Item = &'t Told>) -> String {
 
 /// Not generic, so that it is compiled and optimised here (ADR 22).
 fn lines(all: &[&Told]) -> String {
-    let width = all.iter().map(|told| told.about.chars().count()).max().unwrap_or(0);
+    let width = all
+        .iter()
+        .map(|told| told.about.chars().count())
+        .max()
+        .unwrap_or(0);
     let mut out = String::new();
     for told in all {
         let took = match (told.to, told.arrived) {
@@ -48,7 +52,10 @@ fn lines(all: &[&Told]) -> String {
             (true, Some(_)) => "  (retransmitted)",
         };
         let (at, whom, text) = (told.at.to_string(), whom(told), flat(&told.text));
-        let line = format!("{at:>12} {whom:<10} {took:>9} {:<width$} {text}{again}", flat(&told.about));
+        let line = format!(
+            "{at:>12} {whom:<10} {took:>9} {:<width$} {text}{again}",
+            flat(&told.about)
+        );
         writeln!(out, "{}", line.trim_end()).expect("a String takes whatever is written");
     }
     out
@@ -72,14 +79,61 @@ mod tests {
             text: "key \"a\nb\"".to_string(),
             because: None,
         };
-        let lost = Told { arrived: None, held_up: true, from: node, to: To::Host(client), text: "= late".to_string(), ..asked.clone() };
-        let log = Told { to: To::Log, about: "WARN".to_string(), text: "slow".to_string(), ..lost.clone() };
-        let sync = Told { to: To::Disk, about: "sync".to_string(), text: "wal/3".to_string(), ..asked.clone() };
-        let text = trace(&[asked, Told { held_up: true, ..lost }, Told { held_up: false, ..log }, sync]);
-        let lines: Vec<Vec<&str>> = text.lines().map(|line| line.split_whitespace().collect()).collect();
-        assert_eq!(lines[0], ["2.104213s", "c1", ">", "n2", "2.3", "ms", "KV/Put", "key", "\"a\u{fffd}b\""]);
+        let lost = Told {
+            arrived: None,
+            held_up: true,
+            from: node,
+            to: To::Host(client),
+            text: "= late".to_string(),
+            ..asked.clone()
+        };
+        let log = Told {
+            to: To::Log,
+            about: "WARN".to_string(),
+            text: "slow".to_string(),
+            ..lost.clone()
+        };
+        let sync = Told {
+            to: To::Disk,
+            about: "sync".to_string(),
+            text: "wal/3".to_string(),
+            ..asked.clone()
+        };
+        let text = trace(&[
+            asked,
+            Told {
+                held_up: true,
+                ..lost
+            },
+            Told {
+                held_up: false,
+                ..log
+            },
+            sync,
+        ]);
+        let lines: Vec<Vec<&str>> = text
+            .lines()
+            .map(|line| line.split_whitespace().collect())
+            .collect();
+        assert_eq!(
+            lines[0],
+            [
+                "2.104213s",
+                "c1",
+                ">",
+                "n2",
+                "2.3",
+                "ms",
+                "KV/Put",
+                "key",
+                "\"a\u{fffd}b\""
+            ]
+        );
         assert_eq!(lines[1][4..8], ["never", "KV/Put", "=", "late"]);
         assert_eq!(lines[2], ["2.104213s", "n2", "log", "WARN", "slow"]);
-        assert_eq!(lines[3], ["2.104213s", "c1", ">", "disk", "2.3", "ms", "sync", "wal/3"]);
+        assert_eq!(
+            lines[3],
+            ["2.104213s", "c1", ">", "disk", "2.3", "ms", "sync", "wal/3"]
+        );
     }
 }

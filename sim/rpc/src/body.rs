@@ -20,7 +20,11 @@ pub(crate) struct Incoming {
 
 impl Incoming {
     pub(crate) fn new(stream: RecvStream) -> Incoming {
-        Incoming { stream, is_read: false, is_complete: false }
+        Incoming {
+            stream,
+            is_read: false,
+            is_complete: false,
+        }
     }
 }
 
@@ -28,7 +32,10 @@ impl http_body::Body for Incoming {
     type Data = Bytes;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         if !self.is_read {
             match ready!(self.stream.poll_data(cx)) {
                 Some(Ok(data)) => {
@@ -81,7 +88,12 @@ pub(crate) struct Outgoing {
 
 impl Outgoing {
     pub(crate) fn new(body: Body, stream: SendStream<Bytes>) -> Outgoing {
-        Outgoing { body, stream, chunk: None, is_first: true }
+        Outgoing {
+            body,
+            stream,
+            chunk: None,
+            is_first: true,
+        }
     }
 
     /// Hands over what there is. Ready once that is everything, or nobody wants more.
@@ -89,12 +101,18 @@ impl Outgoing {
         loop {
             if !self.is_first && self.chunk.as_ref().is_some_and(|chunk| !chunk.is_empty()) {
                 // To be given room would wake whoever waits for a reset, which is this task, and it runs.
-                if self.stream.poll_reset(&mut Context::from_waker(Waker::noop())).is_ready() {
+                if self
+                    .stream
+                    .poll_reset(&mut Context::from_waker(Waker::noop()))
+                    .is_ready()
+                {
                     return Poll::Ready(());
                 }
                 self.stream.reserve_capacity(1);
                 while self.stream.capacity() == 0 {
-                    let Some(Ok(_)) = ready!(self.stream.poll_capacity(cx)) else { return Poll::Ready(()) };
+                    let Some(Ok(_)) = ready!(self.stream.poll_capacity(cx)) else {
+                        return Poll::Ready(());
+                    };
                 }
             }
             let next = Pin::new(&mut self.body).poll_frame(cx);
@@ -129,7 +147,8 @@ impl Outgoing {
     /// Ends a response with this status instead of the rest of its body.
     pub(crate) fn fail(&mut self, status: &Status) {
         let mut trailers = http::HeaderMap::new();
-        if status.add_header(&mut trailers).is_err() || self.stream.send_trailers(trailers).is_err() {
+        if status.add_header(&mut trailers).is_err() || self.stream.send_trailers(trailers).is_err()
+        {
             self.cancel();
         }
     }

@@ -28,7 +28,11 @@ pub struct Calls(pub Option<Arc<dyn CallObserver>>);
 
 impl fmt::Debug for Calls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.0.is_some() { "Calls(told)" } else { "Calls(not told)" })
+        f.write_str(if self.0.is_some() {
+            "Calls(told)"
+        } else {
+            "Calls(not told)"
+        })
     }
 }
 
@@ -74,7 +78,11 @@ impl Call {
 impl Drop for Call {
     fn drop(&mut self) {
         let expired = self.expired.load(Ordering::Relaxed);
-        self.ends(if expired { Code::DeadlineExceeded } else { Code::Cancelled });
+        self.ends(if expired {
+            Code::DeadlineExceeded
+        } else {
+            Code::Cancelled
+        });
     }
 }
 
@@ -88,7 +96,10 @@ impl http_body::Body for Counted {
     type Data = Bytes;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         match &frame {
             Some(Ok(frame)) => {

@@ -55,15 +55,31 @@ impl<E: Env> Clone for Channel<E> {
     fn clone(&self) -> Self {
         let (header, sent) = (self.header.clone(), self.sent.clone());
         let (options, link, http2) = (self.options.clone(), self.link.clone(), self.http2.clone());
-        Channel { net: self.net.clone(), addr: self.addr, authority: self.authority.clone(), options, link, http2, header, sent }
+        Channel {
+            net: self.net.clone(),
+            addr: self.addr,
+            authority: self.authority.clone(),
+            options,
+            link,
+            http2,
+            header,
+            sent,
+        }
     }
 }
 
 impl<E: Env> Channel<E> {
     /// A channel to `addr`; nothing is dialled before the first call.
     pub fn new(net: E::Net, addr: SocketAddr, options: ChannelOptions) -> Self {
-        let link = Link { requests: None, failures: 0, not_before: LocalInstant(0) };
-        let authority = addr.to_string().parse().expect("an address is an authority");
+        let link = Link {
+            requests: None,
+            failures: 0,
+            not_before: LocalInstant(0),
+        };
+        let authority = addr
+            .to_string()
+            .parse()
+            .expect("an address is an authority");
         Channel {
             net,
             addr,
@@ -78,12 +94,18 @@ impl<E: Env> Channel<E> {
 
     /// A handle on the same connection whose requests have this header, too.
     pub fn with_header(&self, name: http::HeaderName, value: http::HeaderValue) -> Self {
-        Channel { header: Some((name, value)), ..self.clone() }
+        Channel {
+            header: Some((name, value)),
+            ..self.clone()
+        }
     }
 
     /// A handle on the same connection that sets `sent` whenever it passes a request to the connection.
     pub fn flagging_sends(&self, sent: Arc<AtomicBool>) -> Self {
-        Channel { sent: Some(sent), ..self.clone() }
+        Channel {
+            sent: Some(sent),
+            ..self.clone()
+        }
     }
 
     /// The address that it talks to.
@@ -129,9 +151,16 @@ impl<E: Env> Channel<E> {
     }
 
     async fn dial(&self) -> Result<Requests, String> {
-        let stream = self.net.connect(self.addr).await.map_err(|e| e.kind().to_string())?;
-        set_user_timeout::<E::Net>(&stream, self.options.ping_timeout).map_err(|e| e.to_string())?;
-        Requests::over::<E>(stream, self.options.clone()).await.map_err(|e| e.to_string())
+        let stream = self
+            .net
+            .connect(self.addr)
+            .await
+            .map_err(|e| e.kind().to_string())?;
+        set_user_timeout::<E::Net>(&stream, self.options.ping_timeout)
+            .map_err(|e| e.to_string())?;
+        Requests::over::<E>(stream, self.options.clone())
+            .await
+            .map_err(|e| e.to_string())
     }
 }
 
@@ -146,28 +175,41 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
         let channel = self.clone();
-        let asked = request.headers().get(&deadline::HEADER).and_then(|v| v.to_str().ok()).and_then(parse_timeout);
+        let asked = request
+            .headers()
+            .get(&deadline::HEADER)
+            .and_then(|v| v.to_str().ok())
+            .and_then(parse_timeout);
         let limit = asked.or(channel.options.default_deadline);
         if let (None, Some(limit)) = (asked, limit) {
-            let value = format_timeout(limit).parse().expect("digits and a letter make a header value");
-            request.headers_mut().insert(&deadline::RESPONSE_HEADER, value);
+            let value = format_timeout(limit)
+                .parse()
+                .expect("digits and a letter make a header value");
+            request
+                .headers_mut()
+                .insert(&deadline::RESPONSE_HEADER, value);
         } else if !channel.options.whole_answers
             && let Some(value) = request.headers_mut().remove(&deadline::HEADER)
         {
-            request.headers_mut().insert(&deadline::RESPONSE_HEADER, value);
+            request
+                .headers_mut()
+                .insert(&deadline::RESPONSE_HEADER, value);
         }
         for (name, value) in channel.options.header.iter().chain(&channel.header) {
             request.headers_mut().insert(name, value.clone());
         }
         let deadline = limit.map(|limit| E::now() + limit);
-        let whole = asked.and(deadline).filter(|_| channel.options.whole_answers);
+        let whole = asked
+            .and(deadline)
+            .filter(|_| channel.options.whole_answers);
         Box::pin(async move {
             let path = request.uri().path_and_query().cloned();
             let mut uri = http::uri::Parts::default();
             uri.scheme = Some(http::uri::Scheme::HTTP);
             uri.authority = Some(channel.authority.clone());
             uri.path_and_query = path;
-            *request.uri_mut() = http::Uri::from_parts(uri).map_err(|e| Status::internal(e.to_string()))?;
+            *request.uri_mut() =
+                http::Uri::from_parts(uri).map_err(|e| Status::internal(e.to_string()))?;
             *request.version_mut() = http::Version::HTTP_2;
 
             let ready = match channel.standing() {
@@ -178,7 +220,12 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
             let requests = match ready {
                 Some(Ok(requests)) => requests,
                 Some(Err(why)) => return Err(never_sent(Code::Unavailable, why)),
-                None => return Err(never_sent(Code::DeadlineExceeded, format!("deadline passed while dialling {}", channel.addr))),
+                None => {
+                    return Err(never_sent(
+                        Code::DeadlineExceeded,
+                        format!("deadline passed while dialling {}", channel.addr),
+                    ));
+                }
             };
             if let Some(sent) = &channel.sent {
                 sent.store(true, Ordering::Relaxed);
@@ -186,12 +233,20 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
             let call = channel.http2.as_ref().map(|http2| http2.calls(E::now()));
             let answer = match &call {
                 None => within::<E, _>(deadline, requests.send::<E>(request)).await,
-                Some(call) => Box::pin(within::<E, _>(deadline, unless_dropped(call, requests.send::<E>(request)))).await.transpose()?,
+                Some(call) => Box::pin(within::<E, _>(
+                    deadline,
+                    unless_dropped(call, requests.send::<E>(request)),
+                ))
+                .await
+                .transpose()?,
             };
             match answer {
                 Some(Ok(answer)) => Ok(answer.map(|body| Reply::new(body, whole, call))),
                 Some(Err(e)) => Err(status_of(&e)),
-                None => Err(Status::deadline_exceeded(format!("no answer from {} in time", channel.addr))),
+                None => Err(Status::deadline_exceeded(format!(
+                    "no answer from {} in time",
+                    channel.addr
+                ))),
             }
         })
     }
@@ -208,5 +263,12 @@ async fn within<E: Env, F: Future>(deadline: Option<LocalInstant>, future: F) ->
 /// An error if a fault drops the call first.
 async fn unless_dropped<F: Future>(call: &Listed, future: F) -> Result<F::Output, Status> {
     let mut future = std::pin::pin!(future);
-    poll_fn(|cx| if call.poll_over(cx).is_ready() { Poll::Ready(Err(dropped())) } else { future.as_mut().poll(cx).map(Ok) }).await
+    poll_fn(|cx| {
+        if call.poll_over(cx).is_ready() {
+            Poll::Ready(Err(dropped()))
+        } else {
+            future.as_mut().poll(cx).map(Ok)
+        }
+    })
+    .await
 }

@@ -34,7 +34,10 @@ pub(crate) struct Requests(SendRequest<Bytes>);
 
 impl Requests {
     /// Speaks HTTP/2 over this stream.
-    pub(crate) async fn over<E: Env>(stream: impl ByteStream, options: Arc<ChannelOptions>) -> Result<Self, h2::Error> {
+    pub(crate) async fn over<E: Env>(
+        stream: impl ByteStream,
+        options: Arc<ChannelOptions>,
+    ) -> Result<Self, h2::Error> {
         let (stream, heard) = Heard::<E, _>::new(stream);
         let handshake = client::Builder::new()
             .initial_max_send_streams(STREAMS_BEFORE_SETTINGS)
@@ -46,20 +49,31 @@ impl Requests {
         let (requests, mut connection) = handshake.await?;
         let pings = connection.ping_pong().expect("nobody else has taken it");
         let silence = Silence::new(heard, pings, options.ping_after, options.ping_timeout);
-        drop(E::spawn(Driver::<E, _> { connection, silence }));
+        drop(E::spawn(Driver::<E, _> {
+            connection,
+            silence,
+        }));
         Ok(Requests(requests))
     }
 
     /// Whether it takes no more of them: the connection is gone, or the server sent its clients away.
     pub(crate) fn is_closed(&mut self) -> bool {
-        matches!(self.0.poll_ready(&mut Context::from_waker(Waker::noop())), Poll::Ready(Err(_)))
+        matches!(
+            self.0.poll_ready(&mut Context::from_waker(Waker::noop())),
+            Poll::Ready(Err(_))
+        )
     }
 
     /// Sends a request, and waits until its answer begins. Whoever drops this, or the answer, cancels the call.
-    pub(crate) async fn send<E: Env>(mut self, request: http::Request<Body>) -> Result<http::Response<Answer>, h2::Error> {
+    pub(crate) async fn send<E: Env>(
+        mut self,
+        request: http::Request<Body>,
+    ) -> Result<http::Response<Answer>, h2::Error> {
         std::future::poll_fn(|cx| self.0.poll_ready(cx)).await?;
         let (head, body) = request.into_parts();
-        let (answered, stream) = self.0.send_request(http::Request::from_parts(head, ()), false)?;
+        let (answered, stream) = self
+            .0
+            .send_request(http::Request::from_parts(head, ()), false)?;
         let mut upload = Outgoing::new(body, stream);
         // A message that is there already goes with the head, and is all there is to most calls.
         let over = std::future::poll_fn(|cx| Poll::Ready(upload.poll(cx).is_ready())).await;
@@ -75,7 +89,10 @@ impl Requests {
             })));
             uploading
         });
-        Ok(answered.await?.map(|stream| Answer { body: Incoming::new(stream), _uploading: uploading }))
+        Ok(answered.await?.map(|stream| Answer {
+            body: Incoming::new(stream),
+            _uploading: uploading,
+        }))
     }
 }
 
@@ -87,7 +104,10 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    pub(crate) fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    pub(crate) fn poll_frame(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         Pin::new(&mut self.body).poll_frame(cx)
     }
 

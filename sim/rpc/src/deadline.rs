@@ -8,7 +8,8 @@ pub const GRPC_TIMEOUT: &str = "grpc-timeout";
 pub(crate) static HEADER: http::HeaderName = http::HeaderName::from_static(GRPC_TIMEOUT);
 
 /// Like `grpc-timeout`, but limits only the time until the response headers. A stream may stay open after it.
-pub(crate) static RESPONSE_HEADER: http::HeaderName = http::HeaderName::from_static("squall-response-timeout");
+pub(crate) static RESPONSE_HEADER: http::HeaderName =
+    http::HeaderName::from_static("squall-response-timeout");
 
 /// Reads a header value; `None` when it is not of the protocol's form.
 pub fn parse_timeout(value: &str) -> Option<Duration> {
@@ -31,7 +32,13 @@ pub fn parse_timeout(value: &str) -> Option<Duration> {
 /// Writes a header value, in the finest unit that eight digits allow.
 pub fn format_timeout(timeout: Duration) -> String {
     let nanos = timeout.as_nanos();
-    for (unit, size) in [("n", 1u128), ("u", 1_000), ("m", 1_000_000), ("S", 1_000_000_000), ("M", 60_000_000_000)] {
+    for (unit, size) in [
+        ("n", 1u128),
+        ("u", 1_000),
+        ("m", 1_000_000),
+        ("S", 1_000_000_000),
+        ("M", 60_000_000_000),
+    ] {
         let n = nanos.div_ceil(size);
         if n < 100_000_000 {
             return format!("{n}{unit}");
@@ -64,10 +71,20 @@ mod tests {
 
     #[test]
     fn what_is_written_is_read_back_never_shorter() {
-        for nanos in [0, 1, 99_999_999, 100_000_001, 1_234_567_890_123, 86_400_000_000_000] {
+        for nanos in [
+            0,
+            1,
+            99_999_999,
+            100_000_001,
+            1_234_567_890_123,
+            86_400_000_000_000,
+        ] {
             let timeout = Duration::from_nanos(nanos);
             let back = parse_timeout(&format_timeout(timeout)).expect("our own form");
-            assert!(back >= timeout && back <= timeout + timeout / 1000, "{timeout:?} became {back:?}");
+            assert!(
+                back >= timeout && back <= timeout + timeout / 1000,
+                "{timeout:?} became {back:?}"
+            );
         }
     }
 }

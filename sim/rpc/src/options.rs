@@ -8,7 +8,10 @@ use std::{io, time::Duration};
 const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Limits how long the kernel retransmits. Linux's default is 15 minutes, and it continues after the socket is closed.
-pub(crate) fn set_user_timeout<N: Net>(stream: &N::Stream, ping_timeout: Duration) -> io::Result<()> {
+pub(crate) fn set_user_timeout<N: Net>(
+    stream: &N::Stream,
+    ping_timeout: Duration,
+) -> io::Result<()> {
     // The kernel takes an `int` of milliseconds.
     let timeout = ping_timeout.clamp(USER_TIMEOUT, Duration::from_millis(i32::MAX as u64));
     match N::set_user_timeout(stream, Some(timeout)) {

@@ -50,16 +50,26 @@ pub struct Refusals {
 
 impl Refusals {
     /// Of a service that says nothing of its own.
-    pub const NONE: Refusals = Refusals { before_proposing: &[], for_good: &[], own: "\0", everywhere: |_| false };
+    pub const NONE: Refusals = Refusals {
+        before_proposing: &[],
+        for_good: &[],
+        own: "\0",
+        everywhere: |_| false,
+    };
 
     /// Whether it would be refused again, however often it is asked.
     pub fn is_for_good(&self, status: &Status) -> bool {
-        let by_code = matches!(status.code(), Code::OutOfRange | Code::InvalidArgument | Code::NotFound | Code::Unimplemented);
+        let by_code = matches!(
+            status.code(),
+            Code::OutOfRange | Code::InvalidArgument | Code::NotFound | Code::Unimplemented
+        );
         self.names_for_good(status) || (by_code && classify(status, self) == Certainty::Definite)
     }
 
     fn names_for_good(&self, status: &Status) -> bool {
-        self.for_good.iter().any(|(code, beginning)| status.code() == *code && status.message().starts_with(beginning))
+        self.for_good.iter().any(|(code, beginning)| {
+            status.code() == *code && status.message().starts_with(beginning)
+        })
     }
 }
 
@@ -69,7 +79,8 @@ pub fn classify(status: &Status, refusals: &Refusals) -> Certainty {
     if source.is_some_and(|s| s.is::<NeverSent>()) {
         return Certainty::Definite;
     }
-    let names = |(code, message): &(Code, &str)| status.code() == *code && status.message() == *message;
+    let names =
+        |(code, message): &(Code, &str)| status.code() == *code && status.message() == *message;
     if refusals.before_proposing.iter().any(names) || refusals.names_for_good(status) {
         return Certainty::Definite;
     }
@@ -77,7 +88,9 @@ pub fn classify(status: &Status, refusals: &Refusals) -> Certainty {
         // tonic's own words for an answer that is too long to decode: the request was served.
         Code::OutOfRange if !status.message().starts_with(refusals.own) => Certainty::Unknown,
         // Refused by validation, which comes before anything is proposed.
-        Code::InvalidArgument | Code::Unimplemented | Code::OutOfRange | Code::NotFound => Certainty::Definite,
+        Code::InvalidArgument | Code::Unimplemented | Code::OutOfRange | Code::NotFound => {
+            Certainty::Definite
+        }
         // The client's or the server's deadline: the proposal may be in the log already.
         Code::DeadlineExceeded => Certainty::Unknown,
         // A reset, a GOAWAY, a connection that died: the request was on the wire. (A stream refused
@@ -102,7 +115,10 @@ mod tests {
     use super::*;
 
     const OURS: Refusals = Refusals {
-        before_proposing: &[(Code::FailedPrecondition, "ours: not leader"), (Code::Unavailable, "ours: no leader")],
+        before_proposing: &[
+            (Code::FailedPrecondition, "ours: not leader"),
+            (Code::Unavailable, "ours: no leader"),
+        ],
         for_good: &[(Code::FailedPrecondition, "ours: too many keys")],
         own: "ours:",
         everywhere: |_| false,
@@ -111,19 +127,52 @@ mod tests {
     #[test]
     fn only_what_certainly_did_not_happen_is_definite() {
         for (status, expect) in [
-            (never_sent(Code::Unavailable, "refused".into()), Certainty::Definite),
-            (never_sent(Code::DeadlineExceeded, "while dialling".into()), Certainty::Definite),
-            (Status::failed_precondition("ours: not leader"), Certainty::Definite),
+            (
+                never_sent(Code::Unavailable, "refused".into()),
+                Certainty::Definite,
+            ),
+            (
+                never_sent(Code::DeadlineExceeded, "while dialling".into()),
+                Certainty::Definite,
+            ),
+            (
+                Status::failed_precondition("ours: not leader"),
+                Certainty::Definite,
+            ),
             (Status::unavailable("ours: no leader"), Certainty::Definite),
-            (Status::invalid_argument("ours: key is not provided"), Certainty::Definite),
+            (
+                Status::invalid_argument("ours: key is not provided"),
+                Certainty::Definite,
+            ),
             (Status::unavailable("connection reset"), Certainty::Unknown),
-            (Status::unavailable("the request was never sent"), Certainty::Unknown),
-            (Status::deadline_exceeded("ours: no leader"), Certainty::Unknown),
-            (Status::failed_precondition("ours: something else"), Certainty::Unknown),
-            (Status::failed_precondition("ours: too many keys: 9"), Certainty::Definite),
-            (Status::unavailable("ours: too many keys: 9"), Certainty::Unknown),
-            (Status::out_of_range("ours: the past is gone"), Certainty::Definite),
-            (Status::out_of_range("decoded message length too large"), Certainty::Unknown),
+            (
+                Status::unavailable("the request was never sent"),
+                Certainty::Unknown,
+            ),
+            (
+                Status::deadline_exceeded("ours: no leader"),
+                Certainty::Unknown,
+            ),
+            (
+                Status::failed_precondition("ours: something else"),
+                Certainty::Unknown,
+            ),
+            (
+                Status::failed_precondition("ours: too many keys: 9"),
+                Certainty::Definite,
+            ),
+            (
+                Status::unavailable("ours: too many keys: 9"),
+                Certainty::Unknown,
+            ),
+            (
+                Status::out_of_range("ours: the past is gone"),
+                Certainty::Definite,
+            ),
+            (
+                Status::out_of_range("decoded message length too large"),
+                Certainty::Unknown,
+            ),
             (Status::unknown("h2 protocol error"), Certainty::Unknown),
             (Status::internal("?"), Certainty::Unknown),
         ] {
@@ -137,7 +186,10 @@ mod tests {
             (Status::failed_precondition("ours: too many keys: 9"), true),
             (Status::invalid_argument("ours: key is not provided"), true),
             (Status::failed_precondition("ours: not leader"), false),
-            (Status::out_of_range("decoded message length too large"), false),
+            (
+                Status::out_of_range("decoded message length too large"),
+                false,
+            ),
             (Status::unavailable("ours: no leader"), false),
         ] {
             assert_eq!(OURS.is_for_good(&status), expect, "{status:?}");

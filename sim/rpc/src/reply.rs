@@ -31,7 +31,12 @@ pub(crate) fn dropped() -> Status {
 
 impl<E: Env> Reply<E> {
     pub(crate) fn new(body: Answer, deadline: Option<LocalInstant>, call: Option<Listed>) -> Self {
-        Reply { body: Some(body), deadline, timer: None, call }
+        Reply {
+            body: Some(body),
+            deadline,
+            timer: None,
+            call,
+        }
     }
 
     fn gives_up(&mut self, why: Status) -> Poll<Option<Part>> {
@@ -52,14 +57,20 @@ impl<E: Env> Body for Reply<E> {
             }
             is_read = !call.is_left_unread();
         }
-        let Some(body) = &mut self.body else { return Poll::Ready(None) };
+        let Some(body) = &mut self.body else {
+            return Poll::Ready(None);
+        };
         if is_read && let Poll::Ready(part) = body.poll_frame(cx) {
             return Poll::Ready(part);
         }
-        let Some(deadline) = self.deadline else { return Poll::Pending };
+        let Some(deadline) = self.deadline else {
+            return Poll::Pending;
+        };
         let timer = self.timer.get_or_insert_with(|| E::sleep_until(deadline));
         match Pin::new(timer).poll(cx) {
-            Poll::Ready(()) => self.gives_up(Status::deadline_exceeded("the answer began, and did not end in time")),
+            Poll::Ready(()) => self.gives_up(Status::deadline_exceeded(
+                "the answer began, and did not end in time",
+            )),
             Poll::Pending => Poll::Pending,
         }
     }

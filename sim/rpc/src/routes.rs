@@ -16,7 +16,12 @@ pub struct Routes(Arc<Vec<(&'static str, Route)>>);
 
 /// A server as tonic generates it, with interceptors or without.
 pub trait TonicService<B>:
-    Service<http::Request<Body>, Response = http::Response<B>, Error = Infallible, Future: Send> + NamedService + Clone + Send + Sync + 'static
+    Service<http::Request<Body>, Response = http::Response<B>, Error = Infallible, Future: Send>
+    + NamedService
+    + Clone
+    + Send
+    + Sync
+    + 'static
 {
 }
 
@@ -51,16 +56,23 @@ impl Routes {
                 let Ok(()) = poll_fn(|cx| service.poll_ready(cx)).await;
                 let Ok(answer) = service.call(request.map(Body::new)).await;
                 // tonic refuses a method that it has not without a word.
-                let is_unknown =
-                    Status::from_header_map(answer.headers()).is_some_and(|s| s.code() == Code::Unimplemented && s.message().is_empty());
-                if is_unknown { unknown_method(uri.path()).into_http() } else { answer.map(Body::new) }
+                let is_unknown = Status::from_header_map(answer.headers())
+                    .is_some_and(|s| s.code() == Code::Unimplemented && s.message().is_empty());
+                if is_unknown {
+                    unknown_method(uri.path()).into_http()
+                } else {
+                    answer.map(Body::new)
+                }
             })
         };
         self.add_route(S::NAME, Arc::new(route))
     }
 
     pub(crate) fn add_route(mut self, service: &'static str, route: Route) -> Routes {
-        assert!(self.0.iter().all(|(name, _)| *name != service), "{service} is served twice");
+        assert!(
+            self.0.iter().all(|(name, _)| *name != service),
+            "{service} is served twice"
+        );
         Arc::make_mut(&mut self.0).push((service, route));
         self
     }
@@ -70,7 +82,9 @@ impl Routes {
         let path = request.uri().path();
         let Some((service, _)) = service_and_method(path) else {
             // As newer ones of Go's libraries; older ones say ResourceExhausted.
-            return refused(Status::unimplemented(format!("malformed method name: \"{path}\"")));
+            return refused(Status::unimplemented(format!(
+                "malformed method name: \"{path}\""
+            )));
         };
         match self.0.iter().find(|(name, _)| *name == service) {
             Some((_, route)) => route(request),

@@ -36,9 +36,16 @@ const HEADERS_MAX: u32 = 16 << 10;
 const CANCELLED_MAX: usize = 4096;
 
 /// Answers the calls of one connection until it ends.
-pub(crate) async fn connection<E: Env>(stream: impl ByteStream, routes: Routes, options: ServerOptions) {
+pub(crate) async fn connection<E: Env>(
+    stream: impl ByteStream,
+    routes: Routes,
+    options: ServerOptions,
+) {
     let listed = E::http2().map(|http2| http2.accepts(E::now()));
-    let streams_max = listed.as_ref().and_then(Listed::limit).map_or(options.streams_max, |limit| limit.min(options.streams_max));
+    let streams_max = listed
+        .as_ref()
+        .and_then(Listed::limit)
+        .map_or(options.streams_max, |limit| limit.min(options.streams_max));
     let (stream, heard) = Heard::<E, _>::new(stream);
     let handshake = server::Builder::new()
         .initial_window_size(STREAM_WINDOW)
@@ -49,7 +56,11 @@ pub(crate) async fn connection<E: Env>(stream: impl ByteStream, routes: Routes, 
         .max_local_error_reset_streams(Some(CANCELLED_MAX))
         .handshake(stream);
     // Whoever dials and says nothing is not waited for longer than for anybody else.
-    let Ok(Ok(mut connection)) = timeout::<E, _>(options.ping_after + options.ping_timeout, handshake).await else { return };
+    let Ok(Ok(mut connection)) =
+        timeout::<E, _>(options.ping_after + options.ping_timeout, handshake).await
+    else {
+        return;
+    };
     let pings = connection.ping_pong().expect("nobody else has taken it");
     let mut silence = Silence::<E>::new(heard, pings, options.ping_after, options.ping_timeout);
     let mut is_to_end = pin!(is_to_end(&options, listed.as_ref()));
@@ -65,7 +76,13 @@ pub(crate) async fn connection<E: Env>(stream: impl ByteStream, routes: Routes, 
         }
         while let Some(Ok((request, respond))) = ready!(connection.poll_accept(cx)) {
             let observed = options.calls.began(request.uri().path(), request.headers());
-            drop(E::spawn(call::<E>(request, respond, routes.clone(), options.deadline_max, observed)));
+            drop(E::spawn(call::<E>(
+                request,
+                respond,
+                routes.clone(),
+                options.deadline_max,
+                observed,
+            )));
         }
         Poll::Ready(())
     })
@@ -74,9 +91,18 @@ pub(crate) async fn connection<E: Env>(stream: impl ByteStream, routes: Routes, 
 
 /// Ends when a connection is to take no new call: its server stops, or a fault drains it.
 async fn is_to_end(options: &ServerOptions, listed: Option<&Listed>) {
-    let Some(listed) = listed else { return options.stopping.requested().await };
+    let Some(listed) = listed else {
+        return options.stopping.requested().await;
+    };
     let mut requested = pin!(options.stopping.requested());
-    poll_fn(|cx| if listed.poll_over(cx).is_ready() { Poll::Ready(()) } else { requested.as_mut().poll(cx) }).await;
+    poll_fn(|cx| {
+        if listed.poll_over(cx).is_ready() {
+            Poll::Ready(())
+        } else {
+            requested.as_mut().poll(cx)
+        }
+    })
+    .await;
 }
 
 /// Answers one call, until it is answered or its client wants no answer any more.
@@ -88,11 +114,18 @@ async fn call<E: Env>(
     observed: Option<Call>,
 ) {
     // A malformed header is rejected by `answer`.
-    let requested = timeout_in(request.headers(), &deadline::HEADER).ok().flatten();
-    let deadline = requested.map(|requested| E::now() + deadline_max.map_or(requested, |max| requested.min(max)));
+    let requested = timeout_in(request.headers(), &deadline::HEADER)
+        .ok()
+        .flatten();
+    let deadline = requested
+        .map(|requested| E::now() + deadline_max.map_or(requested, |max| requested.min(max)));
     let expired = observed.as_ref().map(|call| call.expired.clone());
     let answered = {
-        let mut answer = pin!(answer::<E>(routes, request.map(Incoming::new), deadline_max));
+        let mut answer = pin!(answer::<E>(
+            routes,
+            request.map(Incoming::new),
+            deadline_max
+        ));
         poll_fn(|cx| match answer.as_mut().poll(cx) {
             Poll::Ready(answer) => Poll::Ready(Some(answer)),
             Poll::Pending => respond.poll_reset(cx).map(|_| None),
@@ -124,14 +157,19 @@ async fn send_until<E: Env>(sending: &mut Outgoing, deadline: Option<LocalInstan
     // Most responses are sent in one poll and need no timer.
     let mut timer: Option<E::Sleep> = None;
     poll_fn(|cx| {
-        if timer.as_mut().is_some_and(|timer| Pin::new(timer).poll(cx).is_ready()) {
+        if timer
+            .as_mut()
+            .is_some_and(|timer| Pin::new(timer).poll(cx).is_ready())
+        {
             return Poll::Ready(false);
         }
         if sending.poll(cx).is_ready() {
             return Poll::Ready(true);
         }
         match (deadline, &timer) {
-            (Some(deadline), None) => Pin::new(timer.insert(E::sleep_until(deadline))).poll(cx).map(|()| false),
+            (Some(deadline), None) => Pin::new(timer.insert(E::sleep_until(deadline)))
+                .poll(cx)
+                .map(|()| false),
             _ => Poll::Pending,
         }
     })
@@ -143,29 +181,59 @@ fn deadline_exceeded() -> Status {
 }
 
 /// The timeout in the header `name`, if the request has one.
-fn timeout_in(headers: &http::HeaderMap, name: &http::HeaderName) -> Result<Option<Duration>, Status> {
-    let Some(value) = headers.get(name) else { return Ok(None) };
-    value.to_str().ok().and_then(parse_timeout).map(Some).ok_or_else(|| Status::internal(format!("malformed {name} header")))
+fn timeout_in(
+    headers: &http::HeaderMap,
+    name: &http::HeaderName,
+) -> Result<Option<Duration>, Status> {
+    let Some(value) = headers.get(name) else {
+        return Ok(None);
+    };
+    value
+        .to_str()
+        .ok()
+        .and_then(parse_timeout)
+        .map(Some)
+        .ok_or_else(|| Status::internal(format!("malformed {name} header")))
 }
 
 /// The response to a request, or `DeadlineExceeded` if it does not begin in time.
-async fn answer<E: Env>(routes: Routes, request: http::Request<Incoming>, deadline_max: Option<Duration>) -> http::Response<Body> {
+async fn answer<E: Env>(
+    routes: Routes,
+    request: http::Request<Incoming>,
+    deadline_max: Option<Duration>,
+) -> http::Response<Body> {
     // A probe that asks for something else must not take an answer for a good one.
-    if !request.headers().get(http::header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
+    if !request
+        .headers()
+        .get(http::header::CONTENT_TYPE)
+        .is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
+    {
         let mut refused = http::Response::new(Body::empty());
         *refused.status_mut() = http::StatusCode::UNSUPPORTED_MEDIA_TYPE;
         return refused;
     }
     if request.method() != http::Method::POST {
-        let mut rejected = Status::internal(format!("a gRPC request must use the method POST, found {}", request.method())).into_http();
+        let mut rejected = Status::internal(format!(
+            "a gRPC request must use the method POST, found {}",
+            request.method()
+        ))
+        .into_http();
         *rejected.status_mut() = http::StatusCode::METHOD_NOT_ALLOWED;
-        rejected.headers_mut().insert(http::header::ALLOW, http::HeaderValue::from_static("POST"));
+        rejected
+            .headers_mut()
+            .insert(http::header::ALLOW, http::HeaderValue::from_static("POST"));
         return rejected;
     }
-    let limit = match [&deadline::HEADER, &deadline::RESPONSE_HEADER].map(|name| timeout_in(request.headers(), name)) {
+    let limit = match [&deadline::HEADER, &deadline::RESPONSE_HEADER]
+        .map(|name| timeout_in(request.headers(), name))
+    {
         [Ok(whole), Ok(opening)] => [whole, opening, deadline_max].into_iter().flatten().min(),
         [Err(malformed), _] | [_, Err(malformed)] => return malformed.into_http(),
     };
-    let Some(limit) = limit else { return routes.call(request).await };
-    timeout::<E, _>(limit, routes.call(request)).await.unwrap_or_else(|_| deadline_exceeded().into_http())
+    let Some(limit) = limit else {
+        return routes.call(request).await;
+    };
+    timeout::<E, _>(limit, routes.call(request))
+        .await
+        .unwrap_or_else(|_| deadline_exceeded().into_http())
 }

@@ -35,7 +35,9 @@ pub async fn serve<E: Env>(
             continue;
         }
         // Refused at the door: those who are in are not to suffer.
-        let Some(place) = options.stopping.place(options.connections_max) else { continue };
+        let Some(place) = options.stopping.place(options.connections_max) else {
+            continue;
+        };
         let (routes, options) = (routes.clone(), options.clone());
         drop(E::spawn(async move {
             let _place = place;

@@ -28,7 +28,14 @@ impl<E: Env, S> Heard<E, S> {
     /// That, and the moment.
     pub(crate) fn new(stream: S) -> (Self, Arc<AtomicU64>) {
         let at = Arc::new(AtomicU64::new(E::now().0));
-        (Heard { stream, at: at.clone(), env: PhantomData }, at)
+        (
+            Heard {
+                stream,
+                at: at.clone(),
+                env: PhantomData,
+            },
+            at,
+        )
     }
 }
 
@@ -47,8 +54,20 @@ pub(crate) struct Silence<E: Env> {
 
 impl<E: Env> Silence<E> {
     /// Of the connection with these pings, over a stream where something came last at that moment.
-    pub(crate) fn new(heard: Arc<AtomicU64>, pings: PingPong, ping_after: Duration, ping_timeout: Duration) -> Silence<E> {
-        Silence { heard, pings, ping_after, ping_timeout, timer: E::sleep(ping_after), is_asked: false }
+    pub(crate) fn new(
+        heard: Arc<AtomicU64>,
+        pings: PingPong,
+        ping_after: Duration,
+        ping_timeout: Duration,
+    ) -> Silence<E> {
+        Silence {
+            heard,
+            pings,
+            ping_after,
+            ping_timeout,
+            timer: E::sleep(ping_after),
+            is_asked: false,
+        }
     }
 
     /// Ready once a ping was not answered in time.
@@ -76,7 +95,11 @@ impl<E: Env> Silence<E> {
 }
 
 impl<E: Env, S: ByteStream> AsyncRead for Heard<E, S> {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
         if buf.filled().len() > before {
@@ -87,11 +110,19 @@ impl<E: Env, S: ByteStream> AsyncRead for Heard<E, S> {
 }
 
 impl<E: Env, S: ByteStream> AsyncWrite for Heard<E, S> {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &[u8],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bufs: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write_vectored(cx, bufs)
     }
 

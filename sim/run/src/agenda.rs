@@ -42,7 +42,13 @@ impl Agenda {
             match fault.start {
                 Start::At(at) => agenda.put(SimTime(0) + at, Action::Fire(fault, None)),
                 Start::On(wait) => {
-                    agenda.waiting.push(Waiting { fault, wait, seen: 0, left: wait.repeat, free_at: SimTime(0) });
+                    agenda.waiting.push(Waiting {
+                        fault,
+                        wait,
+                        seen: 0,
+                        left: wait.repeat,
+                        free_at: SimTime(0),
+                    });
                 }
             }
         }
@@ -82,18 +88,21 @@ impl Agenda {
         let mut due = Vec::new();
         for waiting in &mut self.waiting {
             let wait = waiting.wait;
-            if waiting.left == 0 || wait.event != event || !wait.within.as_ref().is_none_or(within) {
+            if waiting.left == 0 || wait.event != event || !wait.within.as_ref().is_none_or(within)
+            {
                 continue;
             }
             waiting.seen += 1;
             if waiting.seen == wait.count {
                 (waiting.seen, waiting.left) = (0, waiting.left - 1);
                 let start = (at + wait.after).max(waiting.free_at);
-                waiting.free_at = start + waiting.fault.fault.max_duration() + Duration::from_millis(1);
+                waiting.free_at =
+                    start + waiting.fault.fault.max_duration() + Duration::from_millis(1);
                 due.push((start, Action::Fire(waiting.fault.clone(), subject)));
             }
         }
-        due.into_iter().for_each(|(start, action)| self.put(start, action));
+        due.into_iter()
+            .for_each(|(start, action)| self.put(start, action));
     }
 }
 
@@ -103,7 +112,9 @@ mod tests {
     use squall_scenario::{plan, testing::parse};
 
     fn agenda(faults: &str) -> Agenda {
-        let text = format!("format: 1\nname: x\nduration: 9s\nworkloads: [{{ notes: {{}} }}]\nfaults:\n{faults}");
+        let text = format!(
+            "format: 1\nname: x\nduration: 9s\nworkloads: [{{ notes: {{}} }}]\nfaults:\n{faults}"
+        );
         Agenda::of(plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1).planned_faults())
     }
 
@@ -113,12 +124,24 @@ mod tests {
 
     #[test]
     fn faults_of_one_moment_come_in_the_order_of_the_file() {
-        let mut agenda = agenda("  - { id: b, at: 2s, restart: { target: n1 } }\n  - { id: a, at: 2s, restart: { target: n2 } }\n");
+        let mut agenda = agenda(
+            "  - { id: b, at: 2s, restart: { target: n1 } }\n  - { id: a, at: 2s, restart: { target: n2 } }\n",
+        );
         assert_eq!(agenda.next(), Some(ms(2_000)));
         assert!(agenda.take(ms(1_999)).is_none());
-        let id = |action: Option<Action>| if let Some(Action::Fire(fault, _)) = action { fault.id } else { String::new() };
+        let id = |action: Option<Action>| {
+            if let Some(Action::Fire(fault, _)) = action {
+                fault.id
+            } else {
+                String::new()
+            }
+        };
         assert_eq!(
-            (id(agenda.take(ms(2_000))), id(agenda.take(ms(2_000))), id(agenda.take(ms(9_000)))),
+            (
+                id(agenda.take(ms(2_000))),
+                id(agenda.take(ms(2_000))),
+                id(agenda.take(ms(9_000)))
+            ),
             ("b".into(), "a".into(), String::new())
         );
     }
@@ -127,10 +150,14 @@ mod tests {
     #[test]
     fn a_fault_that_waits_fires_at_every_so_manyth_event_within_its_time() {
         let when = "when: { event: leader-changed, count: 2, after: 10ms }\n    repeat: 2\n    within: 1s..5s\n";
-        let mut agenda = agenda(&format!("  - id: it\n    {when}    pause: {{ target: n1, for: 500ms }}\n"));
+        let mut agenda = agenda(&format!(
+            "  - id: it\n    {when}    pause: {{ target: n1, for: 500ms }}\n"
+        ));
         assert_eq!(agenda.awaited().collect::<Vec<_>>(), [Event::LeaderChanged]);
         let mut starts = Vec::new();
-        for at in [500, 900, 1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 4_999, 5_000] {
+        for at in [
+            500, 900, 1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 4_999, 5_000,
+        ] {
             agenda.happened(ms(at), Event::NodeRestarted, None);
             agenda.happened(ms(at), Event::LeaderChanged, None);
             starts.extend(agenda.next().filter(|next| starts.last() != Some(next)));

@@ -18,7 +18,11 @@ pub(crate) type Source = Arc<Mutex<Asker>>;
 
 impl Asker {
     pub(crate) fn new(source: Box<dyn OpSource>) -> Source {
-        Arc::new(Mutex::new(Asker { source, begun: None, next: None }))
+        Arc::new(Mutex::new(Asker {
+            source,
+            begun: None,
+            next: None,
+        }))
     }
 
     /// The next operation, and when it is due.

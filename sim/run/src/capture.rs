@@ -15,7 +15,10 @@ pub(crate) struct Capture {
 
 impl Capture {
     pub(crate) fn new(nodes: u32) -> Capture {
-        Capture { nodes, packets: Mutex::default() }
+        Capture {
+            nodes,
+            packets: Mutex::default(),
+        }
     }
 
     /// What it has kept.
@@ -25,11 +28,23 @@ impl Capture {
 }
 
 impl Tap for Capture {
-    fn wire(&self, Wire { at, conn, end, from, to, what }: Wire<'_>) {
+    fn wire(
+        &self,
+        Wire {
+            at,
+            conn,
+            end,
+            from,
+            to,
+            what,
+        }: Wire<'_>,
+    ) {
         let mut packets = self.packets.lock().expect("no panic under this lock");
         let by = if end == 0 { End::Client } else { End::Server };
         match what {
-            WireEvent::Connects => packets.connects(at, conn, party(from, self.nodes), party(to, self.nodes)),
+            WireEvent::Connects => {
+                packets.connects(at, conn, party(from, self.nodes), party(to, self.nodes))
+            }
             WireEvent::Connected => packets.connected(at, conn),
             WireEvent::Sent(bytes) => packets.sent(at, conn, by, bytes),
             WireEvent::Arrived(bytes) => packets.arrived(conn, by, bytes),

@@ -17,12 +17,17 @@ pub(crate) struct Clients {
 
 impl Clients {
     pub(crate) fn new(stage: Arc<Stage>) -> Clients {
-        Clients { stage, driver: OnceLock::new() }
+        Clients {
+            stage,
+            driver: OnceLock::new(),
+        }
     }
 
     /// Starts these, which are the ones that are meant from now on.
     pub(crate) fn begin(&self, driver: Driver<SimEnv>) {
-        driver.start(self.stage.plan.planned_workloads(), |ordinal, life| self.boot(ClientId(ordinal), life));
+        driver.start(self.stage.plan.planned_workloads(), |ordinal, life| {
+            self.boot(ClientId(ordinal), life)
+        });
         self.driver.get_or_init(|| driver);
     }
 
@@ -37,7 +42,10 @@ impl Clients {
     /// Kills one. False when it does not run.
     pub(crate) fn end(&self, client: ClientId, power_loss: bool) -> bool {
         let machine = &self.stage.machine;
-        let ran = machine.end(machine.client_host(client.0), power_loss.then_some(PowerLoss::Chance));
+        let ran = machine.end(
+            machine.client_host(client.0),
+            power_loss.then_some(PowerLoss::Chance),
+        );
         if let (true, Some(driver)) = (ran, self.driver.get()) {
             driver.was_killed(client);
         }
@@ -46,15 +54,24 @@ impl Clients {
 
     /// Kills all that there are, for good.
     pub(crate) fn leave(&self) {
-        let Some(driver) = self.driver.get().filter(|driver| !driver.has_ended()) else { return };
+        let Some(driver) = self.driver.get().filter(|driver| !driver.has_ended()) else {
+            return;
+        };
         (1..=self.stage.plan.clients()).for_each(|id| _ = self.end(ClientId(id), false));
         driver.left();
     }
 
     /// Starts one, with what it was told before. False when it runs.
     pub(crate) fn start(&self, client: ClientId) -> bool {
-        let runs = self.stage.machine.is_running(self.stage.machine.client_host(client.0));
-        let life = self.driver.get().filter(|_| !runs).and_then(|driver| driver.goes_on(client));
+        let runs = self
+            .stage
+            .machine
+            .is_running(self.stage.machine.client_host(client.0));
+        let life = self
+            .driver
+            .get()
+            .filter(|_| !runs)
+            .and_then(|driver| driver.goes_on(client));
         life.map(|life| self.boot(client, life)).is_some()
     }
 

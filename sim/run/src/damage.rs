@@ -20,7 +20,12 @@ pub(crate) struct Damage {
 
 impl Damage {
     pub(crate) fn new(stage: Arc<Stage>, membership: Arc<Membership>) -> Damage {
-        Damage { stage, membership, failing: Mutex::default(), destroyed: Mutex::default() }
+        Damage {
+            stage,
+            membership,
+            failing: Mutex::default(),
+            destroyed: Mutex::default(),
+        }
     }
 
     fn destroyed(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
@@ -32,7 +37,10 @@ impl Damage {
     }
 
     fn tell_disk(&self, node: NodeId, disk: DiskHealth) {
-        self.stage.record(EntryKind::Node { node, saw: Observation::Disk { disk } });
+        self.stage.record(EntryKind::Node {
+            node,
+            saw: Observation::Disk { disk },
+        });
     }
 
     /// One more fault makes accesses of this node's disk fail.
@@ -64,7 +72,10 @@ impl Damage {
     /// None does any more. Whose disk said no at any time.
     pub(crate) fn all_sound(&self) -> Vec<NodeId> {
         let failing = std::mem::take(&mut *self.failing());
-        failing.iter().filter(|(_, count)| **count > 0).for_each(|(node, _)| self.tell_disk(*node, DiskHealth::Sound));
+        failing
+            .iter()
+            .filter(|(_, count)| **count > 0)
+            .for_each(|(node, _)| self.tell_disk(*node, DiskHealth::Sound));
         failing.into_keys().collect()
     }
 
@@ -86,7 +97,8 @@ impl Damage {
 
     /// Whether this node's disk may be damaged, too.
     pub(crate) fn may_destroy(&self, node: NodeId) -> bool {
-        self.stage.plan.allow_data_loss || self.by_budget(|budget| budget.may_destroy(node.0.into()))
+        self.stage.plan.allow_data_loss
+            || self.by_budget(|budget| budget.may_destroy(node.0.into()))
     }
 
     /// Whether the cluster can do without this member.
@@ -100,11 +112,19 @@ impl Damage {
     }
 
     fn by_budget<T>(&self, ask: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters { nodes.map(|id| u64::from(id.0)).collect_tree() };
+        let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters {
+            nodes.map(|id| u64::from(id.0)).collect_tree()
+        };
         let founders = ids(&mut self.membership.founders().into_iter());
         let destroyed = self.destroyed().clone();
-        let damaged = ids(&mut destroyed.into_iter().filter(|id| !self.membership.has_left(*id)));
+        let damaged = ids(&mut destroyed
+            .into_iter()
+            .filter(|id| !self.membership.has_left(*id)));
         let leaving = self.membership.asked_to_leave();
-        ask(&Budget { configurations: self.stage.recorder.configurations(&founders), damaged: &damaged, leaving: &leaving })
+        ask(&Budget {
+            configurations: self.stage.recorder.configurations(&founders),
+            damaged: &damaged,
+            leaving: &leaving,
+        })
     }
 }

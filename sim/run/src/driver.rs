@@ -34,7 +34,10 @@ pub struct Driver<E: Env> {
 
 impl<E: Env> Clone for Driver<E> {
     fn clone(&self) -> Driver<E> {
-        Driver { shared: self.shared.clone(), env: PhantomData }
+        Driver {
+            shared: self.shared.clone(),
+            env: PhantomData,
+        }
     }
 }
 
@@ -60,9 +63,20 @@ impl<E: Env> Driver<E> {
             asking: BTreeMap::new(),
             sources: BTreeMap::new(),
         };
-        let shared =
-            Shared { pen, tempo, connect, options, healed, progress: Mutex::new(progress), changed: Notify::new(), hurry: Notify::new() };
-        Driver { shared: Arc::new(shared), env: PhantomData }
+        let shared = Shared {
+            pen,
+            tempo,
+            connect,
+            options,
+            healed,
+            progress: Mutex::new(progress),
+            changed: Notify::new(),
+            hurry: Notify::new(),
+        };
+        Driver {
+            shared: Arc::new(shared),
+            env: PhantomData,
+        }
     }
 
     /// Starts the clients of these workloads: `start` is given the number of each, and its life.
@@ -77,7 +91,8 @@ impl<E: Env> Driver<E> {
                 };
                 {
                     let mut progress = self.shared.lock();
-                    (progress.clients, progress.running) = (progress.clients + 1, progress.running + 1);
+                    (progress.clients, progress.running) =
+                        (progress.clients + 1, progress.running + 1);
                     progress.sources.insert(ClientId(ordinal), source.clone());
                 }
                 let session = Session::<E>::new(&self.shared, ClientId(ordinal));
@@ -90,11 +105,21 @@ impl<E: Env> Driver<E> {
     pub(crate) fn was_killed(&self, client: ClientId) {
         let (asking, source) = {
             let mut progress = self.shared.lock();
-            (progress.asking.remove(&client), progress.sources.get(&client).cloned())
+            (
+                progress.asking.remove(&client),
+                progress.sources.get(&client).cloned(),
+            )
         };
         if let (Some((op, ask)), Some(source)) = (asking, source) {
-            self.shared.pen.write(EntryKind::Info { op, why: "its client was killed".to_string() });
-            source.lock().expect("no panic under this lock").source.unanswered(&ask);
+            self.shared.pen.write(EntryKind::Info {
+                op,
+                why: "its client was killed".to_string(),
+            });
+            source
+                .lock()
+                .expect("no panic under this lock")
+                .source
+                .unanswered(&ask);
         }
     }
 
@@ -109,7 +134,9 @@ impl<E: Env> Driver<E> {
     /// The life of a client whose process is gone, from there on.
     pub(crate) fn goes_on(&self, client: ClientId) -> Option<Life> {
         let source = self.shared.lock().sources.get(&client).cloned()?;
-        Some(Box::pin(Session::<E>::new(&self.shared, client).live(source)))
+        Some(Box::pin(
+            Session::<E>::new(&self.shared, client).live(source),
+        ))
     }
 
     /// From now on every client asks at once, however slow its pace is, until it has shown that it is served.
@@ -163,7 +190,12 @@ impl<E: Env> Driver<E> {
     /// Asks what is left, as client c1. Each read is tried until it succeeds or time is up, and time is never up before `everybody`
     /// has been asked once: members that were let go may be up, and lead nobody. Then looks at what is to be gone, until it is, or
     /// should be.
-    pub(crate) fn final_reads(&self, left: Left, deadline: SimTime, everybody: u32) -> impl Future<Output = ()> + Send + use<E> {
+    pub(crate) fn final_reads(
+        &self,
+        left: Left,
+        deadline: SimTime,
+        everybody: u32,
+    ) -> impl Future<Output = ()> + Send + use<E> {
         let session = Session::<E>::new(&self.shared, ClientId(1));
         let grace = self.read_grace();
         async move {

@@ -3,7 +3,9 @@
 use crate::service_events::ServiceEvents;
 use squall_collections::{CollectTree, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
-use squall_history::{ClientId, DiskHealth, EntryKind, Event, Failure, NodeId, Observation, OpId, Role, Subject};
+use squall_history::{
+    ClientId, DiskHealth, EntryKind, Event, Failure, NodeId, Observation, OpId, Role, Subject,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct EventDeriver {
@@ -36,7 +38,11 @@ pub(crate) struct Derived {
 
 impl Derived {
     fn told(event: Event, subject: Option<Party>) -> Derived {
-        Derived { event, subject, told: true }
+        Derived {
+            event,
+            subject,
+            told: true,
+        }
     }
 }
 
@@ -75,17 +81,39 @@ impl EventDeriver {
         if let EntryKind::Node { node, saw } = what {
             self.configurations.observe(*node, saw);
             if let Observation::Group { group, saw } = saw
-                && let Observation::Members { index, voters, learners } = &**saw
-                && self.of_groups.get(group).is_none_or(|(known, _)| index > known)
+                && let Observation::Members {
+                    index,
+                    voters,
+                    learners,
+                } = &**saw
+                && self
+                    .of_groups
+                    .get(group)
+                    .is_none_or(|(known, _)| index > known)
             {
-                self.of_groups.insert(*group, (*index, voters.iter().chain(learners).copied().collect_tree()));
+                self.of_groups.insert(
+                    *group,
+                    (
+                        *index,
+                        voters.iter().chain(learners).copied().collect_tree(),
+                    ),
+                );
             }
         }
         // What the judge asks for in the end is no happening of the run.
         self.over |= matches!(what, EntryKind::FinalReads);
         if self.over {
             // Who belongs is asked until the end: a change may take until then.
-            if let EntryKind::Node { saw: Observation::Members { index, voters, learners }, .. } = what {
+            if let EntryKind::Node {
+                saw:
+                    Observation::Members {
+                        index,
+                        voters,
+                        learners,
+                    },
+                ..
+            } = what
+            {
                 self.of_members(*index, voters, learners);
             }
             return vec![];
@@ -95,7 +123,9 @@ impl EventDeriver {
                 self.asking.insert(*op, *client);
                 Some(*client)
             }
-            EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => self.asking.remove(op),
+            EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
+                self.asking.remove(op)
+            }
             EntryKind::Heard { op, .. } => self.asking.get(op).copied(),
             _ => None,
         };
@@ -104,23 +134,36 @@ impl EventDeriver {
             && self.open_writes.contains(op)
         {
             let told = !std::mem::replace(&mut self.was_acknowledged, true);
-            all.push(Derived { event: Event::WriteAcknowledged, subject: Some(Party::Client(client)), told });
+            all.push(Derived {
+                event: Event::WriteAcknowledged,
+                subject: Some(Party::Client(client)),
+                told,
+            });
         }
         if let EntryKind::Node { node, saw } = what
             && self.loses_membership(*node, saw)
         {
-            all.push(Derived::told(Event::MembershipTruncated, Some(Party::Node(*node))));
+            all.push(Derived::told(
+                Event::MembershipTruncated,
+                Some(Party::Node(*node)),
+            ));
         }
         let own = self.own.of(what, client).map(|event| (event, None));
         let general = self.one(what, link_is_cut);
         // An answer is one happening: what the service makes of it, or else what any would. All else may be both.
         let found = match what {
-            EntryKind::Invoke { .. } | EntryKind::Ok { .. } | EntryKind::Heard { .. } => [own.or(general), None],
+            EntryKind::Invoke { .. } | EntryKind::Ok { .. } | EntryKind::Heard { .. } => {
+                [own.or(general), None]
+            }
             EntryKind::Fail { .. } => [general.or(own), None],
             _ => [general, own],
         };
         for (event, node) in found.into_iter().flatten() {
-            let node = node.or(if let EntryKind::Node { node, .. } = what { Some(*node) } else { None });
+            let node = node.or(if let EntryKind::Node { node, .. } = what {
+                Some(*node)
+            } else {
+                None
+            });
             let subject = match event.subject() {
                 Some(Subject::Node) => node.map(Party::Node),
                 Some(Subject::Client) => client.map(Party::Client),
@@ -150,8 +193,18 @@ impl EventDeriver {
                 (wrote && &**code == Failure::NO_SPACE).then_some((Event::SpaceExceeded, None))
             }
             EntryKind::Info { .. } => Some((Event::OutcomeUnknown, None)),
-            EntryKind::Node { saw: Observation::Members { index, voters, learners }, .. } => self.of_members(*index, voters, learners),
-            EntryKind::Node { node, saw } => self.of_node(*node, saw).map(|event| (event, Some(*node))),
+            EntryKind::Node {
+                saw:
+                    Observation::Members {
+                        index,
+                        voters,
+                        learners,
+                    },
+                ..
+            } => self.of_members(*index, voters, learners),
+            EntryKind::Node { node, saw } => {
+                self.of_node(*node, saw).map(|event| (event, Some(*node)))
+            }
             EntryKind::Asks { .. }
             | EntryKind::Available { .. }
             | EntryKind::Effect(_)
@@ -166,12 +219,17 @@ impl EventDeriver {
     /// Whether this removes a membership from the node's log.
     fn loses_membership(&mut self, node: NodeId, saw: &Observation) -> bool {
         match saw {
-            Observation::Membership { index, .. } => _ = self.in_logs.entry(node).or_default().insert(*index),
+            Observation::Membership { index, .. } => {
+                _ = self.in_logs.entry(node).or_default().insert(*index)
+            }
             // What is still there is told again.
             Observation::Booted { .. } => _ = self.in_logs.remove(&node),
             Observation::Truncate { after } => {
                 let from = after.map_or(0, |after| after + 1);
-                return self.in_logs.get_mut(&node).is_some_and(|indexes| !indexes.split_off(&from).is_empty());
+                return self
+                    .in_logs
+                    .get_mut(&node)
+                    .is_some_and(|indexes| !indexes.split_off(&from).is_empty());
             }
             _ => {}
         }
@@ -181,7 +239,14 @@ impl EventDeriver {
     /// The members that were told last: of any group of replicas.
     pub(crate) fn members(&self) -> Option<BTreeSet<NodeId>> {
         let (_, members) = self.members.as_ref()?;
-        Some(self.of_groups.values().flat_map(|(_, members)| members).chain(members).copied().collect_tree())
+        Some(
+            self.of_groups
+                .values()
+                .flat_map(|(_, members)| members)
+                .chain(members)
+                .copied()
+                .collect_tree(),
+        )
     }
 
     /// Those of them that vote.
@@ -195,7 +260,12 @@ impl EventDeriver {
     }
 
     /// Several nodes tell of each membership; the first one counts.
-    fn of_members(&mut self, index: u64, voters: &[NodeId], learners: &[NodeId]) -> Option<(Event, Option<NodeId>)> {
+    fn of_members(
+        &mut self,
+        index: u64,
+        voters: &[NodeId],
+        learners: &[NodeId],
+    ) -> Option<(Event, Option<NodeId>)> {
         let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect_tree();
         let Some((known, before)) = &self.members else {
             self.members = Some((index, now));
@@ -205,8 +275,16 @@ impl EventDeriver {
         if index <= *known {
             return None;
         }
-        let added = now.difference(before).next().map(|node| (Event::MemberAdded, Some(*node)));
-        let event = added.or_else(|| before.difference(&now).next().map(|node| (Event::MemberRemoved, Some(*node))));
+        let added = now
+            .difference(before)
+            .next()
+            .map(|node| (Event::MemberAdded, Some(*node)));
+        let event = added.or_else(|| {
+            before
+                .difference(&now)
+                .next()
+                .map(|node| (Event::MemberRemoved, Some(*node)))
+        });
         self.members = Some((index, now));
         self.voters = voters.iter().copied().collect_tree();
         event
@@ -214,38 +292,58 @@ impl EventDeriver {
 
     fn of_node(&mut self, node: NodeId, saw: &Observation) -> Option<Event> {
         match saw {
-            Observation::Booted { incarnation, .. } => (*incarnation > 1).then_some(Event::NodeRestarted),
+            Observation::Booted { incarnation, .. } => {
+                (*incarnation > 1).then_some(Event::NodeRestarted)
+            }
             Observation::Stopped => {
                 self.leader = self.leader.filter(|leader| *leader != node);
                 None
             }
-            Observation::Role { role: Role::Leader, .. } => {
+            Observation::Role {
+                role: Role::Leader, ..
+            } => {
                 self.leader = Some(node);
                 self.leaders += 1;
                 (self.leaders > 1).then_some(Event::LeaderChanged)
             }
             // Before the first leader everybody stands for election: nobody who waits for an election means that.
-            Observation::Role { role: Role::Candidate, .. } => (self.leaders > 0).then_some(Event::ElectionStarted),
-            Observation::Role { role: Role::Follower | Role::Learner, .. } => None,
-            Observation::Membership { .. } => (self.leader == Some(node)).then_some(Event::MembershipProposed),
+            Observation::Role {
+                role: Role::Candidate,
+                ..
+            } => (self.leaders > 0).then_some(Event::ElectionStarted),
+            Observation::Role {
+                role: Role::Follower | Role::Learner,
+                ..
+            } => None,
+            Observation::Membership { .. } => {
+                (self.leader == Some(node)).then_some(Event::MembershipProposed)
+            }
             Observation::Truncate { .. } => Some(Event::LogTruncated),
             Observation::Purge { .. } => Some(Event::LogPurged),
             Observation::SnapshotBuilt { .. } => Some(Event::SnapshotBuilt),
             Observation::SnapshotInstalled { .. } => Some(Event::SnapshotInstalled),
             Observation::Refused { .. } => Some(Event::NodeRefused),
             Observation::Failpoint { .. } => Some(Event::FailpointHit),
-            Observation::Disk { disk: DiskHealth::Damaged } => Some(Event::DiskDamaged),
+            Observation::Disk {
+                disk: DiskHealth::Damaged,
+            } => Some(Event::DiskDamaged),
             // Who leads is said of the first group.
             Observation::Group { saw, .. } => match **saw {
                 Observation::Role { .. } | Observation::Membership { .. } => None,
                 _ => self.of_node(node, saw),
             },
             // Every replica tells of it; the first one counts.
-            Observation::Shard { shard, epoch, here, .. } => {
+            Observation::Shard {
+                shard, epoch, here, ..
+            } => {
                 let known = self.shards.entry(*shard).or_default();
                 let is_news = (*epoch, *here) > *known;
                 *known = (*epoch, *here).max(*known);
-                is_news.then_some(if *here { Event::ShardMoved } else { Event::ShardMoving })
+                is_news.then_some(if *here {
+                    Event::ShardMoved
+                } else {
+                    Event::ShardMoving
+                })
             }
             Observation::Panicked { .. }
             | Observation::Lost { .. }
@@ -276,11 +374,21 @@ mod tests {
         let mut deriver = EventDeriver::new(Box::new(Nothing));
         let members = |index, learners: &[u32]| EntryKind::Node {
             node: NodeId(1),
-            saw: Observation::Members { index, voters: [NodeId(1)].into(), learners: learners.iter().copied().map(NodeId).collect() },
+            saw: Observation::Members {
+                index,
+                voters: [NodeId(1)].into(),
+                learners: learners.iter().copied().map(NodeId).collect(),
+            },
         };
         deriver.derive(&members(1, &[]), false);
         deriver.derive(&EntryKind::FinalReads, false);
-        assert!(deriver.derive(&members(2, &[2]), false).is_empty(), "a happening of the run");
-        assert_eq!(deriver.members(), Some(BTreeSet::from([NodeId(1), NodeId(2)])));
+        assert!(
+            deriver.derive(&members(2, &[2]), false).is_empty(),
+            "a happening of the run"
+        );
+        assert_eq!(
+            deriver.members(),
+            Some(BTreeSet::from([NodeId(1), NodeId(2)]))
+        );
     }
 }

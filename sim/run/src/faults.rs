@@ -39,7 +39,12 @@ impl<'r> Faults<'r> {
     pub(crate) async fn run(mut self) {
         let stage = &self.interpreter.stage;
         // Who dies at a failpoint is booted again from here.
-        stage.recorder.await_events(self.agenda.awaited().chain([Event::FailpointHit]).collect_tree());
+        stage.recorder.await_events(
+            self.agenda
+                .awaited()
+                .chain([Event::FailpointHit])
+                .collect_tree(),
+        );
         let end = SimTime(0) + stage.plan.duration;
         loop {
             let next = self.agenda.next().map_or(end, |at| at.min(end));
@@ -47,7 +52,8 @@ impl<'r> Faults<'r> {
                 if happening.event == Event::FailpointHit {
                     self.follow_hits();
                 }
-                self.agenda.happened(happening.at, happening.event, happening.subject);
+                self.agenda
+                    .happened(happening.at, happening.event, happening.subject);
                 continue;
             }
             if next >= end {
@@ -70,7 +76,12 @@ impl<'r> Faults<'r> {
     /// Does it, unless it is the end of what did not begin, or must not end yet.
     fn perform(&mut self, firing: Firing, fault: &FaultRef, effect: Effect) {
         let stage = &self.interpreter.stage;
-        let Some(effect) = stage.spared.map_or(Some(effect.clone()), |spared| effect.sparing(spared)) else { return };
+        let Some(effect) = stage
+            .spared
+            .map_or(Some(effect.clone()), |spared| effect.sparing(spared))
+        else {
+            return;
+        };
         let life = |party: Party| stage.machine.incarnation(stage.host(party));
         let (incarnation, boots) = match (&effect, ends(&effect)) {
             (Effect::Pause { party } | Effect::Resume { party }, _) => (life(*party), false),
@@ -81,7 +92,8 @@ impl<'r> Faults<'r> {
             return;
         }
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
-            self.holds.begun(firing, &effect, result, incarnation, boots);
+            self.holds
+                .begun(firing, &effect, result, incarnation, boots);
         }
     }
 
@@ -90,15 +102,34 @@ impl<'r> Faults<'r> {
         let stage = self.interpreter.stage.clone();
         let now = stage.now();
         for hit in stage.machine.take_hits() {
-            let Some(node) = stage.machine.node_of(hit.host) else { continue };
-            let change = Change::Failpoint { point: hit.armed.point.clone(), how: hit.armed.strike.to_string(), hits: 1 };
-            stage.tell(&hit.fault, vec![Party::Node(node)], change, EffectResult::Applied);
+            let Some(node) = stage.machine.node_of(hit.host) else {
+                continue;
+            };
+            let change = Change::Failpoint {
+                point: hit.armed.point.clone(),
+                how: hit.armed.strike.to_string(),
+                hits: 1,
+            };
+            stage.tell(
+                &hit.fault,
+                vec![Party::Node(node)],
+                change,
+                EffectResult::Applied,
+            );
             let (later, effect) = match hit.armed.strike {
-                Strike::Pause(lasts) => (Some(lasts), Effect::Resume { party: Party::Node(node) }),
+                Strike::Pause(lasts) => (
+                    Some(lasts),
+                    Effect::Resume {
+                        party: Party::Node(node),
+                    },
+                ),
                 Strike::Delay(_) => continue,
-                Strike::Kill | Strike::PowerLoss | Strike::Error(_) => {
-                    (hit.armed.restart_after.map(|after| after.max(Duration::from_millis(1))), Effect::Boot { node })
-                }
+                Strike::Kill | Strike::PowerLoss | Strike::Error(_) => (
+                    hit.armed
+                        .restart_after
+                        .map(|after| after.max(Duration::from_millis(1))),
+                    Effect::Boot { node },
+                ),
             };
             if let Some(later) = later {
                 let firing = self.next_firing();
@@ -106,17 +137,25 @@ impl<'r> Faults<'r> {
                 let incarnation = stage.machine.incarnation(hit.host);
                 let done = match effect {
                     Effect::Resume { party } => Effect::Pause { party },
-                    _ => Effect::Kill { node, power_loss: None },
+                    _ => Effect::Kill {
+                        node,
+                        power_loss: None,
+                    },
                 };
-                self.holds.begun(firing, &done, EffectResult::Started, incarnation, true);
-                self.agenda.put(now + later, Action::Then(firing, hit.fault, effect));
+                self.holds
+                    .begun(firing, &done, EffectResult::Started, incarnation, true);
+                self.agenda
+                    .put(now + later, Action::Then(firing, hit.fault, effect));
             }
         }
     }
 
     fn fire(&mut self, fault: &PlannedFault, subject: Option<Party>) {
         let view = self.view(subject);
-        let named = FaultRef { id: fault.id.clone(), kind: fault.fault.kind().to_string() };
+        let named = FaultRef {
+            id: fault.id.clone(),
+            kind: fault.fault.kind().to_string(),
+        };
         let effects = fault.fault.effects(&view);
         if let (Some(name), Some(target)) = (&fault.bind, fault.fault.target()) {
             // Whoever is done to nobody leaves the name with whom it had.
@@ -130,11 +169,15 @@ impl<'r> Faults<'r> {
             stage.tell(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }
         let (now, firing) = (stage.now(), self.next_firing());
-        let (at_once, later): (Vec<_>, Vec<_>) = effects.into_iter().partition(|(after, _)| after.is_zero());
+        let (at_once, later): (Vec<_>, Vec<_>) =
+            effects.into_iter().partition(|(after, _)| after.is_zero());
         for (after, effect) in later {
-            self.agenda.put(now + after, Action::Then(firing, named.clone(), effect));
+            self.agenda
+                .put(now + after, Action::Then(firing, named.clone(), effect));
         }
-        at_once.into_iter().for_each(|(_, effect)| self.perform(firing, &named, effect));
+        at_once
+            .into_iter()
+            .for_each(|(_, effect)| self.perform(firing, &named, effect));
     }
 
     fn view(&self, subject: Option<Party>) -> ClusterView {

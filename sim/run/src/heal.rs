@@ -22,19 +22,31 @@ pub(crate) struct Healer<'r> {
 
 impl<'r> Healer<'r> {
     pub(crate) fn new(interpreter: &'r Interpreter) -> Healer<'r> {
-        Healer { interpreter, late_error: Mutex::default() }
+        Healer {
+            interpreter,
+            late_error: Mutex::default(),
+        }
     }
 
     /// Mends everything, or everything but a minority of dead nodes. Says when.
     pub(crate) async fn heal(&self) -> SimTime {
-        let Interpreter { stage, membership, damage, clients: callers, tempo, .. } = self.interpreter;
+        let Interpreter {
+            stage,
+            membership,
+            damage,
+            clients: callers,
+            tempo,
+            ..
+        } = self.interpreter;
         let machine = &stage.machine;
         machine.heal_all_links();
         machine.heal_http2();
         machine.disarm_all();
         tempo.normal();
         let clients = 1..=stage.plan.clients();
-        clients.clone().for_each(|id| machine.change_clock(machine.client_host(id), ClockChange::Reset));
+        clients
+            .clone()
+            .for_each(|id| machine.change_clock(machine.client_host(id), ClockChange::Reset));
         for node in membership.started() {
             machine.change_clock(machine.node(node), ClockChange::Reset);
             machine.mend_disk_entirely(machine.node(node));
@@ -49,16 +61,29 @@ impl<'r> Healer<'r> {
             Heal::Quorum => damage.may_stay_dead(),
         };
         // Whoever does not belong any more must not hold up clients either: nor must a host that is silent.
-        for id in membership.started().into_iter().filter(|id| membership.has_left(*id)) {
+        for id in membership
+            .started()
+            .into_iter()
+            .filter(|id| membership.has_left(*id))
+        {
             machine.power_on(machine.node(id));
         }
         for id in membership.started() {
             machine.resume_entirely(machine.node(id));
         }
         // Whose grace is not over yet ends now: whoever ended after the heal would stay down.
-        for id in membership.started().into_iter().filter(|id| machine.was_signalled(machine.node(*id))) {
+        for id in membership
+            .started()
+            .into_iter()
+            .filter(|id| machine.was_signalled(machine.node(*id)))
+        {
             machine.end_process(machine.node(id), false);
-            stage.tell(&FaultRef::heal(), vec![Party::Node(id)], Change::Kill, EffectResult::Applied);
+            stage.tell(
+                &FaultRef::heal(),
+                vec![Party::Node(id)],
+                Change::Kill,
+                EffectResult::Applied,
+            );
         }
         // Whoever gives up at once for an error that it was told is booted with the others.
         let failed = damage.all_sound();
@@ -76,8 +101,16 @@ impl<'r> Healer<'r> {
             running.push(id);
         }
         stage.recorder.forget_who_gave_up();
-        stage.tell(&FaultRef::heal(), vec![], Change::Healed, EffectResult::Applied);
-        stage.record(EntryKind::Healed { within: stage.plan.liveness.within.as_nanos() as u64, nodes: running });
+        stage.tell(
+            &FaultRef::heal(),
+            vec![],
+            Change::Healed,
+            EffectResult::Applied,
+        );
+        stage.record(EntryKind::Healed {
+            within: stage.plan.liveness.within.as_nanos() as u64,
+            nodes: running,
+        });
         stage.now()
     }
 
@@ -90,16 +123,27 @@ impl<'r> Healer<'r> {
     /// While this goes on, whoever gives up for an error that a fault had made is started again: the error belongs to the fault,
     /// however late its process comes to it, and so does the restart.
     pub(crate) async fn starting_again(&self, meanwhile: impl Future<Output = ()>) {
-        let Interpreter { stage, membership, .. } = self.interpreter;
+        let Interpreter {
+            stage, membership, ..
+        } = self.interpreter;
         let starts = async {
             loop {
                 let host = stage.recorder.next_to_give_up().await;
                 *self.late_error.lock().expect("no panic under this lock") = Some(stage.now());
                 stage.sleep(RESTARTS_AFTER).await;
                 let machine = &stage.machine;
-                let gave_up = |id: &NodeId| machine.node(*id) == host && !machine.is_running(host) && !membership.has_left(*id);
+                let gave_up = |id: &NodeId| {
+                    machine.node(*id) == host
+                        && !machine.is_running(host)
+                        && !membership.has_left(*id)
+                };
                 if let Some(id) = membership.started().into_iter().find(gave_up) {
-                    stage.tell(&FaultRef::heal(), vec![Party::Node(id)], Change::Boot, EffectResult::Applied);
+                    stage.tell(
+                        &FaultRef::heal(),
+                        vec![Party::Node(id)],
+                        Change::Boot,
+                        EffectResult::Applied,
+                    );
                     membership.boot(id);
                 }
             }

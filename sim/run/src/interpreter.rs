@@ -1,8 +1,13 @@
 //! The one interpreter of effects: it does them to the machine, and writes down what came of each.
 
-use crate::{clients::Clients, damage::Damage, membership::Membership, quorum::QuorumMonitor, stage::Stage, tempo::Tempo};
+use crate::{
+    clients::Clients, damage::Damage, membership::Membership, quorum::QuorumMonitor, stage::Stage,
+    tempo::Tempo,
+};
 use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, PowerLoss, Strike};
-use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation};
+use squall_history::{
+    EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
+};
 use std::sync::Arc;
 
 pub(crate) struct Interpreter {
@@ -65,10 +70,18 @@ impl Interpreter {
             | E::Resume { .. }
             | E::Arm { .. }
             | E::Disarm { .. } => self.on_process(fault, effect),
-            E::DegradeDisk { .. } | E::RestoreDisk { .. } | E::Damage { .. } | E::Wipe { .. } => self.on_disk(effect),
+            E::DegradeDisk { .. } | E::RestoreDisk { .. } | E::Damage { .. } | E::Wipe { .. } => {
+                self.on_disk(effect)
+            }
             E::Clock { party, change } => {
                 self.change_clock(party, change);
-                (vec![party], Change::Clock { how: change.to_string() }, EffectResult::Applied)
+                (
+                    vec![party],
+                    Change::Clock {
+                        how: change.to_string(),
+                    },
+                    EffectResult::Applied,
+                )
             }
             E::Http2 { party, change } => self.on_http2(party, change),
             E::Load { times } => {
@@ -90,24 +103,56 @@ impl Interpreter {
         let (machine, host) = (&self.stage.machine, |party| self.stage.host(party));
         match effect {
             Effect::Cut(links) => {
-                links.iter().for_each(|(from, to)| machine.cut(host(*from), host(*to)));
+                links
+                    .iter()
+                    .for_each(|(from, to)| machine.cut(host(*from), host(*to)));
                 (vec![], Change::Cut { links }, Started)
             }
             Effect::Heal(links) => {
-                links.iter().for_each(|(from, to)| machine.heal(host(*from), host(*to)));
+                links
+                    .iter()
+                    .for_each(|(from, to)| machine.heal(host(*from), host(*to)));
                 (vec![], Change::Cut { links }, Stopped)
             }
             Effect::DegradeLink { links, change } => {
-                links.iter().for_each(|(from, to)| machine.shape(host(*from), host(*to), change));
-                (vec![], Change::Shape { links, how: change.to_string() }, Started)
+                links
+                    .iter()
+                    .for_each(|(from, to)| machine.shape(host(*from), host(*to), change));
+                (
+                    vec![],
+                    Change::Shape {
+                        links,
+                        how: change.to_string(),
+                    },
+                    Started,
+                )
             }
             Effect::RestoreLink { links, change } => {
-                links.iter().for_each(|(from, to)| machine.unshape(host(*from), host(*to), change));
-                (vec![], Change::Shape { links, how: change.to_string() }, Stopped)
+                links
+                    .iter()
+                    .for_each(|(from, to)| machine.unshape(host(*from), host(*to), change));
+                (
+                    vec![],
+                    Change::Shape {
+                        links,
+                        how: change.to_string(),
+                    },
+                    Stopped,
+                )
             }
             Effect::ResetConnections(links) => {
-                let count: usize = links.iter().map(|(a, b)| machine.reset_connections(host(*a), host(*b))).sum();
-                (vec![], Change::ResetConnections { links, count: count as u64 }, if_done(count > 0, Applied))
+                let count: usize = links
+                    .iter()
+                    .map(|(a, b)| machine.reset_connections(host(*a), host(*b)))
+                    .sum();
+                (
+                    vec![],
+                    Change::ResetConnections {
+                        links,
+                        count: count as u64,
+                    },
+                    if_done(count > 0, Applied),
+                )
             }
             Effect::Refuse { node } => {
                 machine.refuse(machine.node(node), true);
@@ -126,23 +171,44 @@ impl Interpreter {
         let machine = &self.stage.machine;
         match effect {
             Effect::Kill { node, power_loss } => {
-                let change = power_loss.map_or(Change::Kill, |unsynced| Change::PowerLoss { unsynced });
+                let change =
+                    power_loss.map_or(Change::Kill, |unsynced| Change::PowerLoss { unsynced });
                 let ran = machine.end(machine.node(node), power_loss);
                 (on(node), change, if_done(ran, Started))
             }
-            Effect::Stop { node, signal } => {
-                (on(node), Change::Stop { signal: signal.to_string() }, if_done(machine.signal(machine.node(node), signal), Started))
+            Effect::Stop { node, signal } => (
+                on(node),
+                Change::Stop {
+                    signal: signal.to_string(),
+                },
+                if_done(machine.signal(machine.node(node), signal), Started),
+            ),
+            Effect::Boot { node } if self.membership.has_left(node) => {
+                (on(node), Change::Boot, NoTarget)
             }
-            Effect::Boot { node } if self.membership.has_left(node) => (on(node), Change::Boot, NoTarget),
             Effect::Boot { node } => {
                 self.membership.boot(node);
                 (on(node), Change::Boot, Stopped)
             }
             Effect::EndClient { client, power_loss } => {
-                let change = if power_loss { Change::PowerLoss { unsynced: PowerLoss::Chance } } else { Change::Kill };
-                (vec![Party::Client(client)], change, if_done(self.clients.end(client, power_loss), Started))
+                let change = if power_loss {
+                    Change::PowerLoss {
+                        unsynced: PowerLoss::Chance,
+                    }
+                } else {
+                    Change::Kill
+                };
+                (
+                    vec![Party::Client(client)],
+                    change,
+                    if_done(self.clients.end(client, power_loss), Started),
+                )
             }
-            Effect::StartClient { client } => (vec![Party::Client(client)], Change::Boot, if_done(self.clients.start(client), Stopped)),
+            Effect::StartClient { client } => (
+                vec![Party::Client(client)],
+                Change::Boot,
+                if_done(self.clients.start(client), Stopped),
+            ),
             Effect::Pause { party } => {
                 let done = machine.pause(self.stage.host(party));
                 (vec![party], Change::Pause, if_done(done, Started))
@@ -152,7 +218,11 @@ impl Interpreter {
                 (vec![party], Change::Pause, Stopped)
             }
             Effect::Arm { node, armed } => {
-                let change = Change::Failpoint { point: armed.point.clone(), how: armed.strike.to_string(), hits: 0 };
+                let change = Change::Failpoint {
+                    point: armed.point.clone(),
+                    how: armed.strike.to_string(),
+                    hits: 0,
+                };
                 if matches!(armed.strike, Strike::Error(_)) {
                     self.damage.fails(node);
                 }
@@ -165,7 +235,15 @@ impl Interpreter {
                     self.damage.fails_no_more(node);
                 }
                 let how = armed.strike.to_string();
-                (on(node), Change::Failpoint { point: armed.point, how, hits }, if hits > 0 { Stopped } else { NotHit })
+                (
+                    on(node),
+                    Change::Failpoint {
+                        point: armed.point,
+                        how,
+                        hits,
+                    },
+                    if hits > 0 { Stopped } else { NotHit },
+                )
             }
             other => unreachable!("not of a process: {other:?}"),
         }
@@ -175,10 +253,23 @@ impl Interpreter {
         use EffectResult::{Applied, NoTarget, Spared, Started, Stopped};
         let (machine, damage) = (&self.stage.machine, &self.damage);
         match effect {
-            Effect::DegradeDisk { node, change: change @ DiskChange::Misdirect { .. } } if !damage.may_destroy(node) => {
-                (on(node), Change::Disk { how: change.to_string() }, Spared)
-            }
-            Effect::Damage { node, .. } if !damage.may_destroy(node) => (on(node), Change::Damage { how: "damage".to_string() }, Spared),
+            Effect::DegradeDisk {
+                node,
+                change: change @ DiskChange::Misdirect { .. },
+            } if !damage.may_destroy(node) => (
+                on(node),
+                Change::Disk {
+                    how: change.to_string(),
+                },
+                Spared,
+            ),
+            Effect::Damage { node, .. } if !damage.may_destroy(node) => (
+                on(node),
+                Change::Damage {
+                    how: "damage".to_string(),
+                },
+                Spared,
+            ),
             Effect::Wipe { node } if !damage.may_destroy(node) => (on(node), Change::Wipe, Spared),
             Effect::DegradeDisk { node, change } => {
                 let how = change.to_string();
@@ -195,15 +286,29 @@ impl Interpreter {
                 if matches!(change, DiskChange::Errors { .. }) {
                     damage.fails_no_more(node);
                 }
-                (on(node), Change::Disk { how: change.to_string() }, Stopped)
+                (
+                    on(node),
+                    Change::Disk {
+                        how: change.to_string(),
+                    },
+                    Stopped,
+                )
             }
-            Effect::Damage { node, damage: what } => match machine.damage_disk(machine.node(node), &what) {
-                None => (on(node), Change::Damage { how: "damage".to_string() }, NoTarget),
-                Some(how) => {
-                    damage.is_damaged(node);
-                    (on(node), Change::Damage { how }, Applied)
+            Effect::Damage { node, damage: what } => {
+                match machine.damage_disk(machine.node(node), &what) {
+                    None => (
+                        on(node),
+                        Change::Damage {
+                            how: "damage".to_string(),
+                        },
+                        NoTarget,
+                    ),
+                    Some(how) => {
+                        damage.is_damaged(node);
+                        (on(node), Change::Damage { how }, Applied)
+                    }
                 }
-            },
+            }
             Effect::Wipe { node } => {
                 machine.end(machine.node(node), Some(PowerLoss::Chance));
                 machine.wipe_disk(machine.node(node));
@@ -216,24 +321,46 @@ impl Interpreter {
 
     fn on_http2(&self, party: Party, change: Http2Change) -> Outcome {
         use EffectResult::{Applied, Started, Stopped};
-        let count = self.stage.machine.change_http2(self.stage.host(party), change).map(|count| count as u64);
+        let count = self
+            .stage
+            .machine
+            .change_http2(self.stage.host(party), change)
+            .map(|count| count as u64);
         let result = match change {
             Http2Change::Drain { .. } | Http2Change::Cancel => if_done(count > Some(0), Applied),
             Http2Change::Limit { .. } | Http2Change::StopReading => Started,
             Http2Change::Unlimit { .. } | Http2Change::ReadOn => Stopped,
         };
-        (vec![party], Change::Http2 { how: change.to_string(), count }, result)
+        (
+            vec![party],
+            Change::Http2 {
+                how: change.to_string(),
+                count,
+            },
+            result,
+        )
     }
 
     /// Clocks go wrong, or right; what that makes of the promise that the monotonic one keeps is written down.
     fn change_clock(&self, party: Party, change: ClockChange) {
         let bound = match change {
             ClockChange::Wall(_) => None,
-            ClockChange::Rate(ppm) => Some(Observation::ClockBound { off_ppm: ppm.unsigned_abs(), leapt: 0 }),
-            ClockChange::Leap(by) => Some(Observation::ClockBound { off_ppm: 0, leapt: by.as_nanos() as u64 }),
-            ClockChange::Reset => Some(Observation::ClockBound { off_ppm: 0, leapt: 0 }),
+            ClockChange::Rate(ppm) => Some(Observation::ClockBound {
+                off_ppm: ppm.unsigned_abs(),
+                leapt: 0,
+            }),
+            ClockChange::Leap(by) => Some(Observation::ClockBound {
+                off_ppm: 0,
+                leapt: by.as_nanos() as u64,
+            }),
+            ClockChange::Reset => Some(Observation::ClockBound {
+                off_ppm: 0,
+                leapt: 0,
+            }),
         };
-        self.stage.machine.change_clock(self.stage.host(party), change);
+        self.stage
+            .machine
+            .change_clock(self.stage.host(party), change);
         if let (Some(saw), Party::Node(node)) = (bound, party) {
             self.stage.record(EntryKind::Node { node, saw });
         }

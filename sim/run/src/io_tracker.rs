@@ -3,7 +3,9 @@
 //! All nodes run in one OS process, so statics and thread-locals are shared by them and survive a simulated restart. The events recorded
 //! here let reports warn of that, and let checkers tell when results can only be explained by it.
 
-use squall_history::{ClientId, EntryKind, Event, EventKind, NodeId, Observation, SimTime, Subject};
+use squall_history::{
+    ClientId, EntryKind, Event, EventKind, NodeId, Observation, SimTime, Subject,
+};
 use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,15 +13,25 @@ use std::{
 };
 
 /// Recorded at the end of a run for each node that was restarted and never read its disk afterwards.
-pub static RESTART_WITHOUT_DISK_READ: EventKind =
-    EventKind { name: "restart-without-disk-read", subject: Some(Subject::Node), about: "a restarted node never read its disk" };
+pub static RESTART_WITHOUT_DISK_READ: EventKind = EventKind {
+    name: "restart-without-disk-read",
+    subject: Some(Subject::Node),
+    about: "a restarted node never read its disk",
+};
 
 /// Recorded at the end of a run with several nodes if none of them received data from another.
-pub static NO_PEER_MESSAGES: EventKind = EventKind { name: "no-peer-messages", subject: None, about: "the nodes exchanged no messages" };
+pub static NO_PEER_MESSAGES: EventKind = EventKind {
+    name: "no-peer-messages",
+    subject: None,
+    about: "the nodes exchanged no messages",
+};
 
 /// Recorded with [`NO_PEER_MESSAGES`] if clients chose nodes themselves, and so may have carried data between them.
-pub static CLIENT_SIDE_ROUTING: EventKind =
-    EventKind { name: "client-side-routing", subject: None, about: "a client sent data to a node other than the one it was given" };
+pub static CLIENT_SIDE_ROUTING: EventKind = EventKind {
+    name: "client-side-routing",
+    subject: None,
+    about: "a client sent data to a node other than the one it was given",
+};
 
 #[derive(Default)]
 struct Seen {
@@ -42,7 +54,11 @@ pub(crate) struct IoTracker {
 
 impl IoTracker {
     pub(crate) fn new(nodes: u32, next: Option<Arc<dyn Tap>>) -> IoTracker {
-        IoTracker { nodes, next, seen: Mutex::default() }
+        IoTracker {
+            nodes,
+            next,
+            seen: Mutex::default(),
+        }
     }
 
     fn seen(&self) -> MutexGuard<'_, Seen> {
@@ -53,14 +69,24 @@ impl IoTracker {
     pub(crate) fn observe(&self, what: &EntryKind) {
         match what {
             EntryKind::Asks { client, node } => _ = self.seen().targets.insert(*client, *node),
-            EntryKind::Node { node, saw: Observation::Booted { incarnation: 2.., .. } } => _ = self.seen().restarted.insert(*node),
+            EntryKind::Node {
+                node,
+                saw:
+                    Observation::Booted {
+                        incarnation: 2.., ..
+                    },
+            } => _ = self.seen().restarted.insert(*node),
             _ => {}
         }
     }
 
     pub(crate) fn disk_read(&self, host: HostId) {
         let mut seen = self.seen();
-        if let Some(node) = host.node(self.nodes).ok().filter(|node| seen.restarted.contains(node)) {
+        if let Some(node) = host
+            .node(self.nodes)
+            .ok()
+            .filter(|node| seen.restarted.contains(node))
+        {
             seen.read_after_restart.insert(node);
         }
     }
@@ -73,12 +99,20 @@ impl IoTracker {
     /// The events to record at the end of the run.
     pub(crate) fn findings(&self) -> Vec<EntryKind> {
         let seen = self.seen();
-        let event = |kind: &'static EventKind, node| EntryKind::Event { event: Event::own(kind), node };
+        let event = |kind: &'static EventKind, node| EntryKind::Event {
+            event: Event::own(kind),
+            node,
+        };
         let unread = seen.restarted.difference(&seen.read_after_restart);
-        let mut found: Vec<EntryKind> = unread.map(|node| event(&RESTART_WITHOUT_DISK_READ, Some(*node))).collect();
+        let mut found: Vec<EntryKind> = unread
+            .map(|node| event(&RESTART_WITHOUT_DISK_READ, Some(*node)))
+            .collect();
         if self.nodes > 1 && !seen.peer_messages {
             found.push(event(&NO_PEER_MESSAGES, None));
-            found.extend(seen.client_side_routing.then(|| event(&CLIENT_SIDE_ROUTING, None)));
+            found.extend(
+                seen.client_side_routing
+                    .then(|| event(&CLIENT_SIDE_ROUTING, None)),
+            );
         }
         found
     }
@@ -86,8 +120,14 @@ impl IoTracker {
 
 impl Tap for IoTracker {
     fn wire(&self, wire: Wire<'_>) {
-        match (wire.what, wire.from.node(self.nodes), wire.to.node(self.nodes)) {
-            (WireEvent::Arrived(1..), Ok(from), Ok(to)) if from != to => self.seen().peer_messages = true,
+        match (
+            wire.what,
+            wire.from.node(self.nodes),
+            wire.to.node(self.nodes),
+        ) {
+            (WireEvent::Arrived(1..), Ok(from), Ok(to)) if from != to => {
+                self.seen().peer_messages = true
+            }
             (WireEvent::Sent(_), Err(client), to) => {
                 let (mut seen, client) = (self.seen(), ClientId(client));
                 *seen.sends.entry(client).or_default() += 1;

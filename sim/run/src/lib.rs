@@ -41,13 +41,15 @@ mod whom;
 mod write_recovery;
 
 pub use director::{
-    Inside, Run, RunError, run, run_by_phases, run_captured, run_otherwise, run_to, run_traced, run_traced_until, run_while,
+    Inside, Run, RunError, run, run_by_phases, run_captured, run_otherwise, run_to, run_traced,
+    run_traced_until, run_while,
 };
 pub use driver::Driver;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 pub use otherwise::Otherwise;
 pub use pack::{
-    AtOnce, BoxFuture, Client, ClientContext, Connect, Newcomer, NodeContext, OwnModel, Pack, RealContext, Reporter, StreamSink, service,
+    AtOnce, BoxFuture, Client, ClientContext, Connect, Newcomer, NodeContext, OwnModel, Pack,
+    RealContext, Reporter, StreamSink, service,
 };
 pub use pen::Pen;
 pub use recorder::{ContinueFn, HISTORY_MAX};
@@ -59,5 +61,7 @@ pub use squall_effect::Spared;
 pub use squall_judge::Checker;
 pub use squall_linear::StreamingVerdict;
 pub use squall_machine::{SimDisk, SimEnv, SimNet, cpu_clock};
-pub use squall_scenario::{Admin, ClientOptions, Cluster, EventInfo, Failpoint, Gives, Holder, Named};
+pub use squall_scenario::{
+    Admin, ClientOptions, Cluster, EventInfo, Failpoint, Gives, Holder, Named,
+};
 pub use squall_wire::{Schema, To, Told, led_to};

@@ -13,7 +13,12 @@ pub(crate) fn faster(pace: Pace, times: u32) -> Pace {
 }
 
 /// When an operation is due.
-pub(crate) fn due(pace: Pace, begun: LocalInstant, started: LocalInstant, ended: LocalInstant) -> LocalInstant {
+pub(crate) fn due(
+    pace: Pace,
+    begun: LocalInstant,
+    started: LocalInstant,
+    ended: LocalInstant,
+) -> LocalInstant {
     match pace {
         Pace::At(after) => begun + after,
         Pace::AfterLast(pause) => ended + pause,

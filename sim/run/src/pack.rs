@@ -6,11 +6,16 @@ use crate::{
     stage::Stage,
 };
 use squall_effect::Signal;
-use squall_history::{ClientId, Dialect, EntryKind, NodeId, Observation, Op, OpId, Outcome, Ownership, StreamEvent, View};
+use squall_history::{
+    ClientId, Dialect, EntryKind, NodeId, Observation, Op, OpId, Outcome, Ownership, StreamEvent,
+    View,
+};
 use squall_judge::Checker;
 use squall_linear::{Judged, Options, Progress, RawHistory, StreamingVerdict};
 use squall_machine::{SignalListener, SimDisk, SimNet};
-use squall_scenario::{Admin, Cluster, EventInfo, Failpoint, Gives, Holder, Named, Service, workloads::WorkloadKind};
+use squall_scenario::{
+    Admin, Cluster, EventInfo, Failpoint, Gives, Holder, Named, Service, workloads::WorkloadKind,
+};
 use squall_wire::Schema;
 use std::{
     collections::BTreeMap,
@@ -153,7 +158,11 @@ pub struct OwnModel {
 }
 
 /// Reads a file, says that it is read, and decides; asked now and then whether it may go on. `None`: somebody else is to.
-pub type AtOnce = fn(File, &mut dyn FnMut(), &mut dyn FnMut(Progress) -> bool) -> io::Result<Option<StreamingVerdict>>;
+pub type AtOnce = fn(
+    File,
+    &mut dyn FnMut(),
+    &mut dyn FnMut(Progress) -> bool,
+) -> io::Result<Option<StreamingVerdict>>;
 
 /// What scenarios may name of a service.
 pub fn service(pack: &dyn Pack) -> Service {
@@ -165,7 +174,9 @@ pub fn service(pack: &dyn Pack) -> Service {
         holder: pack.holder(),
         bugs: pack.bugs(),
         failpoints: pack.failpoints(),
-        checkers: squall_judge::every(pack.checkers()).map(|checker| checker.name).collect(),
+        checkers: squall_judge::every(pack.checkers())
+            .map(|checker| checker.name)
+            .collect(),
     }
 }
 
@@ -235,13 +246,26 @@ impl NodeContext {
     /// Completes when the process is asked to end, by SIGTERM or SIGINT; then it ends in its own way, by what its service returns. To be
     /// called while the node boots: a process that does not listen ends at once.
     pub fn asked_to_end(&self) -> impl Future<Output = ()> + Send + Unpin + 'static {
-        let mut signals = [Signal::Terminate, Signal::Interrupt].map(|signal| SignalListener::new(signal.number()));
-        poll_fn(move |cx| if signals.iter_mut().any(|signal| signal.poll_recv(cx).is_ready()) { Poll::Ready(()) } else { Poll::Pending })
+        let mut signals = [Signal::Terminate, Signal::Interrupt]
+            .map(|signal| SignalListener::new(signal.number()));
+        poll_fn(move |cx| {
+            if signals
+                .iter_mut()
+                .any(|signal| signal.poll_recv(cx).is_ready())
+            {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
+        })
     }
 
     /// Says how the node can be administered: transfers of the leadership, compactions, snapshots. The
     /// future runs as a task of the node; an error is the node's refusal, and no violation.
-    pub fn on_admin(&self, administrator: impl Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send + 'static) {
+    pub fn on_admin(
+        &self,
+        administrator: impl Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send + 'static,
+    ) {
         self.access().administrator = Some(Box::new(administrator));
     }
 }
@@ -259,7 +283,10 @@ impl Reporter {
     pub fn saw(&self, saw: Observation) {
         let machine = &self.stage.machine;
         if machine.incarnation(machine.node(self.node)) == Some(self.incarnation) {
-            self.stage.record(EntryKind::Node { node: self.node, saw });
+            self.stage.record(EntryKind::Node {
+                node: self.node,
+                saw,
+            });
         }
     }
 }
@@ -318,7 +345,11 @@ pub struct StreamSink {
 impl StreamSink {
     /// A sink that tells this, and nobody whom the client asks.
     pub fn new(tell: impl Fn(StreamEvent) + Send + Sync + 'static) -> StreamSink {
-        StreamSink { hears: Arc::new(tell), asks: Arc::new(|_| {}), sends: Arc::new(|| None) }
+        StreamSink {
+            hears: Arc::new(tell),
+            asks: Arc::new(|_| {}),
+            sends: Arc::new(|| None),
+        }
     }
 
     /// The operation that is under way lets the client hear this, now.
@@ -357,6 +388,10 @@ impl CurrentOp {
                 pen.write(EntryKind::Heard { op, heard });
             }
         });
-        StreamSink { hears, asks, sends: Arc::new(move || counter.sends(client)) }
+        StreamSink {
+            hears,
+            asks,
+            sends: Arc::new(move || counter.sends(client)),
+        }
     }
 }

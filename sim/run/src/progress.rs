@@ -1,6 +1,9 @@
 //! The state that the clients of a run share.
 
-use crate::{asker::Source, pack::Connect, pen::Pen, service_events::Leftovers, tempo::Tempo, write_recovery::WriteRecovery};
+use crate::{
+    asker::Source, pack::Connect, pen::Pen, service_events::Leftovers, tempo::Tempo,
+    write_recovery::WriteRecovery,
+};
 use squall_history::{ClientId, Op, OpId, SimTime};
 use squall_scenario::ClientOptions;
 use std::{
@@ -34,12 +37,16 @@ pub(crate) struct Progress {
 impl Progress {
     /// Whether every client has completed an operation that it invoked after the heal.
     pub(crate) fn all_served(&self) -> bool {
-        self.healed.is_some_and(|healed| self.served.values().filter(|at| **at >= healed).count() == self.clients as usize)
+        self.healed.is_some_and(|healed| {
+            self.served.values().filter(|at| **at >= healed).count() == self.clients as usize
+        })
     }
 
     /// Whether the run is waiting only for a successful write.
     pub(crate) fn awaits_write(&self) -> bool {
-        self.healed.is_some_and(|healed| self.writes.is_pending(healed)) && self.all_served()
+        self.healed
+            .is_some_and(|healed| self.writes.is_pending(healed))
+            && self.all_served()
     }
 }
 

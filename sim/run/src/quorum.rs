@@ -56,7 +56,9 @@ impl QuorumMonitor {
 
     /// Takes note of an effect. `result` is `None` if it is not known yet.
     pub(crate) fn applied(&self, stage: &Stage, effect: &Effect, result: Option<EffectResult>) {
-        if result == Some(EffectResult::Spared) || matches!(effect, Effect::Load { .. } | Effect::RestoreLoad { .. }) {
+        if result == Some(EffectResult::Spared)
+            || matches!(effect, Effect::Load { .. } | Effect::RestoreLoad { .. })
+        {
             return;
         }
         let process = |party: &Party| (*party, stage.machine.incarnation(stage.host(*party)));
@@ -64,26 +66,54 @@ impl QuorumMonitor {
         faults.changes += 1;
         match effect {
             Effect::Cut(links) => faults.cuts.extend(links),
-            Effect::Heal(links) => links.iter().for_each(|link| remove_one(&mut faults.cuts, link)),
-            Effect::Pause { party } if result == Some(EffectResult::Started) => faults.paused.push(process(party)),
+            Effect::Heal(links) => links
+                .iter()
+                .for_each(|link| remove_one(&mut faults.cuts, link)),
+            Effect::Pause { party } if result == Some(EffectResult::Started) => {
+                faults.paused.push(process(party))
+            }
             Effect::Resume { party } => remove_one(&mut faults.paused, &process(party)),
-            Effect::DegradeDisk { node, change: DiskChange::Full { .. } } => faults.full.push(*node),
-            Effect::RestoreDisk { node, change: DiskChange::Full { .. } } => remove_one(&mut faults.full, node),
-            Effect::Clock { party, change: ClockChange::Rate(0) | ClockChange::Reset } => _ = faults.drifting.remove(party),
-            Effect::Clock { party, change: ClockChange::Rate(_) } => _ = faults.drifting.insert(*party),
+            Effect::DegradeDisk {
+                node,
+                change: DiskChange::Full { .. },
+            } => faults.full.push(*node),
+            Effect::RestoreDisk {
+                node,
+                change: DiskChange::Full { .. },
+            } => remove_one(&mut faults.full, node),
+            Effect::Clock {
+                party,
+                change: ClockChange::Rate(0) | ClockChange::Reset,
+            } => _ = faults.drifting.remove(party),
+            Effect::Clock {
+                party,
+                change: ClockChange::Rate(_),
+            } => _ = faults.drifting.insert(*party),
             Effect::DegradeLink { .. }
             | Effect::Refuse { .. }
             | Effect::DegradeDisk { .. }
             | Effect::Arm { .. }
-            | Effect::Http2 { change: Http2Change::Limit { .. } | Http2Change::StopReading, .. } => faults.degraded += 1,
+            | Effect::Http2 {
+                change: Http2Change::Limit { .. } | Http2Change::StopReading,
+                ..
+            } => faults.degraded += 1,
             Effect::RestoreLink { .. }
             | Effect::Accept { .. }
             | Effect::RestoreDisk { .. }
             | Effect::Disarm { .. }
-            | Effect::Http2 { change: Http2Change::Unlimit { .. } | Http2Change::ReadOn, .. } => faults.degraded -= 1,
+            | Effect::Http2 {
+                change: Http2Change::Unlimit { .. } | Http2Change::ReadOn,
+                ..
+            } => faults.degraded -= 1,
             // These are over at once, or their result is visible in the running processes and the membership.
-            Effect::Http2 { change: Http2Change::Drain { .. } | Http2Change::Cancel, .. }
-            | Effect::Clock { change: ClockChange::Wall(_) | ClockChange::Leap(_), .. }
+            Effect::Http2 {
+                change: Http2Change::Drain { .. } | Http2Change::Cancel,
+                ..
+            }
+            | Effect::Clock {
+                change: ClockChange::Wall(_) | ClockChange::Leap(_),
+                ..
+            }
             | Effect::Pause { .. }
             | Effect::ResetConnections(_)
             | Effect::Kill { .. }
@@ -102,14 +132,28 @@ impl QuorumMonitor {
     }
 
     /// Records periods until it is dropped. Returns at once if the plan has no `quorum_writes`.
-    pub(crate) async fn record_periods(&self, stage: &Stage, membership: &Membership, damage: &Damage) {
-        let Some(within) = stage.plan.quorum_writes.as_ref().map(|property| property.within) else { return };
+    pub(crate) async fn record_periods(
+        &self,
+        stage: &Stage,
+        membership: &Membership,
+        damage: &Damage,
+    ) {
+        let Some(within) = stage
+            .plan
+            .quorum_writes
+            .as_ref()
+            .map(|property| property.within)
+        else {
+            return;
+        };
         let record = |event, node| stage.record(EntryKind::Event { event, node });
         let mut previous = None;
         // How long the current period has lasted.
         let mut age: Option<Duration> = None;
         loop {
-            let step = age.filter(|age| *age < within).map_or(INTERVAL, |age| INTERVAL.min(within - age));
+            let step = age
+                .filter(|age| *age < within)
+                .map_or(INTERVAL, |age| INTERVAL.min(within - age));
             stage.sleep(step).await;
             let current = self.snapshot(stage, membership, damage);
             age = match (current.as_ref().filter(|_| current == previous), age) {
@@ -119,7 +163,10 @@ impl QuorumMonitor {
                     None
                 }
                 (Some(snapshot), None) => {
-                    snapshot.quorum.iter().for_each(|node| record(QUORUM_CONNECTED, Some(*node)));
+                    snapshot
+                        .quorum
+                        .iter()
+                        .for_each(|node| record(QUORUM_CONNECTED, Some(*node)));
                     Some(Duration::ZERO)
                 }
                 (Some(_), Some(age)) => Some(age + step),
@@ -132,40 +179,85 @@ impl QuorumMonitor {
     }
 
     /// Returns `None` if there is no connected, healthy quorum, or if something is degraded.
-    fn snapshot(&self, stage: &Stage, membership: &Membership, damage: &Damage) -> Option<Snapshot> {
-        let founders = membership.founders().iter().map(|node| u64::from(node.0)).collect();
-        let configurations: Vec<_> = stage.recorder.configurations(&founders).into_iter().collect();
-        let [configuration] = &configurations[..] else { return None };
-        let [voters] = &configuration[..] else { return None };
+    fn snapshot(
+        &self,
+        stage: &Stage,
+        membership: &Membership,
+        damage: &Damage,
+    ) -> Option<Snapshot> {
+        let founders = membership
+            .founders()
+            .iter()
+            .map(|node| u64::from(node.0))
+            .collect();
+        let configurations: Vec<_> = stage
+            .recorder
+            .configurations(&founders)
+            .into_iter()
+            .collect();
+        let [configuration] = &configurations[..] else {
+            return None;
+        };
+        let [voters] = &configuration[..] else {
+            return None;
+        };
 
         let faults = self.faults();
         let incarnation = |party| stage.machine.incarnation(stage.host(party));
-        let is_paused = |party| incarnation(party).is_some() && faults.paused.contains(&(party, incarnation(party)));
+        let is_paused = |party| {
+            incarnation(party).is_some() && faults.paused.contains(&(party, incarnation(party)))
+        };
         let clients = || (1..=stage.plan.clients()).map(|id| Party::Client(ClientId(id)));
         // A member that acknowledges heartbeats but stores nothing can keep a partitioned leader in office.
         let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
-        if faults.degraded != 0 || !faults.drifting.is_empty() || full_and_partitioned || clients().any(is_paused) {
+        if faults.degraded != 0
+            || !faults.drifting.is_empty()
+            || full_and_partitioned
+            || clients().any(is_paused)
+        {
             return None;
         }
 
-        let connected = |a: Party, b: Party| !faults.cuts.contains(&(a, b)) && !faults.cuts.contains(&(b, a));
+        let connected =
+            |a: Party, b: Party| !faults.cuts.contains(&(a, b)) && !faults.cuts.contains(&(b, a));
         let is_healthy = |node: &NodeId| {
             let party = Party::Node(*node);
             let runs = stage.machine.is_running(stage.host(party)) && !is_paused(party);
-            runs && !faults.full.contains(node) && !damage.was_damaged(*node) && clients().all(|client| connected(client, party))
+            runs && !faults.full.contains(node)
+                && !damage.was_damaged(*node)
+                && clients().all(|client| connected(client, party))
         };
         let nodes = membership.started();
-        let healthy: Vec<NodeId> = nodes.iter().copied().filter(|node| voters.contains(&u64::from(node.0))).filter(is_healthy).collect();
+        let healthy: Vec<NodeId> = nodes
+            .iter()
+            .copied()
+            .filter(|node| voters.contains(&u64::from(node.0)))
+            .filter(is_healthy)
+            .collect();
         let quorum = largest_clique(&healthy, &|a, b| connected(Party::Node(a), Party::Node(b)));
-        let incarnations = nodes.iter().map(|node| incarnation(Party::Node(*node))).collect();
-        (2 * quorum.len() > voters.len()).then(|| Snapshot { changes: faults.changes, incarnations, voters: voters.clone(), quorum })
+        let incarnations = nodes
+            .iter()
+            .map(|node| incarnation(Party::Node(*node)))
+            .collect();
+        (2 * quorum.len() > voters.len()).then(|| Snapshot {
+            changes: faults.changes,
+            incarnations,
+            voters: voters.clone(),
+            quorum,
+        })
     }
 }
 
 /// Returns a largest subset of `nodes` in which every pair is connected.
 fn largest_clique(nodes: &[NodeId], connected: &dyn Fn(NodeId, NodeId) -> bool) -> Vec<NodeId> {
-    let Some((last, others)) = nodes.split_last() else { return vec![] };
-    let neighbours: Vec<NodeId> = others.iter().copied().filter(|other| connected(*last, *other)).collect();
+    let Some((last, others)) = nodes.split_last() else {
+        return vec![];
+    };
+    let neighbours: Vec<NodeId> = others
+        .iter()
+        .copied()
+        .filter(|other| connected(*last, *other))
+        .collect();
     let mut with_last = largest_clique(&neighbours, connected);
     with_last.push(*last);
     if neighbours.len() == others.len() {
@@ -186,11 +278,25 @@ mod tests {
                 let (low, high) = (a.0.min(b.0), a.0.max(b.0));
                 low == high || edges >> (high * (high - 1) / 2 + low) & 1 == 1
             };
-            let is_clique = |set: &[NodeId]| set.iter().all(|a| set.iter().all(|b| connected(*a, *b)));
-            let subsets = (0..32).map(|mask: u32| nodes.iter().copied().filter(|node| mask >> node.0 & 1 == 1).collect::<Vec<_>>());
+            let is_clique =
+                |set: &[NodeId]| set.iter().all(|a| set.iter().all(|b| connected(*a, *b)));
+            let subsets = (0..32).map(|mask: u32| {
+                nodes
+                    .iter()
+                    .copied()
+                    .filter(|node| mask >> node.0 & 1 == 1)
+                    .collect::<Vec<_>>()
+            });
             let found = largest_clique(&nodes, &connected);
             assert!(is_clique(&found), "{edges:b}");
-            assert_eq!(Some(found.len()), subsets.filter(|set| is_clique(set)).map(|set| set.len()).max(), "{edges:b}");
+            assert_eq!(
+                Some(found.len()),
+                subsets
+                    .filter(|set| is_clique(set))
+                    .map(|set| set.len())
+                    .max(),
+                "{edges:b}"
+            );
         }
     }
 }

@@ -60,7 +60,9 @@ impl Monitor {
         let last = entries.last().map(|entry| &entry.what);
         match self.asked {
             Asked::Often => self.next <= entries.len(),
-            Asked::BetweenPhases => matches!(last, Some(EntryKind::Healed { .. } | EntryKind::FinalReads)),
+            Asked::BetweenPhases => {
+                matches!(last, Some(EntryKind::Healed { .. } | EntryKind::FinalReads))
+            }
         }
     }
 }
@@ -117,7 +119,9 @@ impl Watcher for Recorder {
             // A client is a part of the harness: its panic is no verdict on the system.
             Err(client) => {
                 if let Observation::Panicked { message } = saw {
-                    self.lock().harness_failure.get_or_insert(format!("client c{client} panicked: {message}"));
+                    self.lock()
+                        .harness_failure
+                        .get_or_insert(format!("client c{client} panicked: {message}"));
                 }
             }
         }
@@ -142,7 +146,12 @@ impl Watcher for Recorder {
 
 impl Recorder {
     /// Of a run on a machine with this many nodes; `service_events` finds the service's own events, `tap` listens to its wires.
-    pub(crate) fn new(nodes: u32, service_events: Box<dyn ServiceEvents>, tap: Option<Arc<dyn Tap>>, tracks_io: bool) -> Recorder {
+    pub(crate) fn new(
+        nodes: u32,
+        service_events: Box<dyn ServiceEvents>,
+        tap: Option<Arc<dyn Tap>>,
+        tracks_io: bool,
+    ) -> Recorder {
         let io = tracks_io.then(|| Arc::new(IoTracker::new(nodes, tap.clone())));
         let tap = io.clone().map(|io| io as Arc<dyn Tap>).or(tap);
         let books = Books {
@@ -159,7 +168,12 @@ impl Recorder {
             stopped: false,
             stop_waker: None,
         };
-        Recorder { nodes, tap, io, books: Mutex::new(books) }
+        Recorder {
+            nodes,
+            tap,
+            io,
+            books: Mutex::new(books),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Books> {
@@ -180,7 +194,11 @@ impl Recorder {
     }
 
     /// The next event that is waited for, or `None` once it is that late.
-    pub(crate) async fn next_event(&self, machine: &Machine, until: SimTime) -> Option<AwaitedEvent> {
+    pub(crate) async fn next_event(
+        &self,
+        machine: &Machine,
+        until: SimTime,
+    ) -> Option<AwaitedEvent> {
         let mut late = std::pin::pin!(machine.sleep_until(until));
         poll_fn(|cx| {
             {
@@ -237,7 +255,12 @@ impl Recorder {
 
     /// From now on, somebody looks on.
     pub(crate) fn monitor(&self, go_on: ContinueFn, asked: Asked) {
-        self.lock().monitor = Some(Monitor { go_on, asked, seen: 0, next: Monitor::FIRST });
+        self.lock().monitor = Some(Monitor {
+            go_on,
+            asked,
+            seen: 0,
+            next: Monitor::FIRST,
+        });
     }
 
     /// Does this, until it is done or the monitor has seen enough.
@@ -249,7 +272,11 @@ impl Recorder {
             }
             let mut books = self.lock();
             books.stop_waker = Some(cx.waker().clone());
-            if books.stopped { Poll::Ready(()) } else { Poll::Pending }
+            if books.stopped {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
         })
         .await;
         // Whoever looked on need not wait for the machine to go.
@@ -281,16 +308,33 @@ impl Books {
         let events = self.events.derive(&what, any_cut);
         self.history.push(Entry { t, what });
         for derived in events {
-            let Derived { event, subject, told } = derived;
+            let Derived {
+                event,
+                subject,
+                told,
+            } = derived;
             if self.awaited.contains(&event) {
-                self.unseen.push_back(AwaitedEvent { at: t, event, subject });
+                self.unseen.push_back(AwaitedEvent {
+                    at: t,
+                    event,
+                    subject,
+                });
                 if let Some(watcher) = self.watcher.take() {
                     watcher.wake();
                 }
             }
             if told {
-                let node = subject.and_then(|party| if let Party::Node(id) = party { Some(id) } else { None });
-                self.history.push(Entry { t, what: EntryKind::Event { event, node } });
+                let node = subject.and_then(|party| {
+                    if let Party::Node(id) = party {
+                        Some(id)
+                    } else {
+                        None
+                    }
+                });
+                self.history.push(Entry {
+                    t,
+                    what: EntryKind::Event { event, node },
+                });
             }
         }
         self.ask_onlooker();
@@ -298,7 +342,13 @@ impl Books {
 
     fn ask_onlooker(&mut self) {
         let entries = self.history.len();
-        let Some(monitor) = self.monitor.as_mut().filter(|monitor| monitor.is_due(&self.history)) else { return };
+        let Some(monitor) = self
+            .monitor
+            .as_mut()
+            .filter(|monitor| monitor.is_due(&self.history))
+        else {
+            return;
+        };
         let go_on = (monitor.go_on)(&self.history[monitor.seen..]);
         (monitor.seen, monitor.next) = (entries, Monitor::later(entries));
         if !go_on {

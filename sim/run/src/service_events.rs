@@ -80,7 +80,11 @@ pub(crate) struct Left {
 impl Left {
     /// What is known of it now.
     pub(crate) fn by(leftovers: &dyn Leftovers) -> Left {
-        Left { reads: leftovers.reads(), looks: leftovers.looks(), lives: leftovers.lives() }
+        Left {
+            reads: leftovers.reads(),
+            looks: leftovers.looks(),
+            lives: leftovers.lives(),
+        }
     }
 
     /// How many operations that takes at the least.

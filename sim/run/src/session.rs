@@ -25,12 +25,21 @@ pub(crate) struct Session<E: Env> {
 
 impl<E: Env> Session<E> {
     pub(crate) fn new(shared: &Arc<Shared>, id: ClientId) -> Session<E> {
-        Session { shared: shared.clone(), id, current: CurrentOp::default(), env: PhantomData }
+        Session {
+            shared: shared.clone(),
+            id,
+            current: CurrentOp::default(),
+            env: PhantomData,
+        }
     }
 
     pub(crate) fn connect(&self) -> Box<dyn Client> {
         let is_healed = self.is_healed();
-        (self.shared.connect)(Newcomer { ordinal: self.id.0, sink: self.current.sink(&self.shared.pen, self.id), is_healed })
+        (self.shared.connect)(Newcomer {
+            ordinal: self.id.0,
+            sink: self.current.sink(&self.shared.pen, self.id),
+            is_healed,
+        })
     }
 
     fn is_healed(&self) -> bool {
@@ -52,7 +61,9 @@ impl<E: Env> Session<E> {
             let (pace, op) = match next {
                 // Whoever is to show that it is served does not wait in line, or listen, for that.
                 // Nor is a refusal, which may be right, held against the system.
-                Some((_, op)) if self.is_waited_for() && (refused || !op.max_duration().is_zero()) => {
+                Some((_, op))
+                    if self.is_waited_for() && (refused || !op.max_duration().is_zero()) =>
+                {
                     lock().takes_next();
                     (Pace::AfterLast(PROBE), lock().source.probe())
                 }
@@ -96,7 +107,8 @@ impl<E: Env> Session<E> {
             lock().takes_next();
             let answer = self.perform(&mut *client, &op).await;
             refused = answer.is_none();
-            in_doubt = refused && !op.max_duration().is_zero() && self.shared.lock().probes_after_waits;
+            in_doubt =
+                refused && !op.max_duration().is_zero() && self.shared.lock().probes_after_waits;
             match answer {
                 Some(answer) => lock().source.answered(&op, &answer),
                 None => lock().source.unanswered(&op),
@@ -121,7 +133,8 @@ impl<E: Env> Session<E> {
     /// Whether the run waits for this client to be served, or to end.
     fn is_waited_for(&self) -> bool {
         let progress = self.shared.lock();
-        let unserved = |healed: SimTime| progress.served.get(&self.id).is_none_or(|at| *at < healed);
+        let unserved =
+            |healed: SimTime| progress.served.get(&self.id).is_none_or(|at| *at < healed);
         progress.stop || progress.healed.is_some_and(unserved)
     }
 
@@ -140,7 +153,10 @@ impl<E: Env> Session<E> {
 
     /// Waits until then, or until everybody is to hurry.
     async fn pause(&self, until: LocalInstant) {
-        let (mut sleep, mut hurried) = (pin!(E::sleep_until(until)), pin!(self.shared.hurry.notified()));
+        let (mut sleep, mut hurried) = (
+            pin!(E::sleep_until(until)),
+            pin!(self.shared.hurry.notified()),
+        );
         std::future::poll_fn(|cx| match hurried.as_mut().poll(cx) {
             Poll::Ready(()) => Poll::Ready(()),
             Poll::Pending => sleep.as_mut().poll(cx),
@@ -151,10 +167,14 @@ impl<E: Env> Session<E> {
     /// Waits as long as clients are to ask for nothing, but for who is waited for.
     async fn while_idle(&self, changes: Arc<Notify>) {
         loop {
-            let (mut changed, mut hurried) = (pin!(changes.notified()), pin!(self.shared.hurry.notified()));
+            let (mut changed, mut hurried) =
+                (pin!(changes.notified()), pin!(self.shared.hurry.notified()));
             changed.as_mut().enable();
             hurried.as_mut().enable();
-            if self.shared.tempo.now().0 > 0 || self.is_waited_for() || self.shared.lock().healed.is_some() {
+            if self.shared.tempo.now().0 > 0
+                || self.is_waited_for()
+                || self.shared.lock().healed.is_some()
+            {
                 return;
             }
             std::future::poll_fn(|cx| match hurried.as_mut().poll(cx) {
@@ -178,15 +198,38 @@ impl<E: Env> Session<E> {
         };
         let pen = &self.shared.pen;
         let invoked = pen.now();
-        pen.write(EntryKind::Invoke { client: self.id, op: id, ask: op.clone() });
+        pen.write(EntryKind::Invoke {
+            client: self.id,
+            op: id,
+            ask: op.clone(),
+        });
         self.current.set(Some(id));
-        let called = squall_env::timeout::<E, _>(self.shared.patience() + op.max_duration(), client.call(op)).await;
+        let called = squall_env::timeout::<E, _>(
+            self.shared.patience() + op.max_duration(),
+            client.call(op),
+        )
+        .await;
         self.current.set(None);
         self.shared.lock().asking.remove(&self.id);
-        let outcome = called.unwrap_or_else(|_| Outcome::Info("the client never said how it ended".to_string()));
+        let outcome = called
+            .unwrap_or_else(|_| Outcome::Info("the client never said how it ended".to_string()));
         let (what, answer) = match outcome {
-            Outcome::Ok(answer) => (EntryKind::Ok { op: id, output: answer.output.clone(), position: answer.position }, Some(answer)),
-            Outcome::Fail(Failure { code, why }) => (EntryKind::Fail { op: id, code: code.into(), why }, None),
+            Outcome::Ok(answer) => (
+                EntryKind::Ok {
+                    op: id,
+                    output: answer.output.clone(),
+                    position: answer.position,
+                },
+                Some(answer),
+            ),
+            Outcome::Fail(Failure { code, why }) => (
+                EntryKind::Fail {
+                    op: id,
+                    code: code.into(),
+                    why,
+                },
+                None,
+            ),
             Outcome::Info(why) => (EntryKind::Info { op: id, why }, None),
         };
         pen.write(what);

@@ -11,7 +11,9 @@ const LOOK: Duration = Duration::from_millis(50);
 pub(crate) async fn settle(stage: &Stage, membership: &Membership, deadline: SimTime) {
     loop {
         let finals = membership.finals();
-        let settled = finals.iter().all(|(_, saw)| saw.is_some() && *saw == finals[0].1);
+        let settled = finals
+            .iter()
+            .all(|(_, saw)| saw.is_some() && *saw == finals[0].1);
         if settled || stage.now() >= deadline {
             for (node, saw) in finals {
                 for saw in saw.into_iter().flatten() {

@@ -31,8 +31,19 @@ impl Stage {
     }
 
     /// Writes down what a fault did.
-    pub(crate) fn tell(&self, fault: &FaultRef, on: Vec<Party>, change: EffectChange, result: EffectResult) {
-        self.record(EntryKind::Effect(Box::new(Effect { fault: fault.clone(), on, change, result })));
+    pub(crate) fn tell(
+        &self,
+        fault: &FaultRef,
+        on: Vec<Party>,
+        change: EffectChange,
+        result: EffectResult,
+    ) {
+        self.record(EntryKind::Effect(Box::new(Effect {
+            fault: fault.clone(),
+            on,
+            change,
+            result,
+        })));
     }
 
     /// The host of a node or a client.

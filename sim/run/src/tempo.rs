@@ -39,7 +39,10 @@ impl Tempo {
 
     /// How many times as often clients ask, and what tells that this changed.
     pub(crate) fn now(&self) -> (u32, Arc<Notify>) {
-        let times = self.lock().iter().fold(1u32, |all, times| all.saturating_mul(*times));
+        let times = self
+            .lock()
+            .iter()
+            .fold(1u32, |all, times| all.saturating_mul(*times));
         (times, self.changes.clone())
     }
 }

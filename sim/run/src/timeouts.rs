@@ -12,7 +12,11 @@ const SYNCS: u32 = 8;
 /// An upper bound on the duration of one operation in a healthy system.
 fn slowest_operation(plan: &Plan) -> Duration {
     let network = &plan.cluster.network;
-    let latency = network.latency.0.max + network.zones.as_ref().map_or(Duration::ZERO, |zones| zones.between.0.max);
+    let latency = network.latency.0.max
+        + network
+            .zones
+            .as_ref()
+            .map_or(Duration::ZERO, |zones| zones.between.0.max);
     latency * TRIPS + plan.cluster.disk.sync.0.max * SYNCS
 }
 
@@ -20,7 +24,10 @@ fn slowest_operation(plan: &Plan) -> Duration {
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     let options = ClientOptions::once_healed(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);
-    ClientOptions { timeout: options.timeout.max(requested).max(slowest_operation(plan)), ..options }
+    ClientOptions {
+        timeout: options.timeout.max(requested).max(slowest_operation(plan)),
+        ..options
+    }
 }
 
 /// The minimum time that replicas get to converge after the last operation. Followers may learn of a commit only with a heartbeat.

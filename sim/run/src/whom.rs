@@ -13,7 +13,11 @@ pub struct Whom {
 impl Whom {
     /// That of a client that may ask these nodes.
     pub fn new(nodes: impl IntoIterator<Item = NodeId>, sink: StreamSink) -> Whom {
-        Whom { nodes: nodes.into_iter().collect(), sink, told: None }
+        Whom {
+            nodes: nodes.into_iter().collect(),
+            sink,
+            told: None,
+        }
     }
 
     /// See [`StreamSink::sends`].

@@ -78,7 +78,10 @@ mod tests {
     #[test]
     fn a_write_is_needed_until_one_invoked_after_the_heal_succeeds() {
         let (put, mut writes): (Op, _) = (Untyped("put".into()).into(), WriteRecovery::default());
-        assert!(!writes.is_pending(HEAL), "read-only workloads need no write");
+        assert!(
+            !writes.is_pending(HEAL),
+            "read-only workloads need no write"
+        );
         for (id, invoked, pending) in [(1, 9, true), (2, 10, false)] {
             writes.invoked(ClientId(1), OpId(id), &put);
             writes.succeeded(OpId(id), &put, SimTime(invoked));
@@ -89,7 +92,8 @@ mod tests {
     #[test]
     fn a_finished_script_needs_a_probe_only_if_its_last_write_did_not_succeed() {
         for succeeded in [true, false] {
-            let (put, mut writes): (Op, _) = (Untyped("put".into()).into(), WriteRecovery::default());
+            let (put, mut writes): (Op, _) =
+                (Untyped("put".into()).into(), WriteRecovery::default());
             writes.invoked(ClientId(1), OpId(1), &put);
             if succeeded {
                 writes.succeeded(OpId(1), &put, SimTime(1));
@@ -97,7 +101,10 @@ mod tests {
             writes.finished(ClientId(1));
             assert_eq!(writes.is_pending(HEAL), !succeeded);
             assert_eq!(writes.begin_probe(&Nothing), None);
-            assert!(!writes.is_pending(HEAL), "without a probe there is nothing to wait for");
+            assert!(
+                !writes.is_pending(HEAL),
+                "without a probe there is nothing to wait for"
+            );
         }
     }
 }

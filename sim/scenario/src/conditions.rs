@@ -26,8 +26,14 @@ fn select(plan: &Scenario, condition: Condition, seed: u64, odds: u64) -> Option
 
 /// Gives some seeds wide-area links, with the timeouts that an operator would use for them.
 pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
-    let Some(mut draws) = select(plan, Condition::Wan, seed, 3) else { return };
-    let latency = *draws.pick(&[Span::millis(40, 45), Span::millis(50, 80), Span::millis(100, 150)]);
+    let Some(mut draws) = select(plan, Condition::Wan, seed, 3) else {
+        return;
+    };
+    let latency = *draws.pick(&[
+        Span::millis(40, 45),
+        Span::millis(50, 80),
+        Span::millis(100, 150),
+    ]);
     plan.cluster.network.latency = Each(latency);
     if plan.service.gives.tuning && plan.cluster.election_timeout.0.min <= Duration::from_secs(1) {
         // The defaults of `squall-node`.
@@ -40,7 +46,12 @@ pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
 }
 
 /// Extends some seeds by an idle period or a long fault. `faults_end` is when the other faults are over. Returns each with its start.
-pub(crate) fn draw_tail(plan: &mut Scenario, seed: u64, nodes: u32, faults_end: Duration) -> Vec<(Duration, Box<dyn Fault>)> {
+pub(crate) fn draw_tail(
+    plan: &mut Scenario,
+    seed: u64,
+    nodes: u32,
+    faults_end: Duration,
+) -> Vec<(Duration, Box<dyn Fault>)> {
     let mut tail = Vec::new();
     let mut append = |plan: &mut Scenario, start: Duration, length: Duration, fault| {
         if start + length <= DURATION_MAX {
@@ -53,9 +64,18 @@ pub(crate) fn draw_tail(plan: &mut Scenario, seed: u64, nodes: u32, faults_end: 
         append(plan, plan.duration, idle + RECOVERY, faults::idle(idle));
     }
     if let Some(mut draws) = select(plan, Condition::LongFault, seed, 2) {
-        let length = plan.quorum_writes.as_ref().map_or(plan.liveness.within, |property| property.within) + OVERTIME;
+        let length = plan
+            .quorum_writes
+            .as_ref()
+            .map_or(plan.liveness.within, |property| property.within)
+            + OVERTIME;
         let fault = faults::lasting::draw(&mut draws, plan.service.gives, nodes, length);
-        append(plan, plan.duration.max(faults_end + RECOVERY), length, fault);
+        append(
+            plan,
+            plan.duration.max(faults_end + RECOVERY),
+            length,
+            fault,
+        );
     }
     tail
 }

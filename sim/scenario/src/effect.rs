@@ -1,7 +1,8 @@
 //! What faults may know of the run when they fire, and what they compile to.
 
 pub use squall_effect::{
-    Admin, Armed, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno, Link, LinkChange, Party, PowerLoss, Signal, Strike,
+    Admin, Armed, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno, Link, LinkChange,
+    Party, PowerLoss, Signal, Strike,
 };
 use squall_history::{ClientId, NodeId};
 use std::collections::BTreeMap;

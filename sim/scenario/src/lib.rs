@@ -30,11 +30,13 @@ pub mod workloads;
 pub mod yaml;
 
 pub use effect::{
-    Admin, Armed, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno, Link, LinkChange, Party, PowerLoss, Size, Strike,
+    Admin, Armed, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno, Link,
+    LinkChange, Party, PowerLoss, Size, Strike,
 };
 pub use model::{
-    Available, Bites, ClientOptions, Cluster, Disk, Expect, Heal, Liveness, Network, Nodes, Pick, PlannedFault, Prompt, QuorumWrites,
-    Scenario, ScheduledFault, Start, Sticky, Swarm, Trigger, Vary, Wait, When, Zones,
+    Available, Bites, ClientOptions, Cluster, Disk, Expect, Heal, Liveness, Network, Nodes, Pick,
+    PlannedFault, Prompt, QuorumWrites, Scenario, ScheduledFault, Start, Sticky, Swarm, Trigger,
+    Vary, Wait, When, Zones,
 };
 pub use plan::{LeftToChance, Plan, plan};
 pub use target::{Chosen, TARGET_WORDS, Target};
@@ -60,9 +62,22 @@ pub fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result<Scenar
 pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
     squall_input::decode(bytes.clone(), yaml::SOURCE_MAX as u64).map_err(|error| {
         let (line, column) = error.position().unwrap_or((1, 1));
-        let shown = error.position().and_then(|_| squall_input::decode_lossy(bytes, yaml::SOURCE_MAX as u64).ok());
-        let error = Diagnostic::new(yaml::Place { line, column, length: 1 }, error.to_string());
-        Diagnostics::new(name, shown.as_ref().map_or("", |lossy| &lossy.text), vec![error])
+        let shown = error
+            .position()
+            .and_then(|_| squall_input::decode_lossy(bytes, yaml::SOURCE_MAX as u64).ok());
+        let error = Diagnostic::new(
+            yaml::Place {
+                line,
+                column,
+                length: 1,
+            },
+            error.to_string(),
+        );
+        Diagnostics::new(
+            name,
+            shown.as_ref().map_or("", |lossy| &lossy.text),
+            vec![error],
+        )
     })
 }
 

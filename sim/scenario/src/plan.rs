@@ -8,7 +8,10 @@ use crate::{
     effect::Size,
     faults::{FaultKind, PlannedAction},
     language::{Draws, canonical},
-    model::{FAULTS_MAX, Growth, Nodes, PlannedFault, Scenario, ScheduledFault, Start, Swarm, Wait, When, prune_zones},
+    model::{
+        FAULTS_MAX, Growth, Nodes, PlannedFault, Scenario, ScheduledFault, Start, Swarm, Wait,
+        When, prune_zones,
+    },
     possible::{idle, is_sharded},
     values::Span,
     workloads::PlannedLoad,
@@ -64,7 +67,14 @@ impl Plan {
 
     /// The same plan in another world.
     pub fn with_world_seed(&self, world_seed: u64) -> Plan {
-        Plan { written: Scenario { world_seed: Some(world_seed), ..self.written.clone() }, world_seed, ..self.clone() }
+        Plan {
+            written: Scenario {
+                world_seed: Some(world_seed),
+                ..self.written.clone()
+            },
+            world_seed,
+            ..self.clone()
+        }
     }
 
     /// As it is written, to be changed.
@@ -83,8 +93,16 @@ const NAMED_MAX: usize = 4;
 impl std::fmt::Display for LeftToChance {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let more = self.0.len().saturating_sub(NAMED_MAX);
-        let more = if more > 0 { format!(", and {more} more") } else { String::new() };
-        write!(f, "left to a seed: {}{more}", self.0[..self.0.len().min(NAMED_MAX)].join(", "))
+        let more = if more > 0 {
+            format!(", and {more} more")
+        } else {
+            String::new()
+        };
+        write!(
+            f,
+            "left to a seed: {}{more}",
+            self.0[..self.0.len().min(NAMED_MAX)].join(", ")
+        )
     }
 }
 
@@ -95,7 +113,11 @@ impl TryFrom<Scenario> for Plan {
 
     fn try_from(written: Scenario) -> Result<Plan, LeftToChance> {
         let mut left = Vec::new();
-        let nodes = if let [one] = written.cluster.nodes.0[..] { Some(one) } else { None };
+        let nodes = if let [one] = written.cluster.nodes.0[..] {
+            Some(one)
+        } else {
+            None
+        };
         if nodes.is_none() {
             left.push("`cluster.nodes`".to_string());
         }
@@ -109,7 +131,12 @@ impl TryFrom<Scenario> for Plan {
         for (i, fault) in written.faults.iter().enumerate() {
             match (&fault.id, fault.start(), fault.fault.planned()) {
                 (Some(id), Some(start), Some(planned)) => {
-                    faults.push(PlannedFault { id: id.clone(), bind: fault.bind.clone(), start, fault: planned });
+                    faults.push(PlannedFault {
+                        id: id.clone(),
+                        bind: fault.bind.clone(),
+                        start,
+                        fault: planned,
+                    });
                 }
                 (None, ..) => left.push(format!("the id of `faults[{i}]`")),
                 (Some(id), None, _) => left.push(format!("when the fault `{id}` happens")),
@@ -124,7 +151,13 @@ impl TryFrom<Scenario> for Plan {
             }
         }
         match (nodes, written.world_seed) {
-            (Some(nodes), Some(world_seed)) if left.is_empty() => Ok(Plan { written, nodes, world_seed, workloads, faults }),
+            (Some(nodes), Some(world_seed)) if left.is_empty() => Ok(Plan {
+                written,
+                nodes,
+                world_seed,
+                workloads,
+                faults,
+            }),
             _ => Err(LeftToChance(left)),
         }
     }
@@ -132,13 +165,19 @@ impl TryFrom<Scenario> for Plan {
 
 /// The plan of a scenario under a seed. A plan is its own plan, under any seed.
 pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
-    if let Ok(plan) = Plan::try_from(Scenario { bites: None, bitten: None, ..scenario.clone() }) {
+    if let Ok(plan) = Plan::try_from(Scenario {
+        bites: None,
+        bitten: None,
+        ..scenario.clone()
+    }) {
         return plan;
     }
     let mut plan = scenario.clone();
     (plan.bites, plan.bitten) = (None, None);
     plan.seed = Some(seed.to_string());
-    let world_seed = plan.world_seed.unwrap_or_else(|| stream(seed, "world").bits() >> 1);
+    let world_seed = plan
+        .world_seed
+        .unwrap_or_else(|| stream(seed, "world").bits() >> 1);
     plan.world_seed = Some(world_seed);
     let mut nodes = match scenario.cluster.nodes.0[..] {
         [one] => one,
@@ -146,30 +185,61 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     };
     if let Some(swarm) = &scenario.swarm {
         for vary in &swarm.vary.0 {
-            vary.draw(&mut plan, &mut nodes, &mut stream(seed, &format!("swarm varies {}", vary.name())));
+            vary.draw(
+                &mut plan,
+                &mut nodes,
+                &mut stream(seed, &format!("swarm varies {}", vary.name())),
+            );
         }
         conditions::draw_wan(&mut plan, seed);
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
-    let size = Size { nodes, clients: plan.clients(), sharded: crate::possible::is_sharded(&plan) };
+    let size = Size {
+        nodes,
+        clients: plan.clients(),
+        sharded: crate::possible::is_sharded(&plan),
+    };
     let loads = plan.workloads.iter().enumerate();
-    let workloads: Vec<Box<dyn PlannedLoad>> =
-        loads.map(|(i, load)| load.plan(&Draws::new(seed, format!("workload {} {}", load.kind(), i + 1), size))).collect();
+    let workloads: Vec<Box<dyn PlannedLoad>> = loads
+        .map(|(i, load)| {
+            load.plan(&Draws::new(
+                seed,
+                format!("workload {} {}", load.kind(), i + 1),
+                size,
+            ))
+        })
+        .collect();
     plan.workloads = workloads.iter().map(|load| load.written()).collect();
     let mut seen: BTreeMap<String, u32> = BTreeMap::new();
     let mut drawn = Vec::new();
     let growth = Growth::of(scenario);
     for fault in &scenario.faults {
-        let text = fault
-            .id
-            .clone()
-            .unwrap_or_else(|| format!("{} {} {}", fault.fault.kind(), fault.when.to_text(), canonical(&fault.fault.to_yaml())));
+        let text = fault.id.clone().unwrap_or_else(|| {
+            format!(
+                "{} {} {}",
+                fault.fault.kind(),
+                fault.when.to_text(),
+                canonical(&fault.fault.to_yaml())
+            )
+        });
         let twin = seen.entry(text.clone()).or_default();
         *twin += 1;
-        let label = if *twin == 1 { text } else { format!("{text} twin {twin}") };
+        let label = if *twin == 1 {
+            text
+        } else {
+            format!("{text} twin {twin}")
+        };
         // Random targets are drawn from the initial nodes, unless the fault needs more than there may be.
         let needs_more = fault.fault.least_nodes() > scenario.cluster.smallest();
-        let size = Size { nodes: nodes + if needs_more { growth.added(fault.when.latest()) } else { 0 }, ..size };
+        let size = Size {
+            nodes: nodes
+                + if needs_more {
+                    growth.added(fault.when.latest())
+                } else {
+                    0
+                },
+            ..size
+        };
         schedule(&mut drawn, fault, &label, seed, size, scenario.duration);
     }
     if let Some(swarm) = plan.swarm.take() {
@@ -178,12 +248,24 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     }
     plan.conditions.clear();
     // What waits for an event comes first.
-    drawn.sort_by_key(|fault| if let Start::At(at) = fault.start { at } else { Duration::ZERO });
+    drawn.sort_by_key(|fault| {
+        if let Start::At(at) = fault.start {
+            at
+        } else {
+            Duration::ZERO
+        }
+    });
     let mut faults = named(drawn);
     spare_a_quorum(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
     prune_zones(&mut plan);
-    Plan { written: plan, nodes, world_seed, workloads, faults }
+    Plan {
+        written: plan,
+        nodes,
+        world_seed,
+        workloads,
+        faults,
+    }
 }
 
 /// A fault that was drawn, and has perhaps no name yet.
@@ -207,16 +289,33 @@ fn spare_a_quorum(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault
             return true;
         }
         let mut with_these = damaged.clone();
-        let spares =
-            fault.fault.named().into_iter().filter_map(|party| if let Party::Node(id) = party { Some(id) } else { None }).all(|node| {
-                let budget = Budget { configurations: [vec![founders.clone()]].into(), damaged: &with_these, leaving: &Voters::new() };
+        let spares = fault
+            .fault
+            .named()
+            .into_iter()
+            .filter_map(|party| {
+                if let Party::Node(id) = party {
+                    Some(id)
+                } else {
+                    None
+                }
+            })
+            .all(|node| {
+                let budget = Budget {
+                    configurations: [vec![founders.clone()]].into(),
+                    damaged: &with_these,
+                    leaving: &Voters::new(),
+                };
                 let may = budget.may_destroy(node.0.into());
                 with_these.insert(node.0.into());
                 may
             });
         match spares {
             true => damaged = with_these,
-            false => dropped.push(format!("{}: a minority's disks are damaged at the most", fault.id)),
+            false => dropped.push(format!(
+                "{}: a minority's disks are damaged at the most",
+                fault.id
+            )),
         }
         spares
     });
@@ -228,26 +327,52 @@ impl When {
         match self {
             When::At(at) => format!("at {}", Span::fixed(at).to_text()),
             When::Between(span) => format!("between {}", span.to_text()),
-            When::Every { gap, repeat, within } => {
+            When::Every {
+                gap,
+                repeat,
+                within,
+            } => {
                 let within = within.map_or(String::new(), |w| format!(" within {}", w.to_text()));
                 format!("every {} repeat {repeat:?}{within}", gap.to_text())
             }
-            When::On(t) => format!("when {} {} {} {}", t.event.name(), t.count, t.after.to_text(), t.repeat),
+            When::On(t) => format!(
+                "when {} {} {} {}",
+                t.event.name(),
+                t.count,
+                t.after.to_text(),
+                t.repeat
+            ),
         }
     }
 }
 
 /// A range may end with the faults; what is drawn from it must come before.
 fn before_end(span: Span, drawn: Duration, end: Duration) -> Duration {
-    if drawn < end { drawn } else { span.min.max(end.saturating_sub(Duration::from_micros(1))) }
+    if drawn < end {
+        drawn
+    } else {
+        span.min.max(end.saturating_sub(Duration::from_micros(1)))
+    }
 }
 
 /// One scheduled fault becomes its occurrences. Each draws from a stream of its own.
-fn schedule(into: &mut Vec<Drawn>, fault: &ScheduledFault, label: &str, seed: u64, size: Size, duration: Duration) {
+fn schedule(
+    into: &mut Vec<Drawn>,
+    fault: &ScheduledFault,
+    label: &str,
+    seed: u64,
+    size: Size,
+    duration: Duration,
+) {
     let arguments = Draws::new(seed, format!("fault {label}"), size);
     let mut draws = arguments.at("at").stream();
     let mut once = |start| {
-        into.push(Drawn { id: fault.id.clone(), bind: fault.bind.clone(), start, fault: fault.fault.plan(&arguments) });
+        into.push(Drawn {
+            id: fault.id.clone(),
+            bind: fault.bind.clone(),
+            start,
+            fault: fault.fault.plan(&arguments),
+        });
     };
     match fault.when {
         When::At(at) => once(Start::At(at)),
@@ -258,12 +383,27 @@ fn schedule(into: &mut Vec<Drawn>, fault: &ScheduledFault, label: &str, seed: u6
         When::On(trigger) => {
             let after = trigger.after.draw(&mut draws);
             let after = before_end(trigger.after, after, duration);
-            once(Start::On(Wait { event: trigger.event, count: trigger.count, after, repeat: trigger.repeat, within: trigger.within }));
+            once(Start::On(Wait {
+                event: trigger.event,
+                count: trigger.count,
+                after,
+                repeat: trigger.repeat,
+                within: trigger.within,
+            }));
         }
-        When::Every { gap, repeat, within } => {
-            let (from, until) = within.map_or((Duration::ZERO, duration), |w| (w.min, w.max.min(duration)));
+        When::Every {
+            gap,
+            repeat,
+            within,
+        } => {
+            let (from, until) =
+                within.map_or((Duration::ZERO, duration), |w| (w.min, w.max.min(duration)));
             let times = stream(seed, &format!("times of {label}"));
-            let make = |ordinal: u32| fault.fault.plan(&Draws::new(seed, format!("fault {label} #{ordinal}"), size));
+            let make = |ordinal: u32| {
+                fault
+                    .fault
+                    .plan(&Draws::new(seed, format!("fault {label} #{ordinal}"), size))
+            };
             again_and_again(
                 into,
                 (fault.id.as_deref(), fault.bind.as_deref()),
@@ -294,8 +434,16 @@ fn again_and_again(
         }
         let fault = make(ordinal);
         // A start that would overlap its own fault waits for its end.
-        let next = at + gap.draw(&mut times).max(fault.max_duration() + Duration::from_millis(1));
-        into.push(Drawn { id: id.map(|id| format!("{id}-{ordinal}")), bind: bind.map(str::to_string), start: Start::At(at), fault });
+        let next = at
+            + gap
+                .draw(&mut times)
+                .max(fault.max_duration() + Duration::from_millis(1));
+        into.push(Drawn {
+            id: id.map(|id| format!("{id}-{ordinal}")),
+            bind: bind.map(str::to_string),
+            start: Start::At(at),
+            fault,
+        });
         at = next;
     }
 }
@@ -317,25 +465,55 @@ fn draw_swarm(into: &mut Vec<Drawn>, swarm: &Swarm, scenario: &Scenario, seed: u
         let mut times = stream(seed, &format!("swarm times of {}", kind.name));
         // Mean gaps of 0.3 s to 9.6 s: each doubling is as likely as the next.
         let mean = Duration::from_millis(300 << times.below(6));
-        let gap = Span { min: mean / 3, max: mean * 5 / 3 };
+        let gap = Span {
+            min: mean / 3,
+            max: mean * 5 / 3,
+        };
         let make = |ordinal: u32| {
             let arguments = Draws::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
             let mut draws = arguments.stream();
             // Not every use of a kind fits into every cluster.
-            let drawn = (0..100).map(|_| (kind.draw)(&mut draws, service)).find(|fault| fault.least_nodes() <= size.nodes);
-            drawn.unwrap_or_else(|| panic!("no use of {} fits into {} nodes", kind.name, size.nodes)).plan(&arguments)
+            let drawn = (0..100)
+                .map(|_| (kind.draw)(&mut draws, service))
+                .find(|fault| fault.least_nodes() <= size.nodes);
+            drawn
+                .unwrap_or_else(|| panic!("no use of {} fits into {} nodes", kind.name, size.nodes))
+                .plan(&arguments)
         };
-        again_and_again(into, (None, None), times, gap, u32::MAX, (Duration::ZERO, duration), make);
+        again_and_again(
+            into,
+            (None, None),
+            times,
+            gap,
+            u32::MAX,
+            (Duration::ZERO, duration),
+            make,
+        );
     }
 }
 
 /// Appends the idle period and the long fault that the swarm's conditions add to this seed.
 fn draw_tail(into: &mut Vec<Drawn>, plan: &mut Scenario, seed: u64, size: Size) {
-    let ends = into.iter().filter_map(|it| if let Start::At(at) = it.start { Some(at + it.fault.max_duration()) } else { None });
+    let ends = into.iter().filter_map(|it| {
+        if let Start::At(at) = it.start {
+            Some(at + it.fault.max_duration())
+        } else {
+            None
+        }
+    });
     let tail = conditions::draw_tail(plan, seed, size.nodes, ends.max().unwrap_or_default());
     for (at, fault) in tail.into_iter().take(FAULTS_MAX.saturating_sub(into.len())) {
-        let fault = fault.plan(&Draws::new(seed, format!("swarm tail {}", fault.kind()), size));
-        into.push(Drawn { id: None, bind: None, start: Start::At(at), fault });
+        let fault = fault.plan(&Draws::new(
+            seed,
+            format!("swarm tail {}", fault.kind()),
+            size,
+        ));
+        into.push(Drawn {
+            id: None,
+            bind: None,
+            start: Start::At(at),
+            fault,
+        });
     }
 }
 
@@ -365,9 +543,19 @@ fn named(drawn: Vec<Drawn>) -> Vec<PlannedFault> {
             }
         }
     };
-    let name = |(Drawn { bind, start, fault, .. }, id): (Drawn, Option<String>)| {
+    let name = |(
+        Drawn {
+            bind, start, fault, ..
+        },
+        id,
+    ): (Drawn, Option<String>)| {
         let id = id.unwrap_or_else(|| fresh(fault.kind()));
-        PlannedFault { id, bind, start, fault }
+        PlannedFault {
+            id,
+            bind,
+            start,
+            fault,
+        }
     };
     drawn.into_iter().zip(own).map(name).collect()
 }
@@ -413,9 +601,16 @@ faults:
             let text = printed(&planned);
             let back = read(&text).unwrap_or_else(|e| panic!("{e}\n{text}"));
             let faults = |plan: &Plan| format!("{:?}", plan.planned_faults());
-            assert_eq!((back.nodes(), back.world_seed(), faults(&back)), (planned.nodes(), planned.world_seed(), faults(&planned)));
+            assert_eq!(
+                (back.nodes(), back.world_seed(), faults(&back)),
+                (planned.nodes(), planned.world_seed(), faults(&planned))
+            );
             assert_eq!(printed(&back), text);
-            assert_eq!(printed(&plan(&back, 999)), text, "planning a plan is the identity");
+            assert_eq!(
+                printed(&plan(&back, 999)),
+                text,
+                "planning a plan is the identity"
+            );
         }
         assert_ne!(printed(&plan(&scenario, 1)), printed(&plan(&scenario, 2)));
     }
@@ -427,8 +622,12 @@ faults:
         less.faults.remove(0);
         let less = plan(&less, 5);
         let others = |p: &Plan| -> Vec<String> {
-            let kept = p.planned_faults().iter().filter(|f| f.fault.kind() != "partition");
-            kept.map(|f| format!("{} {:?} {:?}", f.id, f.start, f.fault)).collect()
+            let kept = p
+                .planned_faults()
+                .iter()
+                .filter(|f| f.fault.kind() != "partition");
+            kept.map(|f| format!("{} {:?} {:?}", f.id, f.start, f.fault))
+                .collect()
         };
         assert_eq!(others(&whole), others(&less));
         assert_eq!(less.world_seed, whole.world_seed);
@@ -442,12 +641,28 @@ faults:
         let seed = &seed[..seed.find(" }").unwrap()];
         let isolated = &text[text.find("isolate: n").unwrap()..][.."isolate: n1".len()];
         for (from, to, expect) in [
-            (isolated, "isolate: one", "left to a seed: what the fault `partition-1` does"),
-            (", for: ", ", for: 0s..", "left to a seed: what the fault `partition-1` does"),
+            (
+                isolated,
+                "isolate: one",
+                "left to a seed: what the fault `partition-1` does",
+            ),
+            (
+                ", for: ",
+                ", for: 0s..",
+                "left to a seed: what the fault `partition-1` does",
+            ),
             (seed, "", "left to a seed: what the workload `notes` asks"),
             ("world_seed: ", "#", "left to a seed: `world_seed`"),
-            ("id: partition-1\n    at: ", "id: partition-1\n    between: 0s..", "left to a seed: when the fault `partition-1` happens"),
-            ("id: partition-1\n    at", "at", "left to a seed: the id of `faults[0]`"),
+            (
+                "id: partition-1\n    at: ",
+                "id: partition-1\n    between: 0s..",
+                "left to a seed: when the fault `partition-1` happens",
+            ),
+            (
+                "id: partition-1\n    at",
+                "at",
+                "left to a seed: the id of `faults[0]`",
+            ),
         ] {
             let edited = text.replacen(from, to, 1);
             assert_ne!(edited, text, "{from} is not there:\n{text}");
@@ -460,10 +675,23 @@ faults:
         let scenario = parse("x", &SCENARIO.replace("every: 2s..4s", "every: 100ms")).unwrap();
         let planned = plan(&scenario, 3);
         let faults = planned.planned_faults();
-        let partitions: Vec<_> = faults.iter().filter(|f| f.fault.kind() == "partition").collect();
+        let partitions: Vec<_> = faults
+            .iter()
+            .filter(|f| f.fault.kind() == "partition")
+            .collect();
         assert!(partitions.len() > 5);
-        let at = |f: &PlannedFault| if let Start::At(at) = f.start { at } else { panic!("{f:?}") };
-        assert!(partitions.windows(2).all(|w| at(w[0]) + w[0].fault.max_duration() < at(w[1])));
+        let at = |f: &PlannedFault| {
+            if let Start::At(at) = f.start {
+                at
+            } else {
+                panic!("{f:?}")
+            }
+        };
+        assert!(
+            partitions
+                .windows(2)
+                .all(|w| at(w[0]) + w[0].fault.max_duration() < at(w[1]))
+        );
     }
 
     /// A fuzzer found this: the plan was longer than what is read.
@@ -479,22 +707,28 @@ faults:
     }
 
     fn read_back_a_long_plan(seconds: usize) {
-        let head = SCENARIO[..SCENARIO.find("duration:").unwrap()].replace("nodes: [3, 5]", "nodes: 9");
-        let text =
-            head + &format!("duration: {seconds}s") + "\nfaults:\n  - every: 100ms\n    partition: { shape: majorities-ring, for: 99ms }\n";
+        let head =
+            SCENARIO[..SCENARIO.find("duration:").unwrap()].replace("nodes: [3, 5]", "nodes: 9");
+        let text = head
+            + &format!("duration: {seconds}s")
+            + "\nfaults:\n  - every: 100ms\n    partition: { shape: majorities-ring, for: 99ms }\n";
         let planned = plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1);
         assert!(planned.faults.len() > 9 * seconds + 9);
         let text = planned.to_yaml_text();
         assert!(read(&text).is_ok());
         let too_many = SCENARIO.replace("every: 2s..4s", "every: 1ms");
         let refused = parse("x", &too_many).unwrap_err().to_string();
-        assert!(refused.contains("can fire 20000 times, but a plan can have at most 10000"), "{refused}");
+        assert!(
+            refused.contains("can fire 20000 times, but a plan can have at most 10000"),
+            "{refused}"
+        );
     }
 
     #[test]
     fn a_swarm_uses_every_kind_over_many_seeds_and_few_in_each() {
-        let text =
-            SCENARIO[..SCENARIO.find("faults:").unwrap()].replace("nodes:", "shards: 2, nodes:") + "swarm: { pick: 1..3, also: [http2] }\n";
+        let text = SCENARIO[..SCENARIO.find("faults:").unwrap()]
+            .replace("nodes:", "shards: 2, nodes:")
+            + "swarm: { pick: 1..3, also: [http2] }\n";
         let scenario = parse("swarm", &text).unwrap();
         let less = parse("less", &text.replace(", also: [http2]", "")).unwrap();
         let mut all = BTreeSet::new();
@@ -507,23 +741,41 @@ faults:
             assert!(kinds.len() <= 3 + 2, "{kinds:?}");
             all.extend(kinds);
             // What is added changes nothing of the rest.
-            let rest: Vec<&PlannedFault> = planned.faults.iter().filter(|f| f.fault.family() != crate::faults::Family::Http2).collect();
+            let rest: Vec<&PlannedFault> = planned
+                .faults
+                .iter()
+                .filter(|f| f.fault.family() != crate::faults::Family::Http2)
+                .collect();
             let alone = plan(&less, seed).faults;
-            assert_eq!(format!("{rest:?}"), format!("{:?}", alone.iter().collect::<Vec<_>>()));
+            assert_eq!(
+                format!("{rest:?}"),
+                format!("{:?}", alone.iter().collect::<Vec<_>>())
+            );
         }
         assert_eq!(all.len(), crate::faults::REGISTRY.len(), "{all:?}");
     }
 
     #[test]
     fn a_range_that_ends_with_the_faults_is_due_before_their_end() {
-        for (due, expect) in
-            [("between: 9999999us..10s", "at: 9999.999ms"), ("when: { event: leader-changed, after: 9999999us..10s }", "after: 9999.999ms")]
-        {
+        for (due, expect) in [
+            ("between: 9999999us..10s", "at: 9999.999ms"),
+            (
+                "when: { event: leader-changed, after: 9999999us..10s }",
+                "after: 9999.999ms",
+            ),
+        ] {
             let head = &SCENARIO[..SCENARIO.find("faults:").unwrap()];
-            let text = format!("{head}faults:\n  - {due}\n    kill: {{ target: one }}\n").replace("duration: 20s", "duration: 10s");
+            let text = format!("{head}faults:\n  - {due}\n    kill: {{ target: one }}\n")
+                .replace("duration: 20s", "duration: 10s");
             for seed in 0..5 {
-                let printed = printed(&plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), seed));
-                assert!(printed.contains(expect) && read(&printed).is_ok(), "{printed}");
+                let printed = printed(&plan(
+                    &parse("x", &text).unwrap_or_else(|e| panic!("{e}")),
+                    seed,
+                ));
+                assert!(
+                    printed.contains(expect) && read(&printed).is_ok(),
+                    "{printed}"
+                );
             }
         }
     }
@@ -532,11 +784,24 @@ faults:
     fn repeat_bounds_every_and_a_trigger_keeps_it() {
         let text = SCENARIO
             .replace("every: 2s..4s", "every: 1s\n    repeat: 2")
-            .replace("between: 7s..9s\n", "when: { event: leader-changed, count: 2, after: 1s..2s }\n    repeat: 3\n");
+            .replace(
+                "between: 7s..9s\n",
+                "when: { event: leader-changed, count: 2, after: 1s..2s }\n    repeat: 3\n",
+            );
         let planned = plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1);
-        assert_eq!(planned.faults.iter().filter(|f| f.fault.kind() == "partition").count(), 2);
+        assert_eq!(
+            planned
+                .faults
+                .iter()
+                .filter(|f| f.fault.kind() == "partition")
+                .count(),
+            2
+        );
         let printed = printed(&planned);
-        assert!(printed.contains("when: { event: leader-changed, count: 2, after: 1"), "{printed}");
+        assert!(
+            printed.contains("when: { event: leader-changed, count: 2, after: 1"),
+            "{printed}"
+        );
         assert!(printed.contains("repeat: 3"), "{printed}");
         assert!(read(&printed).is_ok());
     }

@@ -1,7 +1,8 @@
 //! A system under test for tests of what needs one, and asks it nothing: it has notes that clients read and write.
 
 use crate::{
-    Decoder, Diagnostics, EventInfo, Failpoint, Gives, Holder, Named, Scenario, Service, Vocabulary,
+    Decoder, Diagnostics, EventInfo, Failpoint, Gives, Holder, Named, Scenario, Service,
+    Vocabulary,
     language::arguments,
     values::{Number, Seed},
     workloads::{Asks, Clients, Keys, Kind, Lines, Loop, OpSource, Pace, WorkloadKind},
@@ -66,13 +67,20 @@ impl Kind for Notes {
 
     fn asks(&self) -> Vec<Op> {
         let get = Op::new(Note::Get("k".to_string()));
-        [get].into_iter().chain(self.write.then(|| Op::new(Note::Put("k".to_string())))).collect()
+        [get]
+            .into_iter()
+            .chain(self.write.then(|| Op::new(Note::Put("k".to_string()))))
+            .collect()
     }
 }
 
 impl Asks for Noting {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        Box::new(Source { workload: self.clone(), client, ordinal: 0 })
+        Box::new(Source {
+            workload: self.clone(),
+            client,
+            ordinal: 0,
+        })
     }
 }
 
@@ -85,10 +93,20 @@ struct Source {
 impl OpSource for Source {
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let note = format!("k{}", draws.in_range(1..=self.workload.keys.0));
-        let op = if self.workload.write && draws.below(2) == 0 { Note::Put(note) } else { Note::Get(note) };
-        Some((self.workload.pace.pace(&mut draws, self.workload.clients.0), Op::new(op)))
+        let op = if self.workload.write && draws.below(2) == 0 {
+            Note::Put(note)
+        } else {
+            Note::Get(note)
+        };
+        Some((
+            self.workload.pace.pace(&mut draws, self.workload.clients.0),
+            Op::new(op),
+        ))
     }
 
     fn probe(&self) -> Op {
@@ -108,13 +126,22 @@ static LINES: Lines = Lines {
     keys: &["get", "put"],
     read: |decoder: &mut Decoder, key: &str, node: &Node| {
         let name = decoder.text(node, "a note")?.to_string();
-        Some(Op::new(if key == "get" { Note::Get(name) } else { Note::Put(name) }))
+        Some(Op::new(if key == "get" {
+            Note::Get(name)
+        } else {
+            Note::Put(name)
+        }))
     },
     write: |op| match note(op) {
         Note::Get(name) => Some(("get", name.as_str().into())),
         Note::Put(name) => Some(("put", name.as_str().into())),
     },
-    schemas: |_| ["get", "put"].map(|key| (key.to_string(), json!({ "type": "string" }))).into_iter().collect::<Map<String, Json>>(),
+    schemas: |_| {
+        ["get", "put"]
+            .map(|key| (key.to_string(), json!({ "type": "string" })))
+            .into_iter()
+            .collect::<Map<String, Json>>()
+    },
     probe: &|_| Op::new(Note::Get("k1".to_string())),
     renamed: |op, rename| match note(op) {
         Note::Get(_) => op.clone(),
@@ -127,24 +154,49 @@ static LINES: Lines = Lines {
 };
 
 /// A note is kept by somebody.
-const KEPT: Event = Event::own(&EventKind { name: "note-kept", subject: Some(Subject::Client), about: "a client keeps a note" });
+const KEPT: Event = Event::own(&EventKind {
+    name: "note-kept",
+    subject: Some(Subject::Client),
+    about: "a client keeps a note",
+});
 
 /// The system.
 pub fn service() -> Service {
-    const EVENTS: &[EventInfo] =
-        &[EventInfo { event: KEPT, never: |asks| (!asks.iter().any(Op::may_write)).then_some("nobody writes a note") }];
+    const EVENTS: &[EventInfo] = &[EventInfo {
+        event: KEPT,
+        never: |asks| (!asks.iter().any(Op::may_write)).then_some("nobody writes a note"),
+    }];
     const WORKLOADS: &[WorkloadKind] = &[WorkloadKind::of::<Notes>(), WorkloadKind::script(&LINES)];
     const FAILPOINTS: &[Failpoint] = &[
-        Failpoint { name: "before-sync", about: "before a sync", can_fail: true, only_late: false, only_moves: false },
-        Failpoint { name: "before-end", about: "before something ends", can_fail: false, only_late: true, only_moves: false },
+        Failpoint {
+            name: "before-sync",
+            about: "before a sync",
+            can_fail: true,
+            only_late: false,
+            only_moves: false,
+        },
+        Failpoint {
+            name: "before-end",
+            about: "before something ends",
+            can_fail: false,
+            only_late: true,
+            only_moves: false,
+        },
     ];
     Service {
         name: "notes",
         gives: Gives::EVERYTHING,
         workloads: WORKLOADS,
         events: EVENTS,
-        holder: Some(&Holder { name: "keeper", about: "the client that keeps a note", comes: KEPT }),
-        bugs: vec![Named { name: "forgets", about: "it forgets" }],
+        holder: Some(&Holder {
+            name: "keeper",
+            about: "the client that keeps a note",
+            comes: KEPT,
+        }),
+        bugs: vec![Named {
+            name: "forgets",
+            about: "it forgets",
+        }],
         failpoints: FAILPOINTS,
         checkers: vec!["honest"],
     }
@@ -155,5 +207,11 @@ pub fn service() -> Service {
 /// # Errors
 /// As [`crate::parse`].
 pub fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
-    crate::parse(name, source, &Vocabulary { services: vec![Arc::new(service())] })
+    crate::parse(
+        name,
+        source,
+        &Vocabulary {
+            services: vec![Arc::new(service())],
+        },
+    )
 }

@@ -15,9 +15,14 @@ impl Vary {
             Vary::Size => *nodes = draws.in_range(u64::from((*nodes).min(7))..=7) as u32,
             Vary::Timeouts => {
                 let gives = plan.service.gives;
-                let (heartbeat, low) = *draws.pick(&[(50, 150), (100, 300), (100, 300), (250, 1_000)]);
+                let (heartbeat, low) =
+                    *draws.pick(&[(50, 150), (100, 300), (100, 300), (250, 1_000)]);
                 let snapshot_every = *draws.pick(&[40, 200, 500, 5_000]);
-                let sync = *draws.pick(&[Span::fixed(Duration::from_micros(200)), Span::millis(1, 3), Span::millis(3, 25)]);
+                let sync = *draws.pick(&[
+                    Span::fixed(Duration::from_micros(200)),
+                    Span::millis(1, 3),
+                    Span::millis(3, 25),
+                ]);
                 if gives.tuning {
                     cluster.heartbeat = Duration::from_millis(heartbeat);
                     cluster.election_timeout = Each(Span::millis(low, 2 * low));
@@ -28,10 +33,20 @@ impl Vary {
                 }
             }
             Vary::Latency => {
-                let near = Span { min: Duration::from_micros(100), max: Duration::from_millis(1) };
+                let near = Span {
+                    min: Duration::from_micros(100),
+                    max: Duration::from_millis(1),
+                };
                 // A round trip must fit into an election timeout several times.
                 let far = cluster.election_timeout.0.min / 10;
-                cluster.network.latency = Each(*draws.pick(&[near, Span::millis(1, 10), Span { min: far / 3, max: far }]));
+                cluster.network.latency = Each(*draws.pick(&[
+                    near,
+                    Span::millis(1, 10),
+                    Span {
+                        min: far / 3,
+                        max: far,
+                    },
+                ]));
             }
             Vary::Shards => {
                 if cluster.shards.0 > 1 {
@@ -39,13 +54,19 @@ impl Vary {
                 }
             }
             Vary::Keys | Vary::Clients => {
-                let key = if self == Vary::Keys { "keys" } else { "clients" };
+                let key = if self == Vary::Keys {
+                    "keys"
+                } else {
+                    "clients"
+                };
                 let most = if self == Vary::Keys { 40 } else { 12 };
                 plan.workloads = plan
                     .workloads
                     .iter()
                     .map(|workload| {
-                        workloads::with_number(&**workload, key, |n| (*draws.pick(&[1, n.div_ceil(2), n, 2 * n])).clamp(1, most))
+                        workloads::with_number(&**workload, key, |n| {
+                            (*draws.pick(&[1, n.div_ceil(2), n, 2 * n])).clamp(1, most)
+                        })
                     })
                     .collect();
             }

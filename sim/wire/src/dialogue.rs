@@ -17,7 +17,15 @@ struct Way {
 }
 
 fn message(sent: SimTime, by: End, Said { call, path, what }: Said) -> Message {
-    Message { by, sent, arrived: None, held_up: false, call, path, what }
+    Message {
+        by,
+        sent,
+        arrived: None,
+        held_up: false,
+        call,
+        path,
+        what,
+    }
 }
 
 /// A connection that is listened to.
@@ -49,7 +57,11 @@ impl Dialogue {
             false => self.speakers[side].hear(bytes, &mut self.calls),
         };
         if self.is_foreign() {
-            said.push(Said { call: 0, path: "".into(), what: What::Bytes(bytes.to_vec()) });
+            said.push(Said {
+                call: 0,
+                path: "".into(),
+                what: What::Bytes(bytes.to_vec()),
+            });
         }
         for said in said {
             self.say(at, by, said);
@@ -85,7 +97,15 @@ impl Dialogue {
 
     /// The client begins to connect.
     pub fn connects(&mut self, at: SimTime) {
-        self.say(at, End::Client, Said { call: 0, path: "".into(), what: What::Connects });
+        self.say(
+            at,
+            End::Client,
+            Said {
+                call: 0,
+                path: "".into(),
+                what: What::Connects,
+            },
+        );
     }
 
     /// The connection stands.
@@ -96,7 +116,18 @@ impl Dialogue {
     /// This end closes the connection, or gives it up for this reason.
     pub fn closed(&mut self, at: SimTime, by: End, why: Option<String>) {
         // Nothing arrives any more; that this end stops is known at once, there.
-        self.messages.push(Message { arrived: Some(at), ..message(at, by, Said { call: 0, path: "".into(), what: What::Closed(why) }) });
+        self.messages.push(Message {
+            arrived: Some(at),
+            ..message(
+                at,
+                by,
+                Said {
+                    call: 0,
+                    path: "".into(),
+                    what: What::Closed(why),
+                },
+            )
+        });
     }
 
     /// Everything that was said, as it was sent.
@@ -122,13 +153,20 @@ mod tests {
     }
 
     fn headers(encoder: &mut Encoder<'_>, all: &[(&str, &str)]) -> Vec<u8> {
-        encoder.encode(all.iter().map(|(name, value)| (name.as_bytes(), value.as_bytes())))
+        encoder.encode(
+            all.iter()
+                .map(|(name, value)| (name.as_bytes(), value.as_bytes())),
+        )
     }
 
     /// A call, its answer, and a second one that is refused.
     fn call() -> (Vec<u8>, Vec<u8>) {
         let (mut ask, mut answer) = (Encoder::new(), Encoder::new());
-        let asks = [(":method", "POST"), (":path", "/kv.KV/Put"), ("content-type", "application/grpc")];
+        let asks = [
+            (":method", "POST"),
+            (":path", "/kv.KV/Put"),
+            ("content-type", "application/grpc"),
+        ];
         // The list of headers in two frames, the message in two frames as well, the first of them padded.
         let list = headers(&mut ask, &asks);
         let message = grpc(b"hello");
@@ -146,16 +184,40 @@ mod tests {
         ];
         let server = [
             SETTINGS.to_vec(),
-            frame(1, 4, 1, &headers(&mut answer, &[(":status", "200"), ("content-type", "application/grpc")])),
+            frame(
+                1,
+                4,
+                1,
+                &headers(
+                    &mut answer,
+                    &[(":status", "200"), ("content-type", "application/grpc")],
+                ),
+            ),
             frame(0, 0, 1, &grpc(b"well")),
             frame(1, 5, 1, &headers(&mut answer, &[("grpc-status", "0")])),
-            frame(1, 5, 3, &headers(&mut answer, &[(":status", "200"), ("grpc-status", "14"), ("grpc-message", "no%20leader")])),
+            frame(
+                1,
+                5,
+                3,
+                &headers(
+                    &mut answer,
+                    &[
+                        (":status", "200"),
+                        ("grpc-status", "14"),
+                        ("grpc-message", "no%20leader"),
+                    ],
+                ),
+            ),
         ];
         (client.concat(), server.concat())
     }
 
     fn told(dialogue: &Dialogue) -> Vec<(End, u32, What)> {
-        dialogue.messages().iter().map(|m| (m.by, m.call, m.what.clone())).collect()
+        dialogue
+            .messages()
+            .iter()
+            .map(|m| (m.by, m.call, m.what.clone()))
+            .collect()
     }
 
     #[test]
@@ -163,8 +225,12 @@ mod tests {
         let (client, server) = call();
         for size in [1, 7, 4096] {
             let mut dialogue = Dialogue::default();
-            client.chunks(size).for_each(|part| dialogue.sent(SimTime(1), End::Client, part));
-            server.chunks(size).for_each(|part| dialogue.sent(SimTime(2), End::Server, part));
+            client
+                .chunks(size)
+                .for_each(|part| dialogue.sent(SimTime(1), End::Client, part));
+            server
+                .chunks(size)
+                .for_each(|part| dialogue.sent(SimTime(2), End::Server, part));
             let expected = vec![
                 (End::Client, 1, What::Message(b"hello".into())),
                 (End::Client, 3, What::Message(vec![])),
@@ -172,7 +238,12 @@ mod tests {
                 (End::Server, 3, What::Status(14, "no leader".to_string())),
             ];
             assert_eq!(told(&dialogue), expected, "{size} bytes at a time");
-            assert!(dialogue.messages().iter().all(|m| &*m.path == "/kv.KV/Put" && m.arrived.is_none()));
+            assert!(
+                dialogue
+                    .messages()
+                    .iter()
+                    .all(|m| &*m.path == "/kv.KV/Put" && m.arrived.is_none())
+            );
         }
     }
 
@@ -185,7 +256,13 @@ mod tests {
         assert!(dialogue.messages()[1].arrived.is_none());
         dialogue.held_up(End::Client);
         dialogue.arrived(SimTime(30), End::Client, 1);
-        assert_eq!((dialogue.messages()[1].arrived, dialogue.messages()[1].held_up), (Some(SimTime(30)), true));
+        assert_eq!(
+            (
+                dialogue.messages()[1].arrived,
+                dialogue.messages()[1].held_up
+            ),
+            (Some(SimTime(30)), true)
+        );
     }
 
     #[test]
@@ -226,29 +303,63 @@ mod tests {
         let (client, server) = call();
         let mut with_messages = 0;
         for _ in 0..3_000 {
-            let sides = [(End::Client, mutated(&client, &mut draws)), (End::Server, mutated(&server, &mut draws))];
+            let sides = [
+                (End::Client, mutated(&client, &mut draws)),
+                (End::Server, mutated(&server, &mut draws)),
+            ];
             let (mut dialogue, size) = (Dialogue::default(), *draws.pick(&[3, 17, 4096]));
             for (by, bytes) in &sides {
-                bytes.chunks(size).for_each(|part| dialogue.sent(SimTime(1), *by, part));
+                bytes
+                    .chunks(size)
+                    .for_each(|part| dialogue.sent(SimTime(1), *by, part));
                 dialogue.arrived(SimTime(2), *by, bytes.len());
             }
-            assert!(dialogue.messages().iter().all(|message| message.arrived == Some(SimTime(2))), "{sides:?}");
-            with_messages += usize::from(dialogue.messages().iter().any(|message| matches!(message.what, What::Message(_))));
+            assert!(
+                dialogue
+                    .messages()
+                    .iter()
+                    .all(|message| message.arrived == Some(SimTime(2))),
+                "{sides:?}"
+            );
+            with_messages += usize::from(
+                dialogue
+                    .messages()
+                    .iter()
+                    .any(|message| matches!(message.what, What::Message(_))),
+            );
         }
-        assert!(with_messages > 300, "too few inputs get past the framing: {with_messages}");
+        assert!(
+            with_messages > 300,
+            "too few inputs get past the framing: {with_messages}"
+        );
     }
 
     #[test]
     fn mutated_header_lists_and_messages_are_decoded_without_panic() {
         let mut draws = squall_history::stream(8, "mutations");
         // The Huffman-coded request of RFC 7541, C.4.1, and a message with every wire type and two levels of nesting.
-        let list = [0x82, 0x86, 0x84, 0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff];
-        let message = [8, 150, 1, 18, 2, b'h', b'i', 26, 6, 8, 1, 18, 2, 8, 2, 33, 1, 0, 0, 0, 0, 0, 0, 0, 45, 1, 0, 0, 0];
+        let list = [
+            0x82, 0x86, 0x84, 0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab,
+            0x90, 0xf4, 0xff,
+        ];
+        let message = [
+            8, 150, 1, 18, 2, b'h', b'i', 26, 6, 8, 1, 18, 2, 8, 2, 33, 1, 0, 0, 0, 0, 0, 0, 0, 45,
+            1, 0, 0, 0,
+        ];
         let (mut lists, mut messages) = (0, 0);
         for _ in 0..3_000 {
-            lists += usize::from(crate::hpack::Lists::default().read(mutated(&list, &mut draws)).get(":authority").is_some());
-            messages += usize::from(crate::protobuf::protobuf(&mutated(&message, &mut draws)).is_some());
+            lists += usize::from(
+                crate::hpack::Lists::default()
+                    .read(mutated(&list, &mut draws))
+                    .get(":authority")
+                    .is_some(),
+            );
+            messages +=
+                usize::from(crate::protobuf::protobuf(&mutated(&message, &mut draws)).is_some());
         }
-        assert!((100..2_900).contains(&lists) && (100..2_900).contains(&messages), "{lists} lists and {messages} messages decoded");
+        assert!(
+            (100..2_900).contains(&lists) && (100..2_900).contains(&messages),
+            "{lists} lists and {messages} messages decoded"
+        );
     }
 }

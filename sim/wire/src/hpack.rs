@@ -23,8 +23,16 @@ impl Lists {
         }
         let written_out = written_out(&list);
         // What cannot be read is left out: later lists may be wrong then, but nothing is made up of them.
-        let headers = self.decoder.decode(written_out.as_ref().map_or(&list, |(list, _)| list)).unwrap_or_default();
-        let headers: Arc<Headers> = Arc::new(headers.iter().map(|(name, value)| (text(name), text(value))).collect());
+        let headers = self
+            .decoder
+            .decode(written_out.as_ref().map_or(&list, |(list, _)| list))
+            .unwrap_or_default();
+        let headers: Arc<Headers> = Arc::new(
+            headers
+                .iter()
+                .map(|(name, value)| (text(name), text(value)))
+                .collect(),
+        );
         match written_out {
             Some((_, Changes(false))) => drop(self.known.insert(list, headers.clone())),
             _ => self.known.clear(),
@@ -60,7 +68,11 @@ fn written_out(mut list: &[u8]) -> Option<(Vec<u8>, Changes)> {
         let index = number(&mut list, prefix)?;
         plain.extend_from_slice(&begins[..begins.len() - list.len()]);
         // A value, and before it a name that stands nowhere yet.
-        for _ in 0..if is_literal { 1 + usize::from(index == 0) } else { 0 } {
+        for _ in 0..if is_literal {
+            1 + usize::from(index == 0)
+        } else {
+            0
+        } {
             let coded = list.first()? & HUFFMAN_CODED != 0;
             let length = number(&mut list, 7)?;
             let (text, rest) = list.split_at_checked(length)?;
@@ -82,7 +94,9 @@ fn written_out(mut list: &[u8]) -> Option<(Vec<u8>, Changes)> {
 fn put_number(list: &mut Vec<u8>, number: usize) {
     const MOST: usize = 127;
     list.push(number.min(MOST) as u8);
-    let Some(mut rest) = number.checked_sub(MOST) else { return };
+    let Some(mut rest) = number.checked_sub(MOST) else {
+        return;
+    };
     while rest > MOST {
         list.push(rest as u8 | 0x80);
         rest >>= 7;
@@ -125,17 +139,34 @@ mod tests {
         for list in [&remembered[..], &[0x3f, 1]] {
             assert_eq!(written_out(list), Some((list.to_vec(), Changes(true))));
         }
-        assert_eq!([written_out(&by_number[..3]), written_out(&[0xff, 0x80]), written_out(&[0x04])], [None, None, None]);
+        assert_eq!(
+            [
+                written_out(&by_number[..3]),
+                written_out(&[0xff, 0x80]),
+                written_out(&[0x04])
+            ],
+            [None, None, None]
+        );
         // The RFC's example C.4.1: `:authority: www.example.com`, with Huffman's code.
-        let coded = [0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff];
-        assert_eq!(written_out(&coded), Some(([&[0x41, 15][..], b"www.example.com"].concat(), Changes(true))));
+        let coded = [
+            0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff,
+        ];
+        assert_eq!(
+            written_out(&coded),
+            Some((
+                [&[0x41, 15][..], b"www.example.com"].concat(),
+                Changes(true)
+            ))
+        );
     }
 
     #[test]
     fn numbers_are_read_as_they_are_written() {
         // The RFC's own example of a long number.
         assert_eq!(number(&mut &[0x1f, 0x9a, 0x0a][..], 5), Some(1337));
-        for length in [0, 1, 126, 127, 128, 254, 255, 256, 16_510, 16_511, 3_000_000] {
+        for length in [
+            0, 1, 126, 127, 128, 254, 255, 256, 16_510, 16_511, 3_000_000,
+        ] {
             let mut list = vec![];
             put_number(&mut list, length);
             let mut rest = &list[..];
@@ -149,7 +180,10 @@ mod tests {
         let path = |lists: &mut Lists, list: &[u8]| lists.read(list.to_vec()).get(":path").cloned();
         let forgotten = [&[0x04, 2][..], b"/a"].concat();
         for _ in 0..2 {
-            assert_eq!((path(&mut lists, &forgotten).as_deref(), lists.known.len()), (Some("/a"), 1));
+            assert_eq!(
+                (path(&mut lists, &forgotten).as_deref(), lists.known.len()),
+                (Some("/a"), 1)
+            );
         }
         // Number 62 is the last that was remembered.
         for value in ["/a", "/b", "/a"] {

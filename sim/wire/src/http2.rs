@@ -55,7 +55,14 @@ struct Frame {
 
 impl Speaker {
     pub(crate) fn new(by: End) -> Speaker {
-        Speaker { by, rest: vec![], lists: Lists::default(), begun: None, greeted: false, is_foreign: false }
+        Speaker {
+            by,
+            rest: vec![],
+            lists: Lists::default(),
+            begun: None,
+            greeted: false,
+            is_foreign: false,
+        }
     }
 
     /// Takes in what was said next; answers what is complete with it.
@@ -102,15 +109,32 @@ impl Speaker {
         }
         let body = self.rest[HEAD..HEAD + length].to_vec();
         self.rest.drain(..HEAD + length);
-        Some(Frame { kind, flags, call, body })
+        Some(Frame {
+            kind,
+            flags,
+            call,
+            body,
+        })
     }
 
-    fn understand(&mut self, Frame { kind, flags, call, body }: Frame, calls: &mut Calls, said: &mut Vec<Said>) {
+    fn understand(
+        &mut self,
+        Frame {
+            kind,
+            flags,
+            call,
+            body,
+        }: Frame,
+        calls: &mut Calls,
+        said: &mut Vec<Said>,
+    ) {
         const END_HEADERS: u8 = 4;
         let mut say = |path: Arc<str>, what| said.push(Said { call, path, what });
         match kind {
             0 => {
-                let Some(known) = calls.0.get_mut(&call) else { return };
+                let Some(known) = calls.0.get_mut(&call) else {
+                    return;
+                };
                 let side = usize::from(self.by == End::Server);
                 known.bodies[side].extend_from_slice(unpadded(flags, &body));
                 while let Some(what) = known.message(side) {
@@ -141,7 +165,10 @@ impl Speaker {
             }
             _ => {}
         }
-        if let Some((call, _, list)) = self.begun.take_if(|(_, flags, _)| *flags & END_HEADERS != 0) {
+        if let Some((call, _, list)) = self
+            .begun
+            .take_if(|(_, flags, _)| *flags & END_HEADERS != 0)
+        {
             let by = self.by;
             if let Some((path, what)) = calls.heads(by, call, &self.lists.read(list)) {
                 said.push(Said { call, path, what });
@@ -156,9 +183,22 @@ impl Calls {
         let header = |name: &str| headers.get(name).map(String::as_str);
         if by == End::Client {
             let path: Arc<str> = header(":path").unwrap_or_default().into();
-            let is_grpc = header("content-type").is_some_and(|kind| kind.starts_with("application/grpc"));
-            self.0.insert(number, Call { path: path.clone(), is_grpc, ..Default::default() });
-            return (!is_grpc).then(|| (path, What::Http(header(":method").unwrap_or_default().to_string())));
+            let is_grpc =
+                header("content-type").is_some_and(|kind| kind.starts_with("application/grpc"));
+            self.0.insert(
+                number,
+                Call {
+                    path: path.clone(),
+                    is_grpc,
+                    ..Default::default()
+                },
+            );
+            return (!is_grpc).then(|| {
+                (
+                    path,
+                    What::Http(header(":method").unwrap_or_default().to_string()),
+                )
+            });
         }
         let call = self.0.get_mut(&number)?;
         let path = call.path.clone();
@@ -185,17 +225,26 @@ impl Call {
         if !self.is_grpc {
             return (!body.is_empty()).then(|| What::Message(std::mem::take(body)));
         }
-        let (compressed, length) = (*body.first()?, u32::from_be_bytes(*body.get(1..5)?.first_chunk()?) as usize);
+        let (compressed, length) = (
+            *body.first()?,
+            u32::from_be_bytes(*body.get(1..5)?.first_chunk()?) as usize,
+        );
         let message = body.get(5..5 + length)?.to_vec();
         body.drain(..5 + length);
-        Some(if compressed == 0 { What::Message(message) } else { What::Compressed(length) })
+        Some(if compressed == 0 {
+            What::Message(message)
+        } else {
+            What::Compressed(length)
+        })
     }
 }
 
 /// A frame's content, without what only makes it longer.
 fn unpadded(flags: u8, body: &[u8]) -> &[u8] {
     match body.split_first() {
-        Some((padding, rest)) if flags & 8 != 0 => rest.get(..rest.len().saturating_sub((*padding).into())).unwrap_or_default(),
+        Some((padding, rest)) if flags & 8 != 0 => rest
+            .get(..rest.len().saturating_sub((*padding).into()))
+            .unwrap_or_default(),
         _ => body,
     }
 }
@@ -205,7 +254,10 @@ fn percent_decoded(text: &str) -> String {
     let mut bytes = vec![];
     let mut rest = text.as_bytes();
     while let Some((first, after)) = rest.split_first() {
-        let code = after.get(..2).and_then(|code| std::str::from_utf8(code).ok()).and_then(|code| u8::from_str_radix(code, 16).ok());
+        let code = after
+            .get(..2)
+            .and_then(|code| std::str::from_utf8(code).ok())
+            .and_then(|code| u8::from_str_radix(code, 16).ok());
         match code.filter(|_| *first == b'%') {
             Some(byte) => {
                 bytes.push(byte);

@@ -9,7 +9,9 @@ use pcap_file::{
         PcapNgBlock, PcapNgWriter,
         blocks::{
             enhanced_packet::EnhancedPacketBlock,
-            interface_description::{InterfaceDescriptionBlock, InterfaceDescriptionOption, InterfaceTsResolution},
+            interface_description::{
+                InterfaceDescriptionBlock, InterfaceDescriptionOption, InterfaceTsResolution,
+            },
             name_resolution::{Ipv4Record, NameResolutionBlock, Record},
         },
     },
@@ -68,7 +70,15 @@ impl Packets {
     pub fn connects(&mut self, at: SimTime, conn: u64, client: Party, server: Party) {
         self.hosts.extend([client, server]);
         let port = (CLIENT_PORTS.start + conn % (CLIENT_PORTS.end - CLIENT_PORTS.start)) as u16;
-        self.connections.insert(conn, Connection { ends: [client, server], port, sent: [0; 2], arrived: [0; 2] });
+        self.connections.insert(
+            conn,
+            Connection {
+                ends: [client, server],
+                port,
+                sent: [0; 2],
+                arrived: [0; 2],
+            },
+        );
         self.segment(at, conn, End::Client, Sign::Syn, &[]);
     }
 
@@ -82,25 +92,46 @@ impl Packets {
 
     /// These bytes were written.
     pub fn sent(&mut self, at: SimTime, conn: u64, by: End, bytes: &[u8]) {
-        bytes.chunks(SEGMENT_MAX).for_each(|part| self.segment(at, conn, by, Sign::Data, part));
+        bytes
+            .chunks(SEGMENT_MAX)
+            .for_each(|part| self.segment(at, conn, by, Sign::Data, part));
     }
 
     /// So many more of the bytes that this end wrote have reached the other one.
     pub fn arrived(&mut self, conn: u64, by: End, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&conn) {
-            connection.arrived[by as usize] = connection.arrived[by as usize].wrapping_add(bytes as u32);
+            connection.arrived[by as usize] =
+                connection.arrived[by as usize].wrapping_add(bytes as u32);
         }
     }
 
     /// This end closes the connection in good order, or gives it up.
     pub fn closed(&mut self, at: SimTime, conn: u64, by: End, in_order: bool) {
-        self.segment(at, conn, by, if in_order { Sign::Fin } else { Sign::Reset }, &[]);
+        self.segment(
+            at,
+            conn,
+            by,
+            if in_order { Sign::Fin } else { Sign::Reset },
+            &[],
+        );
     }
 
     fn segment(&mut self, at: SimTime, conn: u64, by: End, sign: Sign, bytes: &[u8]) {
-        let Some(Connection { ends, port, sent, arrived }) = self.connections.get_mut(&conn) else { return };
+        let Some(Connection {
+            ends,
+            port,
+            sent,
+            arrived,
+        }) = self.connections.get_mut(&conn)
+        else {
+            return;
+        };
         let (mine, theirs) = (by as usize, by.other() as usize);
-        let ports = if by == End::Client { (*port, SERVER_PORT) } else { (SERVER_PORT, *port) };
+        let ports = if by == End::Client {
+            (*port, SERVER_PORT)
+        } else {
+            (SERVER_PORT, *port)
+        };
         let ip = PacketBuilder::ipv4(addr(ends[mine]).octets(), addr(ends[theirs]).octets(), 64);
         let tcp = ip.tcp(ports.0, ports.1, sent[mine], u16::MAX);
         let tcp = match sign {
@@ -112,8 +143,10 @@ impl Packets {
             Sign::Reset => tcp.rst().ack(arrived[theirs]),
         };
         let mut packet = Vec::with_capacity(tcp.size(bytes.len()));
-        tcp.write(&mut packet, bytes).expect("a Vec has room, and the segment is short enough");
-        let counts = bytes.len() as u32 + u32::from(matches!(sign, Sign::Syn | Sign::SynAck | Sign::Fin));
+        tcp.write(&mut packet, bytes)
+            .expect("a Vec has room, and the segment is short enough");
+        let counts =
+            bytes.len() as u32 + u32::from(matches!(sign, Sign::Syn | Sign::SynAck | Sign::Fin));
         sent[mine] = sent[mine].wrapping_add(counts);
         self.packets.push((at, packet));
     }
@@ -127,16 +160,33 @@ impl Packets {
         let interface = InterfaceDescriptionBlock {
             linktype: DataLink::IPV4,
             snaplen: 0,
-            options: vec![InterfaceDescriptionOption::IfTsResol(InterfaceTsResolution::NANO)],
+            options: vec![InterfaceDescriptionOption::IfTsResol(
+                InterfaceTsResolution::NANO,
+            )],
         };
-        let name = |host: &Party| Record::Ipv4(Ipv4Record { ip_addr: addr(*host), names: vec![host.to_string().into()] });
-        let names = NameResolutionBlock { records: self.hosts.iter().map(name).collect(), options: vec![] };
+        let name = |host: &Party| {
+            Record::Ipv4(Ipv4Record {
+                ip_addr: addr(*host),
+                names: vec![host.to_string().into()],
+            })
+        };
+        let names = NameResolutionBlock {
+            records: self.hosts.iter().map(name).collect(),
+            options: vec![],
+        };
         let mut put = |block| writer.write_block(&block).map_err(io::Error::other);
         put(interface.into_block())?;
         put(names.into_block())?;
         for (at, packet) in &self.packets {
             let (timestamp, original_len) = (Duration::from_nanos(at.0), packet.len() as u32);
-            put(EnhancedPacketBlock { interface_id: 0, timestamp, original_len, data: packet.into(), options: vec![] }.into_block())?;
+            put(EnhancedPacketBlock {
+                interface_id: 0,
+                timestamp,
+                original_len,
+                data: packet.into(),
+                options: vec![],
+            }
+            .into_block())?;
         }
         Ok(writer.into_inner())
     }
@@ -171,19 +221,39 @@ mod tests {
             match block.unwrap().0 {
                 Block::NameResolution(all) => {
                     for record in all.records {
-                        let Record::Ipv4(host) = record else { panic!("{record:?}") };
+                        let Record::Ipv4(host) = record else {
+                            panic!("{record:?}")
+                        };
                         names.push((host.ip_addr, host.names[0].to_string()));
                     }
                 }
                 Block::EnhancedPacket(packet) => {
                     let sliced = SlicedPacket::from_ip(&packet.data).unwrap();
-                    let (Some(NetSlice::Ipv4(ip)), Some(TransportSlice::Tcp(tcp))) = (sliced.net, sliced.transport) else { panic!() };
+                    let (Some(NetSlice::Ipv4(ip)), Some(TransportSlice::Tcp(tcp))) =
+                        (sliced.net, sliced.transport)
+                    else {
+                        panic!()
+                    };
                     let by = usize::from(ip.header().source_addr() == addr(server));
-                    assert_eq!(ip.header().destination_addr(), addr(if by == 0 { server } else { client }));
-                    assert_eq!(tcp.calc_checksum_ipv4(ip.header().source(), ip.header().destination()).unwrap(), tcp.checksum());
+                    assert_eq!(
+                        ip.header().destination_addr(),
+                        addr(if by == 0 { server } else { client })
+                    );
+                    assert_eq!(
+                        tcp.calc_checksum_ipv4(ip.header().source(), ip.header().destination())
+                            .unwrap(),
+                        tcp.checksum()
+                    );
                     // The SYN is the first byte that is counted.
-                    let counted = if tcp.syn() { 0 } else { 1 + streams[by].len() as u32 };
-                    assert!(tcp.sequence_number() == counted || tcp.fin() || tcp.rst(), "{counted}: {tcp:?}");
+                    let counted = if tcp.syn() {
+                        0
+                    } else {
+                        1 + streams[by].len() as u32
+                    };
+                    assert!(
+                        tcp.sequence_number() == counted || tcp.fin() || tcp.rst(),
+                        "{counted}: {tcp:?}"
+                    );
                     streams[by].extend_from_slice(tcp.payload());
                     if tcp.payload() == b"well" {
                         assert_eq!(tcp.acknowledgment_number(), 100_001);
@@ -197,6 +267,12 @@ mod tests {
         }
         assert!(streams[0] == long && streams[1] == b"well");
         assert_eq!((ends, last), (vec![(0, true), (1, false)], 5_000));
-        assert_eq!(names, [(addr(server), "n2".to_string()), (addr(client), "c300".to_string())]);
+        assert_eq!(
+            names,
+            [
+                (addr(server), "n2".to_string()),
+                (addr(client), "c300".to_string())
+            ]
+        );
     }
 }

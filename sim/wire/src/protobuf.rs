@@ -56,7 +56,9 @@ fn fields(mut bytes: &[u8], deep: usize) -> Option<String> {
 }
 
 fn content(bytes: &[u8], deep: usize) -> String {
-    let readable = std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control));
+    let readable = std::str::from_utf8(bytes)
+        .ok()
+        .filter(|text| !text.chars().any(char::is_control));
     match readable {
         Some(text) => format!("{text:?}"),
         None => match deep.checked_sub(1).and_then(|deep| fields(bytes, deep)) {
@@ -73,9 +75,19 @@ mod tests {
     #[test]
     fn fields_are_shown_with_their_numbers() {
         // A number, a text, a message in it, a double, bytes.
-        let message =
-            [&[8, 150, 1], &[18, 2][..], b"hi", &[26, 4, 8, 1, 16, 2], &[33, 1, 0, 0, 0, 0, 0, 0, 0], &[42, 2, 0xff, 0xff]].concat();
-        assert_eq!(protobuf(&message).as_deref(), Some(r#"1:150 2:"hi" 3:{1:1 2:2} 4:1 5:<2 bytes>"#));
+        let message = [
+            &[8, 150, 1],
+            &[18, 2][..],
+            b"hi",
+            &[26, 4, 8, 1, 16, 2],
+            &[33, 1, 0, 0, 0, 0, 0, 0, 0],
+            &[42, 2, 0xff, 0xff],
+        ]
+        .concat();
+        assert_eq!(
+            protobuf(&message).as_deref(),
+            Some(r#"1:150 2:"hi" 3:{1:1 2:2} 4:1 5:<2 bytes>"#)
+        );
         assert_eq!(protobuf(b"").as_deref(), Some(""));
         assert_eq!(protobuf(b"GET / HTTP/1.1"), None);
     }
@@ -84,8 +96,18 @@ mod tests {
     fn deep_nesting_is_cut_off_before_the_stack_overflows() {
         // Each level is a key and a length of three bytes.
         let length = |n: u32| [n as u8 | 0x80, (n >> 7) as u8 | 0x80, (n >> 14) as u8];
-        let message: Vec<u8> = (0..100_000).rev().flat_map(|below| [10].into_iter().chain(length(4 * below))).collect();
+        let message: Vec<u8> = (0..100_000)
+            .rev()
+            .flat_map(|below| [10].into_iter().chain(length(4 * below)))
+            .collect();
         let hidden = message.len() - 4 * (DEEP + 1);
-        assert_eq!(protobuf(&message), Some(format!("{}1:<{hidden} bytes>{}", "1:{".repeat(DEEP), "}".repeat(DEEP))));
+        assert_eq!(
+            protobuf(&message),
+            Some(format!(
+                "{}1:<{hidden} bytes>{}",
+                "1:{".repeat(DEEP),
+                "}".repeat(DEEP)
+            ))
+        );
     }
 }

@@ -1,7 +1,9 @@
 //! Messages of gRPC with the names that their fields have.
 
 use crate::message::End;
-use prost_reflect::{DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value};
+use prost_reflect::{
+    DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
+};
 use squall_collections::{Lookup, TinySort};
 use std::{
     fmt,
@@ -21,13 +23,20 @@ type Known = Lookup<(String, Vec<u8>), String>;
 /// A clone is for another trace, and has decoded nothing yet.
 impl Clone for Schema {
     fn clone(&self) -> Schema {
-        Schema { pool: self.pool.clone(), within: self.within, known: Mutex::default() }
+        Schema {
+            pool: self.pool.clone(),
+            within: self.within,
+            known: Mutex::default(),
+        }
     }
 }
 
 /// What is said, in one line: `key "a" value "3" count 7`.
 fn show(schema: &Schema, message: &DynamicMessage) -> String {
-    let fields: Vec<String> = message.fields().map(|(field, value)| format!("{} {}", field.name(), schema.value(&field, value))).collect();
+    let fields: Vec<String> = message
+        .fields()
+        .map(|(field, value)| format!("{} {}", field.name(), schema.value(&field, value)))
+        .collect();
     fields.join(" ")
 }
 
@@ -37,16 +46,31 @@ impl Schema {
     ///
     /// # Errors
     /// Where these bytes are none, or lack what they refer to.
-    pub fn new(descriptors: &[u8], within: &'static [(&'static str, &'static str)]) -> Result<Schema, String> {
+    pub fn new(
+        descriptors: &[u8],
+        within: &'static [(&'static str, &'static str)],
+    ) -> Result<Schema, String> {
         let pool = DescriptorPool::decode(descriptors).map_err(|e| e.to_string())?;
-        Ok(Schema { pool, within, known: Mutex::default() })
+        Ok(Schema {
+            pool,
+            within,
+            known: Mutex::default(),
+        })
     }
 
     /// What an end says in a call to `/package.Service/Method`. `None` of a method that is not known, and of bytes that are no such message.
     pub fn text(&self, path: &str, by: End, message: &[u8]) -> Option<String> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
-        let method = self.pool.get_service_by_name(service)?.methods().find(|known| known.name() == method)?;
-        let kind = if by == End::Client { method.input() } else { method.output() };
+        let method = self
+            .pool
+            .get_service_by_name(service)?
+            .methods()
+            .find(|known| known.name() == method)?;
+        let kind = if by == End::Client {
+            method.input()
+        } else {
+            method.output()
+        };
         self.decoded(kind, message)
     }
 
@@ -67,15 +91,25 @@ impl Schema {
     fn value(&self, field: &FieldDescriptor, value: &Value) -> String {
         match value {
             Value::Message(inner) => format!("{{{}}}", show(self, inner)),
-            Value::List(all) => format!("[{}]", all.iter().map(|value| self.value(field, value)).collect::<Vec<_>>().join(", ")),
+            Value::List(all) => format!(
+                "[{}]",
+                all.iter()
+                    .map(|value| self.value(field, value))
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            ),
             Value::Map(all) => {
-                let mut all: Vec<String> =
-                    all.iter().map(|(key, value)| format!("{}: {}", map_key(key), self.value(field, value))).collect();
+                let mut all: Vec<String> = all
+                    .iter()
+                    .map(|(key, value)| format!("{}: {}", map_key(key), self.value(field, value)))
+                    .collect();
                 all.tiny_sort();
                 format!("{{{}}}", all.join(", "))
             }
             Value::EnumNumber(number) => match field.kind() {
-                Kind::Enum(names) => names.get_value(*number).map_or(number.to_string(), |value| value.name().to_string()),
+                Kind::Enum(names) => names
+                    .get_value(*number)
+                    .map_or(number.to_string(), |value| value.name().to_string()),
                 _ => number.to_string(),
             },
             Value::Bytes(bytes) => self.bytes(field, bytes),
@@ -91,8 +125,12 @@ impl Schema {
     }
 
     fn bytes(&self, field: &FieldDescriptor, bytes: &[u8]) -> String {
-        let held = self.within.iter().find(|(holder, _)| *holder == field.full_name());
-        let inner = held.and_then(|(_, kind)| self.decoded(self.pool.get_message_by_name(kind)?, bytes));
+        let held = self
+            .within
+            .iter()
+            .find(|(holder, _)| *holder == field.full_name());
+        let inner =
+            held.and_then(|(_, kind)| self.decoded(self.pool.get_message_by_name(kind)?, bytes));
         match (inner, std::str::from_utf8(bytes)) {
             (Some(inner), _) => format!("{{{inner}}}"),
             (None, Ok(text)) if !text.chars().any(char::is_control) => format!("{text:?}"),
@@ -104,7 +142,11 @@ impl Schema {
 /// A number that was drawn to name something is told as people are shown it elsewhere.
 fn number(n: impl fmt::Display, bits: u64) -> String {
     let is_name = (1 << 40..1 << 63).contains(&bits);
-    if is_name { format!("0x{bits:x}") } else { n.to_string() }
+    if is_name {
+        format!("0x{bits:x}")
+    } else {
+        n.to_string()
+    }
 }
 
 fn map_key(key: &MapKey) -> String {

@@ -57,15 +57,30 @@ const TEXT_SHOWN: usize = 300;
 
 impl Told {
     /// A message between these two: the one that connected, and the one that accepted.
-    pub fn message(message: &Message, [client, server]: [Party; 2], schema: Option<&Schema>) -> Told {
-        let (from, to) = if message.by == End::Client { (client, server) } else { (server, client) };
+    pub fn message(
+        message: &Message,
+        [client, server]: [Party; 2],
+        schema: Option<&Schema>,
+    ) -> Told {
+        let (from, to) = if message.by == End::Client {
+            (client, server)
+        } else {
+            (server, client)
+        };
         // The package says little.
-        let method = message.path.rsplit('.').next().unwrap_or_default().trim_start_matches('/');
+        let method = message
+            .path
+            .rsplit('.')
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches('/');
         let answers = if message.by == End::Server { "= " } else { "" };
         let (about, text) = match &message.what {
             What::Message(bytes) => {
                 let known = schema.and_then(|schema| schema.text(&message.path, message.by, bytes));
-                let text = known.or_else(|| protobuf(bytes)).unwrap_or_else(|| printable(bytes));
+                let text = known
+                    .or_else(|| protobuf(bytes))
+                    .unwrap_or_else(|| printable(bytes));
                 (method, format!("{answers}{text}"))
             }
             What::Compressed(length) => (method, format!("{answers}<{length} bytes, compressed>")),
@@ -83,20 +98,54 @@ impl Told {
             What::Closed(None) => ("", "closes the connection".to_string()),
             What::Closed(Some(why)) => ("", format!("has no connection: {why}")),
         };
-        let Message { sent, arrived, held_up, .. } = *message;
-        Told { at: sent, from, to: To::Host(to), arrived, held_up, about: about.to_string(), text, because: None }
+        let Message {
+            sent,
+            arrived,
+            held_up,
+            ..
+        } = *message;
+        Told {
+            at: sent,
+            from,
+            to: To::Host(to),
+            arrived,
+            held_up,
+            about: about.to_string(),
+            text,
+            because: None,
+        }
     }
 }
 
 /// The beginning of bytes, as far as they are letters.
 fn printable(bytes: &[u8]) -> String {
     let is_text = |text: &&str| !text.is_empty() && !text.trim_end().contains(char::is_control);
-    if let Some(text) = std::str::from_utf8(bytes).ok().filter(is_text).filter(|text| text.starts_with(['{', '['])) {
-        let more = if text.chars().nth(TEXT_SHOWN).is_some() { format!(" ... {} bytes", bytes.len()) } else { String::new() };
-        return text.trim_end().chars().take(TEXT_SHOWN).chain(more.chars()).collect();
+    if let Some(text) = std::str::from_utf8(bytes)
+        .ok()
+        .filter(is_text)
+        .filter(|text| text.starts_with(['{', '[']))
+    {
+        let more = if text.chars().nth(TEXT_SHOWN).is_some() {
+            format!(" ... {} bytes", bytes.len())
+        } else {
+            String::new()
+        };
+        return text
+            .trim_end()
+            .chars()
+            .take(TEXT_SHOWN)
+            .chain(more.chars())
+            .collect();
     }
-    let more = if bytes.len() > BYTES_SHOWN { format!(" ... {} bytes", bytes.len()) } else { String::new() };
-    format!("\"{}\"{more}", bytes[..bytes.len().min(BYTES_SHOWN)].escape_ascii())
+    let more = if bytes.len() > BYTES_SHOWN {
+        format!(" ... {} bytes", bytes.len())
+    } else {
+        String::new()
+    };
+    format!(
+        "\"{}\"{more}",
+        bytes[..bytes.len().min(BYTES_SHOWN)].escape_ascii()
+    )
 }
 
 /// As gRPC calls it.
@@ -120,7 +169,9 @@ fn status_name(code: u32) -> String {
         "DATA_LOSS",
         "UNAUTHENTICATED",
     ];
-    NAMES.get(code as usize).map_or_else(|| format!("status {code}"), |name| (*name).to_string())
+    NAMES
+        .get(code as usize)
+        .map_or_else(|| format!("status {code}"), |name| (*name).to_string())
 }
 
 #[cfg(test)]
@@ -131,14 +182,37 @@ mod tests {
     #[test]
     fn a_message_without_a_schema_is_still_told() {
         let ends = [Party::Client(ClientId(1)), Party::Node(NodeId(2))];
-        let message = |by, what| Message { by, sent: SimTime(5), arrived: None, held_up: false, call: 1, path: "/a.b.KV/Put".into(), what };
+        let message = |by, what| Message {
+            by,
+            sent: SimTime(5),
+            arrived: None,
+            held_up: false,
+            call: 1,
+            path: "/a.b.KV/Put".into(),
+            what,
+        };
         let told = |by, what| Told::message(&message(by, what), ends, None);
         let asked = told(End::Client, What::Message(vec![10, 1, b'k']));
-        assert_eq!((asked.from, asked.about.as_str(), asked.text.as_str()), (ends[0], "KV/Put", r#"1:"k""#));
+        assert_eq!(
+            (asked.from, asked.about.as_str(), asked.text.as_str()),
+            (ends[0], "KV/Put", r#"1:"k""#)
+        );
         let refused = told(End::Server, What::Status(14, "no leader".to_string()));
-        assert_eq!((refused.from, refused.text.as_str()), (ends[1], "= UNAVAILABLE: no leader"));
-        assert_eq!(told(End::Client, What::Bytes(b"PING\r\n".into())).text, r#""PING\r\n""#);
-        let response = told(End::Server, What::Bytes(b"HTTP/1.1 409 Conflict\r\ncontent-length: 7\r\n\r\n{\"a\":1}".into()));
-        assert_eq!((response.about.as_str(), response.text.as_str()), ("HTTP/1", r#"= 409 Conflict {"a":1}"#));
+        assert_eq!(
+            (refused.from, refused.text.as_str()),
+            (ends[1], "= UNAVAILABLE: no leader")
+        );
+        assert_eq!(
+            told(End::Client, What::Bytes(b"PING\r\n".into())).text,
+            r#""PING\r\n""#
+        );
+        let response = told(
+            End::Server,
+            What::Bytes(b"HTTP/1.1 409 Conflict\r\ncontent-length: 7\r\n\r\n{\"a\":1}".into()),
+        );
+        assert_eq!(
+            (response.about.as_str(), response.text.as_str()),
+            ("HTTP/1", r#"= 409 Conflict {"a":1}"#)
+        );
     }
 }

@@ -5,7 +5,10 @@ use squall_build::Origin;
 use std::process::Command;
 
 /// The packages to build, and their binaries.
-const PACKAGES: &[(&str, &[&str])] = &[("squall", &["squall"]), ("squall-server", &["squall-node", "squall-ctl"])];
+const PACKAGES: &[(&str, &[&str])] = &[
+    ("squall", &["squall"]),
+    ("squall-server", &["squall-node", "squall-ctl"]),
+];
 
 /// Each shell, and the path under `share/` at which it looks for completions.
 const COMPLETIONS: &[(&str, &str)] = &[
@@ -23,9 +26,14 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result {
     let url = match &args.git {
-        Some(url) => Some(squall_build::portable_url(url).ok_or_else(|| format!("--git: {url:?} is not a git URL"))?),
+        Some(url) => Some(
+            squall_build::portable_url(url)
+                .ok_or_else(|| format!("--git: {url:?} is not a git URL"))?,
+        ),
         // A path on the build machine is useless to the tarball's users.
-        None => Origin::of_checkout(root()).url.filter(|url| !url.starts_with("file://")),
+        None => Origin::of_checkout(root())
+            .url
+            .filter(|url| !url.starts_with("file://")),
     };
     if url.is_none() {
         eprintln!(
@@ -41,25 +49,43 @@ pub(crate) fn run(args: &Args) -> Result {
 
     // Separate builds keep the server's features, such as tokio's multi-thread runtime, out of the simulator.
     for (package, binaries) in PACKAGES {
-        output(cargo(&["build", "--release", "--locked", "--package", package]).env("SQUALL_GIT_URL", url.as_deref().unwrap_or("")))?;
+        output(
+            cargo(&["build", "--release", "--locked", "--package", package])
+                .env("SQUALL_GIT_URL", url.as_deref().unwrap_or("")),
+        )?;
         for binary in *binaries {
-            copy(&target.join("release").join(binary), &stage.join("bin").join(binary))?;
+            copy(
+                &target.join("release").join(binary),
+                &stage.join("bin").join(binary),
+            )?;
         }
     }
     for (shell, path) in COMPLETIONS {
-        write(&stage.join("share").join(path), &output(Command::new(stage.join("bin/squall")).args(["completions", shell]))?)?;
+        write(
+            &stage.join("share").join(path),
+            &output(Command::new(stage.join("bin/squall")).args(["completions", shell]))?,
+        )?;
     }
     let docs = stage.join("share/doc/squall");
     for file in ["README.md", "CHANGELOG.md", "LICENSE-APACHE", "LICENSE-MIT"] {
         copy(&root().join(file), &docs.join(file))?;
     }
     let packages: Vec<&str> = PACKAGES.iter().map(|(package, _)| *package).collect();
-    write(&docs.join("LICENSE-THIRD-PARTY"), &licenses::third_party(&packages, host.trim())?)?;
+    write(
+        &docs.join("LICENSE-THIRD-PARTY"),
+        &licenses::third_party(&packages, host.trim())?,
+    )?;
 
     let tarball = dist.join(format!("{name}.tar.gz"));
     output(
         Command::new("tar")
-            .args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "-czf"])
+            .args([
+                "--sort=name",
+                "--owner=0",
+                "--group=0",
+                "--numeric-owner",
+                "-czf",
+            ])
             .arg(&tarball)
             .arg(&name)
             .current_dir(&dist),

@@ -39,7 +39,10 @@ fn main() -> ExitCode {
 
 /// Returns the top directory of the repository.
 fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in sim/xtask")
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("this crate is in sim/xtask")
 }
 
 /// Returns a cargo command that runs in the top directory.
@@ -51,7 +54,10 @@ fn cargo(args: &[&str]) -> Command {
 
 /// Runs a command and returns its standard output.
 fn output(command: &mut Command) -> Result<String> {
-    let output = command.stderr(Stdio::inherit()).output().map_err(|error| format!("{command:?}: {error}"))?;
+    let output = command
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|error| format!("{command:?}: {error}"))?;
     if !output.status.success() {
         return Err(format!("{command:?} failed: {}", output.status).into());
     }
@@ -60,8 +66,16 @@ fn output(command: &mut Command) -> Result<String> {
 
 /// Returns cargo's target directory.
 fn target_dir() -> Result<PathBuf> {
-    let metadata: serde_json::Value = serde_json::from_str(&output(&mut cargo(&["metadata", "--no-deps", "--format-version", "1"]))?)?;
-    Ok(metadata["target_directory"].as_str().ok_or("cargo metadata has no target_directory")?.into())
+    let metadata: serde_json::Value = serde_json::from_str(&output(&mut cargo(&[
+        "metadata",
+        "--no-deps",
+        "--format-version",
+        "1",
+    ]))?)?;
+    Ok(metadata["target_directory"]
+        .as_str()
+        .ok_or("cargo metadata has no target_directory")?
+        .into())
 }
 
 /// Removes a directory that an earlier run may have left.
@@ -74,13 +88,19 @@ fn remove_dir(dir: &Path) -> Result {
 
 /// Writes a file, creating its directory if needed.
 fn write(path: &Path, contents: &str) -> Result {
-    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, contents));
+    let written = path
+        .parent()
+        .map_or(Ok(()), fs::create_dir_all)
+        .and_then(|()| fs::write(path, contents));
     Ok(written.map_err(|error| format!("{}: {error}", path.display()))?)
 }
 
 /// Copies a file, creating the destination's directory if needed.
 fn copy(from: &Path, to: &Path) -> Result {
-    let copied = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::copy(from, to));
+    let copied = to
+        .parent()
+        .map_or(Ok(()), fs::create_dir_all)
+        .and_then(|()| fs::copy(from, to));
     copied.map_err(|error| format!("copying {} to {}: {error}", from.display(), to.display()))?;
     Ok(())
 }

@@ -4,8 +4,8 @@ use clap::{Args, Parser, Subcommand};
 use squall_cluster::{
     pb::{
         admin::{
-            DescribeRaftRequest, DescribeRaftResponse, MoveShardRequest, ShardsRequest, admin_client::AdminClient,
-            describe_raft_response::State, shards_response::Shard,
+            DescribeRaftRequest, DescribeRaftResponse, MoveShardRequest, ShardsRequest,
+            admin_client::AdminClient, describe_raft_response::State, shards_response::Shard,
         },
         etcdserverpb::{PutRequest, RangeRequest, kv_client::KvClient},
         myservice::{Request as Greeting, my_service_client::MyServiceClient},
@@ -32,7 +32,12 @@ struct Cli {
 #[derive(Args)]
 struct To {
     /// The nodes' client addresses
-    #[arg(long, global = true, value_delimiter = ',', default_value = "http://127.0.0.1:2379")]
+    #[arg(
+        long,
+        global = true,
+        value_delimiter = ',',
+        default_value = "http://127.0.0.1:2379"
+    )]
     endpoints: Vec<String>,
     /// A client's certificate, in PEM: with it, connections are under TLS
     #[arg(long, global = true, requires = "key")]
@@ -96,15 +101,23 @@ enum Command {
 }
 
 fn parse_size(text: &str) -> Result<usize, String> {
-    let bytes = Some(units::bytes(text)?).filter(|bytes| *bytes <= 1 << 30).ok_or("a value can have at most 1GiB")?;
+    let bytes = Some(units::bytes(text)?)
+        .filter(|bytes| *bytes <= 1 << 30)
+        .ok_or("a value can have at most 1GiB")?;
     Ok(bytes as usize)
 }
 
 fn parse_range(text: &str) -> Result<(u64, u64), String> {
-    let (first, last) = text.split_once("..").ok_or("a part of the log is given as FIRST..LAST")?;
+    let (first, last) = text
+        .split_once("..")
+        .ok_or("a part of the log is given as FIRST..LAST")?;
     let number = |n: &str| n.parse::<u64>().map_err(|e| format!("{n:?}: {e}"));
     let (first, last) = (number(first)?, number(last)?);
-    if last < first { Err(format!("{last} is before {first}")) } else { Ok((first, last)) }
+    if last < first {
+        Err(format!("{last} is before {first}"))
+    } else {
+        Ok((first, last))
+    }
 }
 
 #[tokio::main(flavor = "current_thread")]
@@ -121,17 +134,31 @@ async fn main() -> ExitCode {
 fn channels(to: &To) -> Result<Vec<(String, Channel<ServerEnv>)>, String> {
     let net = match (&to.cert, &to.key) {
         (Some(cert), Some(key)) => {
-            let files = TlsFiles { cert: cert.clone(), key: key.clone(), ca: to.ca.clone() };
+            let files = TlsFiles {
+                cert: cert.clone(),
+                key: key.clone(),
+                ca: to.ca.clone(),
+            };
             ServerNet::with_tls(Tls::load(&files).map_err(|e| e.to_string())?)
         }
         _ => ServerNet::default(),
     };
     // etcd ends a connection that pings more often than every five seconds.
-    let options = ChannelOptions { ping_after: Duration::from_secs(30), ..Default::default() };
+    let options = ChannelOptions {
+        ping_after: Duration::from_secs(30),
+        ..Default::default()
+    };
     let channel = |url: &String| {
         // As etcdctl's, an endpoint may be an address alone.
-        let addr = if url.contains("://") { url_addr(url) } else { url_addr(&format!("http://{url}")) }?;
-        Ok((url.clone(), Channel::new(net.clone(), addr, options.clone())))
+        let addr = if url.contains("://") {
+            url_addr(url)
+        } else {
+            url_addr(&format!("http://{url}"))
+        }?;
+        Ok((
+            url.clone(),
+            Channel::new(net.clone(), addr, options.clone()),
+        ))
     };
     to.endpoints.iter().map(channel).collect()
 }
@@ -168,7 +195,11 @@ fn or_dash(number: Option<u64>) -> String {
 }
 
 fn member(id: u64) -> String {
-    if id == 0 { "-".to_string() } else { format!("{id:x}") }
+    if id == 0 {
+        "-".to_string()
+    } else {
+        format!("{id:x}")
+    }
 }
 
 fn described(endpoint: &str, raft: &DescribeRaftResponse) -> Described {
@@ -214,7 +245,16 @@ struct Asked {
 }
 
 /// One client's requests, one after the other; how long each took.
-async fn ask(node: Channel<ServerEnv>, client: u64, Asked { what, size, pace, until }: Asked) -> Result<Vec<Duration>, String> {
+async fn ask(
+    node: Channel<ServerEnv>,
+    client: u64,
+    Asked {
+        what,
+        size,
+        pace,
+        until,
+    }: Asked,
+) -> Result<Vec<Duration>, String> {
     let mut kv = KvClient::new(node);
     let mut took = Vec::new();
     let mut next = ServerEnv::now();
@@ -225,8 +265,21 @@ async fn ask(node: Channel<ServerEnv>, client: u64, Asked { what, size, pace, un
         let key = format!("load-{client}/{}", took.len() % 1000);
         let began = ServerEnv::now();
         let answered = match what {
-            Load::Puts => kv.put(PutRequest { key: key.into(), value: vec![b'x'; size].into(), ..Default::default() }).await.map(drop),
-            Load::Gets => kv.range(RangeRequest { key: key.into(), ..Default::default() }).await.map(drop),
+            Load::Puts => kv
+                .put(PutRequest {
+                    key: key.into(),
+                    value: vec![b'x'; size].into(),
+                    ..Default::default()
+                })
+                .await
+                .map(drop),
+            Load::Gets => kv
+                .range(RangeRequest {
+                    key: key.into(),
+                    ..Default::default()
+                })
+                .await
+                .map(drop),
         };
         answered.map_err(|status| format!("client {client}: {}", status.message()))?;
         took.push(ServerEnv::now().since(began));
@@ -240,21 +293,33 @@ async fn load(to: &To, clients: u64, lasts: Duration, asked: Asked) -> Result<()
         // A connection of its own.
         let mut nodes = channels(to)?;
         let at = client as usize % nodes.len();
-        running.push(ServerEnv::spawn(ask(nodes.swap_remove(at).1, client, asked)));
+        running.push(ServerEnv::spawn(ask(
+            nodes.swap_remove(at).1,
+            client,
+            asked,
+        )));
     }
     let mut took = Vec::new();
     for client in running {
         took.extend(client.await.map_err(|e| e.to_string())??);
     }
     took.sort_unstable();
-    let at = |part: usize| took.get(took.len() * part / 100).copied().unwrap_or_default().as_secs_f64() * 1e3;
+    let at = |part: usize| {
+        took.get(took.len() * part / 100)
+            .copied()
+            .unwrap_or_default()
+            .as_secs_f64()
+            * 1e3
+    };
     let rate = took.len() as f64 / lasts.as_secs_f64();
     let size = asked.size;
     let asked = match asked.what {
         Load::Puts => "puts",
         Load::Gets => "gets",
     };
-    let longest = took.last().map_or(0.0, |longest| longest.as_secs_f64() * 1e3);
+    let longest = took
+        .last()
+        .map_or(0.0, |longest| longest.as_secs_f64() * 1e3);
     println!(
         "{rate:.0} {asked}/s by {clients} clients, {size} bytes each; p50 {:.2} ms, p99 {:.2} ms, longest {longest:.0} ms",
         at(50),
@@ -274,20 +339,33 @@ struct Placed {
 }
 
 async fn shards(node: Channel<ServerEnv>) -> Result<Vec<Shard>, String> {
-    let told = AdminClient::new(node).shards(ShardsRequest {}).await.map_err(|status| status.message().to_string())?;
+    let told = AdminClient::new(node)
+        .shards(ShardsRequest {})
+        .await
+        .map_err(|status| status.message().to_string())?;
     match told.into_inner().shards {
-        none if none.is_empty() => Err("the data is in one Raft group: start the members with --shards".to_string()),
+        none if none.is_empty() => {
+            Err("the data is in one Raft group: start the members with --shards".to_string())
+        }
         shards => Ok(shards),
     }
 }
 
 async fn move_shard(node: Channel<ServerEnv>, key: &str, group: u64) -> Result<(), String> {
     let slot = u64::from(slot_of(key.as_bytes()).0);
-    let asked = AdminClient::new(node.clone()).move_shard(MoveShardRequest { slot, group }).await;
-    let epoch = asked.map_err(|status| status.message().to_string())?.into_inner().epoch;
+    let asked = AdminClient::new(node.clone())
+        .move_shard(MoveShardRequest { slot, group })
+        .await;
+    let epoch = asked
+        .map_err(|status| status.message().to_string())?
+        .into_inner()
+        .epoch;
     loop {
         let now = shards(node.clone()).await?;
-        let it = now.iter().find(|shard| shard.slot == slot).ok_or("a shard that is not there")?;
+        let it = now
+            .iter()
+            .find(|shard| shard.slot == slot)
+            .ok_or("a shard that is not there")?;
         if it.epoch >= epoch {
             println!("shard {slot}, which has {key}, is in group {}", it.group);
             return Ok(());
@@ -298,25 +376,32 @@ async fn move_shard(node: Channel<ServerEnv>, key: &str, group: u64) -> Result<(
 
 async fn run(cli: Cli) -> Result<(), String> {
     let channels = channels(&cli.to)?;
-    let first = channels.first().map(|(_, channel)| channel.clone()).ok_or("no endpoint")?;
+    let first = channels
+        .first()
+        .map(|(_, channel)| channel.clone())
+        .ok_or("no endpoint")?;
     let mut failed = Vec::new();
     match cli.command {
         Command::Describe { group, log } => {
             let (first, last) = log.unwrap_or((0, 0));
             let (mut nodes, mut entries) = (Vec::new(), Vec::new());
             for (endpoint, channel) in channels {
-                match AdminClient::new(channel).describe_raft(DescribeRaftRequest { group, first, last }).await {
+                match AdminClient::new(channel)
+                    .describe_raft(DescribeRaftRequest { group, first, last })
+                    .await
+                {
                     Ok(raft) => {
                         let raft = raft.into_inner();
                         nodes.push(described(&endpoint, &raft));
                         let id = member(raft.id);
-                        let logged = |e: squall_cluster::pb::admin::describe_raft_response::Entry| Logged {
-                            id: id.clone(),
-                            index: e.index,
-                            term: e.term,
-                            kind: e.kind,
-                            bytes: e.bytes,
-                        };
+                        let logged =
+                            |e: squall_cluster::pb::admin::describe_raft_response::Entry| Logged {
+                                id: id.clone(),
+                                index: e.index,
+                                term: e.term,
+                                kind: e.kind,
+                                bytes: e.bytes,
+                            };
                         entries.extend(raft.entries.into_iter().map(logged));
                     }
                     Err(status) => failed.push(format!("{endpoint}: {}", status.message())),
@@ -334,24 +419,57 @@ async fn run(cli: Cli) -> Result<(), String> {
                 shard: shard.slot,
                 group: shard.group,
                 moves: shard.epoch - 1,
-                goes_to: if shard.moves_to == 0 { "-".to_string() } else { shard.moves_to.to_string() },
+                goes_to: if shard.moves_to == 0 {
+                    "-".to_string()
+                } else {
+                    shard.moves_to.to_string()
+                },
             };
-            let shown = shards(first).await?.into_iter().filter(|shard| all || shard.epoch > 1 || shard.moves_to > 0);
+            let shown = shards(first)
+                .await?
+                .into_iter()
+                .filter(|shard| all || shard.epoch > 1 || shard.moves_to > 0);
             println!("{}", Table::new(shown.map(placed)).with(Style::psql()));
         }
         Command::MoveShard { of, group } => move_shard(first, &of, group).await?,
-        Command::Load { what, clients, seconds: lasts, size, rate } => {
-            let pace = rate.map_or(Duration::ZERO, |rate| Duration::from_secs(clients).div_f64(rate as f64));
-            load(&cli.to, clients, lasts, Asked { what, size, pace, until: ServerEnv::now() + lasts }).await?
+        Command::Load {
+            what,
+            clients,
+            seconds: lasts,
+            size,
+            rate,
+        } => {
+            let pace = rate.map_or(Duration::ZERO, |rate| {
+                Duration::from_secs(clients).div_f64(rate as f64)
+            });
+            load(
+                &cli.to,
+                clients,
+                lasts,
+                Asked {
+                    what,
+                    size,
+                    pace,
+                    until: ServerEnv::now() + lasts,
+                },
+            )
+            .await?
         }
         Command::Hello { name } => {
             for (endpoint, channel) in channels {
-                match MyServiceClient::new(channel).my_method(Greeting { name: name.clone() }).await {
+                match MyServiceClient::new(channel)
+                    .my_method(Greeting { name: name.clone() })
+                    .await
+                {
                     Ok(answer) => println!("{endpoint}: {}", answer.into_inner().message),
                     Err(status) => failed.push(format!("{endpoint}: {}", status.message())),
                 }
             }
         }
     }
-    if failed.is_empty() { Ok(()) } else { Err(failed.join("\n")) }
+    if failed.is_empty() {
+        Ok(())
+    } else {
+        Err(failed.join("\n"))
+    }
 }

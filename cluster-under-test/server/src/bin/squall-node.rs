@@ -24,17 +24,29 @@ fn main() -> ExitCode {
         Ok(filter) => filter,
         Err(e) => return fail(&format!("--log-level: {e}")),
     };
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).with_ansi(io::stderr().is_terminal());
+    let log = tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(io::stderr)
+        .with_ansi(io::stderr().is_terminal());
     match flags.log_format {
         LogFormat::Text => log.init(),
         LogFormat::Json => log.json().init(),
     }
     // Each client is an open file. As Go's runtime does it: the lower limit is for programs that know no more.
     let files = getrlimit(Resource::Nofile);
-    if let Err(e) = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files }) {
+    if let Err(e) = setrlimit(
+        Resource::Nofile,
+        Rlimit {
+            current: files.maximum,
+            ..files
+        },
+    ) {
         tracing::warn!(why = %e, "cannot open more files than {:?}", files.current);
     }
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let runtime = match tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+    {
         Ok(runtime) => runtime,
         Err(e) => return fail(&format!("cannot start: {e}")),
     };
@@ -51,11 +63,20 @@ fn fail(why: &str) -> ExitCode {
 
 async fn run(flags: &Flags) -> Result<(), String> {
     let setup = flags.setup().await.map_err(|e| e.to_string())?;
-    let (mut interrupt, mut terminate) =
-        (signal(SignalKind::interrupt()).map_err(|e| e.to_string())?, signal(SignalKind::terminate()).map_err(|e| e.to_string())?);
+    let (mut interrupt, mut terminate) = (
+        signal(SignalKind::interrupt()).map_err(|e| e.to_string())?,
+        signal(SignalKind::terminate()).map_err(|e| e.to_string())?,
+    );
     let (id, cluster) = (setup.config.id, setup.config.cluster_id);
-    let observer = Watched { logged: Logged { member: id, group: 0 }, metrics: setup.metrics };
-    let started = Node::<ServerEnv>::start(setup.config, setup.net, setup.disk, Arc::new(observer)).await;
+    let observer = Watched {
+        logged: Logged {
+            member: id,
+            group: 0,
+        },
+        metrics: setup.metrics,
+    };
+    let started =
+        Node::<ServerEnv>::start(setup.config, setup.net, setup.disk, Arc::new(observer)).await;
     let (node, service) = started.map_err(|e| e.to_string())?;
     let member = format!("{id:x}");
     tracing::info!(

@@ -25,7 +25,9 @@ fn http_status(code: Code) -> StatusCode {
         Code::Ok => StatusCode::OK,
         Code::Cancelled => StatusCode::REQUEST_TIMEOUT,
         // Not 412: that is about headers. etcd 3.4 had it so.
-        Code::InvalidArgument | Code::OutOfRange | Code::FailedPrecondition => StatusCode::BAD_REQUEST,
+        Code::InvalidArgument | Code::OutOfRange | Code::FailedPrecondition => {
+            StatusCode::BAD_REQUEST
+        }
         Code::DeadlineExceeded => StatusCode::GATEWAY_TIMEOUT,
         Code::NotFound => StatusCode::NOT_FOUND,
         Code::AlreadyExists | Code::Aborted => StatusCode::CONFLICT,
@@ -40,7 +42,10 @@ fn http_status(code: Code) -> StatusCode {
 
 fn refused(status: &Status) -> Answer {
     let why = serde_json::Value::from(status.message()).to_string();
-    let body = format!("{{\"error\":{why},\"message\":{why},\"code\":{}}}", status.code() as i32);
+    let body = format!(
+        "{{\"error\":{why},\"message\":{why},\"code\":{}}}",
+        status.code() as i32
+    );
     plain(http_status(status.code()), "application/json", body)
 }
 
@@ -63,7 +68,9 @@ fn sent(
             more.closed().await;
         }
     }));
-    let later = stream::unfold(all, |mut all| async move { all.recv().await.map(|message| (message, all)) });
+    let later = stream::unfold(all, |mut all| async move {
+        all.recv().await.map(|message| (message, all))
+    });
     // A call goes on until both of its sides are dropped.
     stream::iter(first).chain(later).take_until(listens)
 }
@@ -74,10 +81,18 @@ fn line(message: Result<DynamicMessage, Status>) -> Bytes {
     let line = match told {
         Ok(json) => [b"{\"result\":", &json[..], b"}\n"].concat(),
         Err(status) => {
-            let (http, why) = (http_status(status.code()), serde_json::Value::from(status.message()).to_string());
-            let (code, http, word) = (status.code() as i32, http.as_u16(), http.canonical_reason().unwrap_or_default());
-            let text =
-                format!("{{\"error\":{{\"grpc_code\":{code},\"http_code\":{http},\"message\":{why},\"http_status\":\"{word}\"}}}}\n");
+            let (http, why) = (
+                http_status(status.code()),
+                serde_json::Value::from(status.message()).to_string(),
+            );
+            let (code, http, word) = (
+                status.code() as i32,
+                http.as_u16(),
+                http.canonical_reason().unwrap_or_default(),
+            );
+            let text = format!(
+                "{{\"error\":{{\"grpc_code\":{code},\"http_code\":{http},\"message\":{why},\"http_status\":\"{word}\"}}}}\n"
+            );
             text.into_bytes()
         }
     };
@@ -85,11 +100,23 @@ fn line(message: Result<DynamicMessage, Status>) -> Bytes {
 }
 
 /// Asks a method, and answers as it does.
-pub(super) async fn answer(door: &Door, method: &MethodDescriptor, request: Request<Incoming>, place: &Arc<Place>) -> Answer {
-    ask(door, method, request, place).await.unwrap_or_else(|status| refused(&status))
+pub(super) async fn answer(
+    door: &Door,
+    method: &MethodDescriptor,
+    request: Request<Incoming>,
+    place: &Arc<Place>,
+) -> Answer {
+    ask(door, method, request, place)
+        .await
+        .unwrap_or_else(|status| refused(&status))
 }
 
-async fn ask(door: &Door, method: &MethodDescriptor, request: Request<Incoming>, place: &Arc<Place>) -> Result<Answer, Status> {
+async fn ask(
+    door: &Door,
+    method: &MethodDescriptor,
+    request: Request<Incoming>,
+    place: &Arc<Place>,
+) -> Result<Answer, Status> {
     let (head, body) = request.into_parts();
     let mut asked = Asked::new(body, method.input(), door.room.clone());
     let first = asked.next().await.map_err(|why| match why.code() {
@@ -102,21 +129,37 @@ async fn ask(door: &Door, method: &MethodDescriptor, request: Request<Incoming>,
     let (until_it_ends, listens) = oneshot::channel();
     let all = match method.is_client_streaming() {
         true => sent(first, asked, method.name() == "Watch", listens).boxed(),
-        false => stream::iter([first.unwrap_or_else(|| DynamicMessage::new(method.input()))]).boxed(),
+        false => {
+            stream::iter([first.unwrap_or_else(|| DynamicMessage::new(method.input()))]).boxed()
+        }
     };
     let mut call = tonic::Request::new(all);
     for name in [http::header::AUTHORIZATION.as_str(), GRPC_TIMEOUT] {
-        let value = head.headers.get(name).and_then(|value| value.to_str().ok()).and_then(|value| MetadataValue::try_from(value).ok());
+        let value = head
+            .headers
+            .get(name)
+            .and_then(|value| value.to_str().ok())
+            .and_then(|value| MetadataValue::try_from(value).ok());
         if let Some(value) = value {
             call.metadata_mut().insert(name, value);
         }
     }
-    let path = PathAndQuery::try_from(format!("/{}/{}", method.parent_service().full_name(), method.name()));
+    let path = PathAndQuery::try_from(format!(
+        "/{}/{}",
+        method.parent_service().full_name(),
+        method.name()
+    ));
     let path = path.map_err(|e| Status::internal(e.to_string()))?;
     let mut grpc = tonic::client::Grpc::new(door.channel());
-    let mut answers = grpc.streaming(call, path, Dynamic(method.output())).await?.into_inner();
+    let mut answers = grpc
+        .streaming(call, path, Dynamic(method.output()))
+        .await?
+        .into_inner();
     if !method.is_server_streaming() {
-        let answer = answers.message().await?.ok_or_else(|| Status::internal("there was no answer"))?;
+        let answer = answers
+            .message()
+            .await?
+            .ok_or_else(|| Status::internal("there was no answer"))?;
         // The status comes last.
         answers.message().await?;
         return Ok(plain(StatusCode::OK, "application/json", to_json(&answer)?));
@@ -126,5 +169,7 @@ async fn ask(door: &Door, method: &MethodDescriptor, request: Request<Incoming>,
         Ok(Frame::data(line(message)))
     });
     let answer = Response::builder().header(http::header::CONTENT_TYPE, "application/json");
-    answer.body(StreamBody::new(lines).boxed_unsync()).map_err(|e| Status::internal(e.to_string()))
+    answer
+        .body(StreamBody::new(lines).boxed_unsync())
+        .map_err(|e| Status::internal(e.to_string()))
 }

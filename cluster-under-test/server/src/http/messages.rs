@@ -33,7 +33,9 @@ impl Encoder for Dynamic {
     type Error = Status;
 
     fn encode(&mut self, message: DynamicMessage, into: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        message.encode(into).map_err(|e| Status::internal(e.to_string()))
+        message
+            .encode(into)
+            .map_err(|e| Status::internal(e.to_string()))
     }
 }
 
@@ -43,7 +45,9 @@ impl Decoder for Dynamic {
 
     fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<DynamicMessage>, Status> {
         let whole = from.copy_to_bytes(from.remaining());
-        DynamicMessage::decode(self.0.clone(), whole).map(Some).map_err(|e| Status::internal(e.to_string()))
+        DynamicMessage::decode(self.0.clone(), whole)
+            .map(Some)
+            .map_err(|e| Status::internal(e.to_string()))
     }
 }
 
@@ -51,6 +55,8 @@ impl Decoder for Dynamic {
 pub(super) fn to_json(message: &DynamicMessage) -> Result<Vec<u8>, Status> {
     let mut text = vec![];
     let options = SerializeOptions::new().use_proto_field_name(true);
-    message.serialize_with_options(&mut serde_json::Serializer::new(&mut text), &options).map_err(|e| Status::internal(e.to_string()))?;
+    message
+        .serialize_with_options(&mut serde_json::Serializer::new(&mut text), &options)
+        .map_err(|e| Status::internal(e.to_string()))?;
     Ok(text)
 }

@@ -26,10 +26,13 @@ use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 use squall_cluster::pb::etcdserverpb::{
-    AlarmRequest, RangeRequest, StatusRequest, StatusResponse, kv_client::KvClient, maintenance_client::MaintenanceClient,
+    AlarmRequest, RangeRequest, StatusRequest, StatusResponse, kv_client::KvClient,
+    maintenance_client::MaintenanceClient,
 };
 use squall_rpc::{Channel, ChannelOptions};
-use std::{convert::Infallible, future::Future, net::SocketAddr, pin::Pin, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible, future::Future, net::SocketAddr, pin::Pin, sync::Arc, time::Duration,
+};
 use tokio::sync::Semaphore;
 use tonic::{Status, metadata::MetadataValue};
 
@@ -52,8 +55,14 @@ const HEAD_BYTES_MAX: usize = 64 << 10;
 /// What browsers are told.
 const CORS: [(HeaderName, &str); 3] = [
     (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
-    (header::ACCESS_CONTROL_ALLOW_METHODS, "POST, GET, OPTIONS, PUT, DELETE"),
-    (header::ACCESS_CONTROL_ALLOW_HEADERS, "accept, content-type, authorization"),
+    (
+        header::ACCESS_CONTROL_ALLOW_METHODS,
+        "POST, GET, OPTIONS, PUT, DELETE",
+    ),
+    (
+        header::ACCESS_CONTROL_ALLOW_HEADERS,
+        "accept, content-type, authorization",
+    ),
 ];
 
 /// What serves HTTP/1.1.
@@ -69,7 +78,9 @@ pub(crate) struct Door {
 fn plain(status: StatusCode, kind: &'static str, body: impl Into<Bytes>) -> Answer {
     let mut answer = Response::new(Full::new(body.into()).boxed_unsync());
     *answer.status_mut() = status;
-    answer.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
+    answer
+        .headers_mut()
+        .insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
     answer
 }
 
@@ -81,7 +92,8 @@ fn text(status: StatusCode, body: &'static str) -> Answer {
 fn probe<T>(message: T) -> tonic::Request<T> {
     let mut ask = tonic::Request::new(message);
     ask.set_timeout(PROBE_WITHIN);
-    ask.metadata_mut().insert(PROBE, MetadataValue::from_static("1"));
+    ask.metadata_mut()
+        .insert(PROBE, MetadataValue::from_static("1"));
     ask
 }
 
@@ -105,12 +117,19 @@ impl Door {
             window: UNREAD_BYTES,
             ..ChannelOptions::default()
         };
-        Channel::new(self.inside.clone(), SocketAddr::from(([127, 0, 0, 1], 0)), options)
+        Channel::new(
+            self.inside.clone(),
+            SocketAddr::from(([127, 0, 0, 1], 0)),
+            options,
+        )
     }
 
     fn method(&self, path: &str) -> Option<MethodDescriptor> {
         let (service, method) = paths::method_at(path)?;
-        self.pool.get_service_by_name(service)?.methods().find(|there| there.name() == method)
+        self.pool
+            .get_service_by_name(service)?
+            .methods()
+            .find(|there| there.name() == method)
     }
 
     async fn answer(&self, request: Request<Incoming>, place: &Arc<Place>) -> Answer {
@@ -125,12 +144,17 @@ impl Door {
             };
         }
         let _busy = place.busy();
-        let is_local = request.uri().query().is_some_and(|query| query.split('&').any(|part| part == "serializable=true"));
+        let is_local = request
+            .uri()
+            .query()
+            .is_some_and(|query| query.split('&').any(|part| part == "serializable=true"));
         let probes = ["/health", "/livez", "/readyz", "/version", "/metrics"];
         match path.as_str() {
             path if probes.contains(&path) && request.method() != Method::GET => {
                 let mut answer = text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n");
-                answer.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET"));
+                answer
+                    .headers_mut()
+                    .insert(header::ALLOW, HeaderValue::from_static("GET"));
                 answer
             }
             "/health" => match self.is_healthy(is_local).await {
@@ -140,56 +164,93 @@ impl Door {
             // It lives if it can read what it has; it is ready if the cluster lets it serve.
             "/livez" | "/readyz" => match self.is_healthy(path == "/livez").await {
                 Ok(()) => text(StatusCode::OK, "ok\n"),
-                Err(status) => plain(StatusCode::SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", format!("{}\n", status.message())),
+                Err(status) => plain(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "text/plain; charset=utf-8",
+                    format!("{}\n", status.message()),
+                ),
             },
             "/version" => match self.status().await {
                 Ok(StatusResponse { version, .. }) => {
-                    let minor = version.rsplit_once('.').map_or(version.as_str(), |(minor, _)| minor);
-                    let body = format!("{{\"etcdserver\":\"{version}\",\"etcdcluster\":\"{minor}.0\"}}");
+                    let minor = version
+                        .rsplit_once('.')
+                        .map_or(version.as_str(), |(minor, _)| minor);
+                    let body =
+                        format!("{{\"etcdserver\":\"{version}\",\"etcdcluster\":\"{minor}.0\"}}");
                     plain(StatusCode::OK, "application/json", body)
                 }
-                Err(status) => plain(StatusCode::SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", status.message().to_string()),
+                Err(status) => plain(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "text/plain; charset=utf-8",
+                    status.message().to_string(),
+                ),
             },
             "/metrics" => {
                 let status = self.status().await.ok();
-                plain(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", self.metrics.text(status.as_ref()))
+                plain(
+                    StatusCode::OK,
+                    "text/plain; version=0.0.4; charset=utf-8",
+                    self.metrics.text(status.as_ref()),
+                )
             }
-            path if path.starts_with("/v3/") || path.starts_with("/v3beta/") => text(StatusCode::NOT_FOUND, "Not Found\n"),
+            path if path.starts_with("/v3/") || path.starts_with("/v3beta/") => {
+                text(StatusCode::NOT_FOUND, "Not Found\n")
+            }
             _ => text(StatusCode::NOT_FOUND, "404 page not found\n"),
         }
     }
 
     async fn status(&self) -> Result<StatusResponse, Status> {
-        Ok(MaintenanceClient::new(self.channel()).status(probe(StatusRequest {})).await?.into_inner())
+        Ok(MaintenanceClient::new(self.channel())
+            .status(probe(StatusRequest {}))
+            .await?
+            .into_inner())
     }
 
     /// Whether a key can be read, of this member alone or with the others' leave, and no alarm is raised.
     async fn is_healthy(&self, alone: bool) -> Result<(), Status> {
         let channel = self.channel();
-        let alarms = MaintenanceClient::new(channel.clone()).alarm(probe(AlarmRequest::default())).await?.into_inner().alarms;
+        let alarms = MaintenanceClient::new(channel.clone())
+            .alarm(probe(AlarmRequest::default()))
+            .await?
+            .into_inner()
+            .alarms;
         if !alarms.is_empty() {
             return Err(Status::unavailable("an alarm is raised"));
         }
-        let read = RangeRequest { key: "health".into(), serializable: alone, ..Default::default() };
+        let read = RangeRequest {
+            key: "health".into(),
+            serializable: alone,
+            ..Default::default()
+        };
         KvClient::new(channel).range(probe(read)).await.map(drop)
     }
 }
 
 impl Other for Door {
-    fn serve(self: Arc<Self>, stream: ServerStream, place: Arc<Place>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    fn serve(
+        self: Arc<Self>,
+        stream: ServerStream,
+        place: Arc<Place>,
+    ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let service = service_fn(move |request| {
             let (door, place) = (self.clone(), place.clone());
             async move {
                 let mut answer = door.answer(request, &place).await;
                 // As etcd does it without --cors.
                 for (name, value) in CORS {
-                    answer.headers_mut().insert(name, HeaderValue::from_static(value));
+                    answer
+                        .headers_mut()
+                        .insert(name, HeaderValue::from_static(value));
                 }
                 Ok::<_, Infallible>(answer)
             }
         });
         let mut builder = http1::Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(HEAD_WITHIN).max_buf_size(HEAD_BYTES_MAX);
+        builder
+            .timer(TokioTimer::new())
+            .header_read_timeout(HEAD_WITHIN)
+            .max_buf_size(HEAD_BYTES_MAX);
         let connection = builder.serve_connection(TokioIo::new(stream), service);
         // A connection's end is its client's business.
         Box::pin(async move { drop(connection.await) })

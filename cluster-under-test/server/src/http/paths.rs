@@ -3,7 +3,9 @@
 /// The method behind a path, as gRPC names it: `/etcdserverpb.KV/Range`.
 pub(super) fn method_at(path: &str) -> Option<(&'static str, &'static str)> {
     // `/v3beta` is what etcd 3.3 said; 3.4 takes both.
-    let path = path.strip_prefix("/v3beta/").or_else(|| path.strip_prefix("/v3/"))?;
+    let path = path
+        .strip_prefix("/v3beta/")
+        .or_else(|| path.strip_prefix("/v3/"))?;
     Some(match path {
         "kv/range" => ("etcdserverpb.KV", "Range"),
         "kv/put" => ("etcdserverpb.KV", "Put"),
@@ -63,12 +65,22 @@ mod tests {
     fn every_path_leads_to_a_method_that_is_there() {
         let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS).unwrap();
         let text = include_str!("paths.rs");
-        let paths = text.split('"').filter(|part| part.contains('/') && part.chars().all(|c| c.is_ascii_lowercase() || "/-".contains(c)));
+        let paths = text.split('"').filter(|part| {
+            part.contains('/')
+                && part
+                    .chars()
+                    .all(|c| c.is_ascii_lowercase() || "/-".contains(c))
+        });
         let mut known = 0;
         for path in paths {
-            let Some((service, method)) = method_at(&format!("/v3/{path}")) else { continue };
+            let Some((service, method)) = method_at(&format!("/v3/{path}")) else {
+                continue;
+            };
             let service = pool.get_service_by_name(service).unwrap();
-            assert!(service.methods().any(|there| there.name() == method), "{path}: {method}");
+            assert!(
+                service.methods().any(|there| there.name() == method),
+                "{path}: {method}"
+            );
             known += 1;
         }
         assert!(known >= 40, "{known}");

@@ -41,14 +41,27 @@ impl Default for Counted {
         let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("they are generated");
         // Members speak with each other elsewhere.
         let of_clients = |name: &str| name.starts_with("etcdserverpb.") || name.starts_with("v3");
-        let methods = pool.services().filter(|service| of_clients(service.full_name())).flat_map(|service| {
-            let all: Vec<MethodDescriptor> = service.methods().collect();
-            all.into_iter().map(move |method| {
-                let (service, name) = (service.full_name().to_string(), method.name());
-                let labels = format!("grpc_method=\"{name}\",grpc_service=\"{service}\",grpc_type=\"{}\"", kind(&method));
-                (format!("{service}/{name}"), Method { labels, started: 0, handled: BTreeMap::new() })
-            })
-        });
+        let methods = pool
+            .services()
+            .filter(|service| of_clients(service.full_name()))
+            .flat_map(|service| {
+                let all: Vec<MethodDescriptor> = service.methods().collect();
+                all.into_iter().map(move |method| {
+                    let (service, name) = (service.full_name().to_string(), method.name());
+                    let labels = format!(
+                        "grpc_method=\"{name}\",grpc_service=\"{service}\",grpc_type=\"{}\"",
+                        kind(&method)
+                    );
+                    (
+                        format!("{service}/{name}"),
+                        Method {
+                            labels,
+                            started: 0,
+                            handled: BTreeMap::new(),
+                        },
+                    )
+                })
+            });
         Counted(Mutex::new(methods.collect()))
     }
 }
@@ -83,16 +96,25 @@ impl Counted {
 
     pub(super) fn text(&self, out: &mut String) {
         let methods = self.methods();
-        let mut put = |line: String| writeln!(out, "{line}").expect("a String takes whatever is written");
+        let mut put =
+            |line: String| writeln!(out, "{line}").expect("a String takes whatever is written");
         put("# HELP grpc_server_started_total How many calls have begun.\n# TYPE grpc_server_started_total counter".to_string());
-        for Method { labels, started, .. } in methods.values() {
+        for Method {
+            labels, started, ..
+        } in methods.values()
+        {
             put(format!("grpc_server_started_total{{{labels}}} {started}"));
         }
         put("# HELP grpc_server_handled_total How many calls have ended, by their code.\n# TYPE grpc_server_handled_total counter"
             .to_string());
-        for Method { labels, handled, .. } in methods.values() {
+        for Method {
+            labels, handled, ..
+        } in methods.values()
+        {
             for (code, count) in handled {
-                put(format!("grpc_server_handled_total{{grpc_code=\"{code}\",{labels}}} {count}"));
+                put(format!(
+                    "grpc_server_handled_total{{grpc_code=\"{code}\",{labels}}} {count}"
+                ));
             }
         }
     }

@@ -58,11 +58,16 @@ impl Observer for Watched {
     }
 
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>) {
-        let (is, was) = (leader.unwrap_or(0), self.metrics.leader.swap(leader.unwrap_or(0), Relaxed));
+        let (is, was) = (
+            leader.unwrap_or(0),
+            self.metrics.leader.swap(leader.unwrap_or(0), Relaxed),
+        );
         if is != 0 && is != was {
             self.metrics.leader_changes.fetch_add(1, Relaxed);
         }
-        self.metrics.is_leader.store(u64::from(role == RaftRole::Leader), Relaxed);
+        self.metrics
+            .is_leader
+            .store(u64::from(role == RaftRole::Leader), Relaxed);
         self.logged.role(term, role, leader);
     }
 
@@ -92,7 +97,9 @@ impl Observer for Watched {
     }
 
     fn applied(&self, first: u64, state: &[u32]) {
-        self.metrics.applied.fetch_max((first + state.len() as u64).saturating_sub(1), Relaxed);
+        self.metrics
+            .applied
+            .fetch_max((first + state.len() as u64).saturating_sub(1), Relaxed);
         self.logged.applied(first, state);
     }
 
@@ -133,8 +140,15 @@ fn process() -> Option<[f64; 3]> {
     // The name, in brackets, may hold anything.
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
     let field = |n: usize| fields.get(n - 3)?.parse::<f64>().ok();
-    let (ticks, page) = (rustix::param::clock_ticks_per_second() as f64, rustix::param::page_size() as f64);
-    Some([(field(14)? + field(15)?) / ticks, field(24)? * page, field(23)?])
+    let (ticks, page) = (
+        rustix::param::clock_ticks_per_second() as f64,
+        rustix::param::page_size() as f64,
+    );
+    Some([
+        (field(14)? + field(15)?) / ticks,
+        field(24)? * page,
+        field(23)?,
+    ])
 }
 
 impl Metrics {
@@ -142,33 +156,105 @@ impl Metrics {
     pub(crate) fn text(&self, status: Option<&StatusResponse>) -> String {
         let mut out = String::new();
         let mut tell = |name: &str, kind: &str, help: &str, value: f64| {
-            writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}").expect("a String takes whatever is written");
+            writeln!(
+                out,
+                "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}"
+            )
+            .expect("a String takes whatever is written");
         };
         let known = |value: &AtomicU64| value.load(Relaxed) as f64;
         let has_leader = f64::from(u8::from(self.leader.load(Relaxed) != 0));
-        tell("etcd_server_has_leader", "gauge", "Whether a leader is known: 1 or 0.", has_leader);
-        tell("etcd_server_is_leader", "gauge", "Whether this member leads: 1 or 0.", known(&self.is_leader));
-        tell("etcd_server_leader_changes_seen_total", "counter", "How many leaders were seen.", known(&self.leader_changes));
-        tell("etcd_server_proposals_committed_total", "counter", "The last entry that is committed.", known(&self.committed));
-        tell("etcd_server_proposals_applied_total", "counter", "The last entry that is applied.", known(&self.applied));
+        tell(
+            "etcd_server_has_leader",
+            "gauge",
+            "Whether a leader is known: 1 or 0.",
+            has_leader,
+        );
+        tell(
+            "etcd_server_is_leader",
+            "gauge",
+            "Whether this member leads: 1 or 0.",
+            known(&self.is_leader),
+        );
+        tell(
+            "etcd_server_leader_changes_seen_total",
+            "counter",
+            "How many leaders were seen.",
+            known(&self.leader_changes),
+        );
+        tell(
+            "etcd_server_proposals_committed_total",
+            "counter",
+            "The last entry that is committed.",
+            known(&self.committed),
+        );
+        tell(
+            "etcd_server_proposals_applied_total",
+            "counter",
+            "The last entry that is applied.",
+            known(&self.applied),
+        );
         if let Some(status) = status {
-            tell("etcd_server_is_learner", "gauge", "Whether this member has no vote: 1 or 0.", f64::from(u8::from(status.is_learner)));
-            tell("etcd_mvcc_db_total_size_in_bytes", "gauge", "What the store takes.", status.db_size as f64);
-            tell("etcd_mvcc_db_total_size_in_use_in_bytes", "gauge", "What of that holds something.", status.db_size_in_use as f64);
+            tell(
+                "etcd_server_is_learner",
+                "gauge",
+                "Whether this member has no vote: 1 or 0.",
+                f64::from(u8::from(status.is_learner)),
+            );
+            tell(
+                "etcd_mvcc_db_total_size_in_bytes",
+                "gauge",
+                "What the store takes.",
+                status.db_size as f64,
+            );
+            tell(
+                "etcd_mvcc_db_total_size_in_use_in_bytes",
+                "gauge",
+                "What of that holds something.",
+                status.db_size_in_use as f64,
+            );
         }
         if let Some([cpu, resident, whole]) = process() {
-            tell("process_cpu_seconds_total", "counter", "CPU time that this process took.", cpu);
-            tell("process_resident_memory_bytes", "gauge", "Memory that this process holds.", resident);
-            tell("process_virtual_memory_bytes", "gauge", "Address space that this process holds.", whole);
+            tell(
+                "process_cpu_seconds_total",
+                "counter",
+                "CPU time that this process took.",
+                cpu,
+            );
+            tell(
+                "process_resident_memory_bytes",
+                "gauge",
+                "Memory that this process holds.",
+                resident,
+            );
+            tell(
+                "process_virtual_memory_bytes",
+                "gauge",
+                "Address space that this process holds.",
+                whole,
+            );
         }
         if let Ok(open) = fs::read_dir("/proc/self/fd") {
-            tell("process_open_fds", "gauge", "Files and sockets that this process has open.", open.count() as f64);
+            tell(
+                "process_open_fds",
+                "gauge",
+                "Files and sockets that this process has open.",
+                open.count() as f64,
+            );
         }
         if let Some(StatusResponse { version, .. }) = status {
             let labelled = "# HELP etcd_server_version The version that clients are told.\n# TYPE etcd_server_version gauge\n";
-            writeln!(out, "{labelled}etcd_server_version{{server_version=\"{version}\"}} 1").expect("a String takes whatever is written");
+            writeln!(
+                out,
+                "{labelled}etcd_server_version{{server_version=\"{version}\"}} 1"
+            )
+            .expect("a String takes whatever is written");
         }
-        self.syncs.text(&mut out, "etcd_disk_wal_fsync_duration_seconds", "How long syncs of Raft's log take.");
+        self.syncs.text(
+            &mut out,
+            "etcd_disk_wal_fsync_duration_seconds",
+            "How long syncs of Raft's log take.",
+        );
         self.calls.text(&mut out);
         out
     }

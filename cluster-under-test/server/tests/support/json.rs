@@ -16,7 +16,11 @@ pub struct Writer {
 
 impl Writer {
     pub fn new(seed: u64) -> Writer {
-        Writer { rng: ChaCha8Rng::seed_from_u64(seed), wrong_after: None, is_lenient: false }
+        Writer {
+            rng: ChaCha8Rng::seed_from_u64(seed),
+            wrong_after: None,
+            is_lenient: false,
+        }
     }
 
     pub fn one_of(&mut self, percent: u32) -> bool {
@@ -60,10 +64,20 @@ impl Writer {
                 true => self.field(&field, &message.get_field(&field)),
                 false if self.one_of(90) => continue,
                 // A message that is there is not one that is left out.
-                false if field.containing_oneof().is_some() || matches!(field.kind(), Kind::Message(_)) || self.one_of(50) => "null".into(),
+                false
+                    if field.containing_oneof().is_some()
+                        || matches!(field.kind(), Kind::Message(_))
+                        || self.one_of(50) =>
+                {
+                    "null".into()
+                }
                 false => self.field(&field, &message.get_field(&field)),
             };
-            let name = if self.one_of(50) { field.name() } else { field.json_name() };
+            let name = if self.one_of(50) {
+                field.name()
+            } else {
+                field.json_name()
+            };
             parts.push(format!("\"{name}\"{}:{}{value}", self.gap(), self.gap()));
         }
         if self.one_of(5) {
@@ -78,9 +92,19 @@ impl Writer {
 
     fn field(&mut self, field: &FieldDescriptor, value: &Value) -> String {
         match value {
-            Value::List(all) if self.is_wrong_now() => self.any(&["{}", "7", "\"x\"", if all.is_empty() { "true" } else { "[[]]" }]).into(),
+            Value::List(all) if self.is_wrong_now() => self
+                .any(&[
+                    "{}",
+                    "7",
+                    "\"x\"",
+                    if all.is_empty() { "true" } else { "[[]]" },
+                ])
+                .into(),
             Value::List(all) => {
-                let all: Vec<String> = all.iter().map(|value| self.value(&field.kind(), value)).collect();
+                let all: Vec<String> = all
+                    .iter()
+                    .map(|value| self.value(&field.kind(), value))
+                    .collect();
                 format!("[{}{}]", self.gap(), all.join(","))
             }
             value => self.value(&field.kind(), value),
@@ -123,7 +147,11 @@ impl Writer {
     }
 
     fn number(&mut self, number: String) -> String {
-        if self.one_of(50) { format!("\"{number}\"") } else { number }
+        if self.one_of(50) {
+            format!("\"{number}\"")
+        } else {
+            number
+        }
     }
 
     /// What this kind of value cannot be.

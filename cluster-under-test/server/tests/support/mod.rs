@@ -36,16 +36,33 @@ pub fn free_ports(count: usize) -> Vec<SocketAddr> {
 ///
 /// Panics if the program is missing, or is not of the version that the variable's name ends with.
 pub fn program(name: &str, dir_variable: &str) -> PathBuf {
-    let version = if dir_variable.ends_with("34") { "3.4." } else { "3.5." };
-    let dirs = std::env::var_os(dir_variable).or_else(|| std::env::var_os("PATH")).unwrap_or_default();
-    let found = std::env::split_paths(&dirs).map(|dir| dir.join(name)).find(|path| says_version(path, name, version));
+    let version = if dir_variable.ends_with("34") {
+        "3.4."
+    } else {
+        "3.5."
+    };
+    let dirs = std::env::var_os(dir_variable)
+        .or_else(|| std::env::var_os("PATH"))
+        .unwrap_or_default();
+    let found = std::env::split_paths(&dirs)
+        .map(|dir| dir.join(name))
+        .find(|path| says_version(path, name, version));
     found.unwrap_or_else(|| panic!("this test needs {name} {version}x, which is not in {dirs:?}: set {dir_variable} to its directory"))
 }
 
 fn says_version(path: &PathBuf, name: &str, version: &str) -> bool {
-    let ask = if name == "etcdctl" { "version" } else { "--version" };
+    let ask = if name == "etcdctl" {
+        "version"
+    } else {
+        "--version"
+    };
     let said = Command::new(path).arg(ask).env("ETCDCTL_API", "3").output();
-    said.is_ok_and(|said| String::from_utf8_lossy(&said.stdout).lines().next().is_some_and(|line| line.contains(&format!(": {version}"))))
+    said.is_ok_and(|said| {
+        String::from_utf8_lossy(&said.stdout)
+            .lines()
+            .next()
+            .is_some_and(|line| line.contains(&format!(": {version}")))
+    })
 }
 
 /// A process that ends with the test.
@@ -78,7 +95,17 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn start(nodes: usize) -> Cluster {
-        Self::start_with(nodes, &["--election-ms", "500", "--heartbeat-ms", "50", "--snapshot-count", "50"])
+        Self::start_with(
+            nodes,
+            &[
+                "--election-ms",
+                "500",
+                "--heartbeat-ms",
+                "50",
+                "--snapshot-count",
+                "50",
+            ],
+        )
     }
 
     /// With these flags beside the names and addresses.
@@ -96,13 +123,25 @@ impl Cluster {
         let (clients, peers) = (ports[..nodes].to_vec(), ports[nodes..].to_vec());
         let extra = extra.iter().map(|s| s.to_string()).collect();
         let advertised = relays.unwrap_or_else(|| peers.clone());
-        let mut cluster = Cluster { dir: tempfile::tempdir().unwrap(), clients, peers, advertised, running: BTreeMap::new(), extra };
+        let mut cluster = Cluster {
+            dir: tempfile::tempdir().unwrap(),
+            clients,
+            peers,
+            advertised,
+            running: BTreeMap::new(),
+            extra,
+        };
         (0..nodes).for_each(|i| cluster.boot(i));
         cluster
     }
 
     pub fn initial_cluster(&self) -> String {
-        let members: Vec<String> = self.advertised.iter().enumerate().map(|(i, addr)| format!("n{}=http://{addr}", i + 1)).collect();
+        let members: Vec<String> = self
+            .advertised
+            .iter()
+            .enumerate()
+            .map(|(i, addr)| format!("n{}=http://{addr}", i + 1))
+            .collect();
         members.join(",")
     }
 
@@ -112,12 +151,26 @@ impl Cluster {
 
     pub fn boot(&mut self, i: usize) {
         // Beside the data, or where it outlives the test.
-        let logs = std::env::var_os("SQUALL_TEST_LOGS").map_or_else(|| self.dir.path().to_path_buf(), PathBuf::from);
-        let log = std::fs::File::options().create(true).append(true).open(logs.join(format!("n{}-{}.log", i + 1, self.peers[i].port())));
+        let logs = std::env::var_os("SQUALL_TEST_LOGS")
+            .map_or_else(|| self.dir.path().to_path_buf(), PathBuf::from);
+        let log = std::fs::File::options()
+            .create(true)
+            .append(true)
+            .open(logs.join(format!("n{}-{}.log", i + 1, self.peers[i].port())));
         let log = log.map_or_else(|_| Stdio::null(), Stdio::from);
         let child = Command::new(env!("CARGO_BIN_EXE_squall-node"))
-            .args(["--name", &format!("n{}", i + 1), "--initial-cluster", &self.initial_cluster()])
-            .args(["--listen-client", &format!("http://{}", self.clients[i]), "--listen-peer", &format!("http://{}", self.peers[i])])
+            .args([
+                "--name",
+                &format!("n{}", i + 1),
+                "--initial-cluster",
+                &self.initial_cluster(),
+            ])
+            .args([
+                "--listen-client",
+                &format!("http://{}", self.clients[i]),
+                "--listen-peer",
+                &format!("http://{}", self.peers[i]),
+            ])
             .args(&self.extra)
             .arg("--data-dir")
             .arg(self.data_dir(i))
@@ -134,7 +187,13 @@ impl Cluster {
     /// SIGTERM, and how it ended.
     pub async fn terminate(&mut self, i: usize) -> std::process::ExitStatus {
         let pid = self.pid(i).to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+        assert!(
+            Command::new("kill")
+                .args(["-TERM", &pid])
+                .status()
+                .unwrap()
+                .success()
+        );
         self.ended(i).await
     }
 
@@ -156,23 +215,38 @@ impl Cluster {
 
     /// For `etcdctl --endpoints`.
     pub fn endpoints(&self) -> String {
-        self.clients.iter().map(|a| a.to_string()).collect::<Vec<_>>().join(",")
+        self.clients
+            .iter()
+            .map(|a| a.to_string())
+            .collect::<Vec<_>>()
+            .join(",")
     }
 }
 
 /// The resident memory of a process, in MB.
 pub fn resident_mb(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find(|line| line.starts_with("VmRSS:")).unwrap();
-    line.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() >> 10
+    let line = status
+        .lines()
+        .find(|line| line.starts_with("VmRSS:"))
+        .unwrap();
+    line.split_whitespace()
+        .nth(1)
+        .unwrap()
+        .parse::<u64>()
+        .unwrap()
+        >> 10
 }
 
 /// A channel to a server.
 pub fn channel(addr: SocketAddr) -> Channel<TokioEnv> {
     // etcd ends a connection that pings more often than every five seconds.
     // The deadline only guards against a hang.
-    let options =
-        ChannelOptions { ping_after: Duration::from_secs(30), default_deadline: Some(Duration::from_secs(30)), ..Default::default() };
+    let options = ChannelOptions {
+        ping_after: Duration::from_secs(30),
+        default_deadline: Some(Duration::from_secs(30)),
+        ..Default::default()
+    };
     Channel::new(squall_env::real::RealNet, addr, options)
 }
 
@@ -185,7 +259,9 @@ where
     for turn in 0.. {
         match ask(channel(clients[turn % clients.len()])).await {
             Ok(answer) => return answer,
-            Err(status) if TokioEnv::now().since(begun) > Duration::from_secs(60) => panic!("no node served for a minute: {status:?}"),
+            Err(status) if TokioEnv::now().since(begun) > Duration::from_secs(60) => {
+                panic!("no node served for a minute: {status:?}")
+            }
             Err(_) => TokioEnv::sleep(Duration::from_millis(50)).await,
         }
     }
@@ -195,10 +271,27 @@ where
 /// A cluster of one etcd, with its data in this directory.
 pub fn start_etcd(program: &Path, dir: &Path) -> (Process, SocketAddr) {
     let ports = free_ports(2);
-    let (client, peer) = (format!("http://{}", ports[0]), format!("http://{}", ports[1]));
+    let (client, peer) = (
+        format!("http://{}", ports[0]),
+        format!("http://{}", ports[1]),
+    );
     let child = Command::new(program)
-        .args(["--name", "e", "--listen-client-urls", &client, "--advertise-client-urls", &client])
-        .args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer, "--initial-cluster", &format!("e={peer}")])
+        .args([
+            "--name",
+            "e",
+            "--listen-client-urls",
+            &client,
+            "--advertise-client-urls",
+            &client,
+        ])
+        .args([
+            "--listen-peer-urls",
+            &peer,
+            "--initial-advertise-peer-urls",
+            &peer,
+            "--initial-cluster",
+            &format!("e={peer}"),
+        ])
         .args(["--unsafe-no-fsync", "--log-level", "error"])
         .arg("--data-dir")
         .arg(dir)
@@ -213,7 +306,12 @@ pub fn start_etcd(program: &Path, dir: &Path) -> (Process, SocketAddr) {
 pub async fn ready(clients: &[SocketAddr]) {
     for addr in clients {
         persist(&[*addr], |channel| async move {
-            KvClient::new(channel).range(pb::RangeRequest { key: "a".into(), ..Default::default() }).await
+            KvClient::new(channel)
+                .range(pb::RangeRequest {
+                    key: "a".into(),
+                    ..Default::default()
+                })
+                .await
         })
         .await;
     }
@@ -221,5 +319,11 @@ pub async fn ready(clients: &[SocketAddr]) {
 
 /// Waits until this node has seen everything that was acknowledged.
 pub async fn up_to_date(node: &Channel<TokioEnv>) {
-    KvClient::new(node.clone()).range(pb::RangeRequest { key: format!("{}a", requests::TAG).into(), ..Default::default() }).await.unwrap();
+    KvClient::new(node.clone())
+        .range(pb::RangeRequest {
+            key: format!("{}a", requests::TAG).into(),
+            ..Default::default()
+        })
+        .await
+        .unwrap();
 }

@@ -49,7 +49,10 @@ impl Ask {
     /// What a node says of itself may be a little old: of several of them only what all must say is asked.
     pub fn of_several(self) -> Ask {
         match self {
-            Ask::Range(range) => Ask::Range(pb::RangeRequest { serializable: false, ..range }),
+            Ask::Range(range) => Ask::Range(pb::RangeRequest {
+                serializable: false,
+                ..range
+            }),
             Ask::HashKv(_) | Ask::Alarms => Ask::Leases,
             ask => ask,
         }
@@ -71,15 +74,32 @@ pub struct Generator {
 impl Generator {
     pub fn new(seed: u64, tag: &'static str) -> Generator {
         let rng = ChaCha8Rng::seed_from_u64(seed);
-        Generator { rng, tag, revision: 1, leases: vec![], leaders: vec![], watches: vec![] }
+        Generator {
+            rng,
+            tag,
+            revision: 1,
+            leases: vec![],
+            leaders: vec![],
+            watches: vec![],
+        }
     }
 
     /// Takes in what an answer said: the store's revision, and that of a leader's key.
     pub fn learn(&mut self, ask: &Ask, revision: Option<i64>, rev: Option<i64>) {
         self.revision = revision.unwrap_or(self.revision);
         if let (Ask::Campaign(campaign), Some(rev)) = (ask, rev) {
-            let key = [campaign.name.as_ref(), format!("/{:x}", campaign.lease).as_bytes()].concat().into();
-            self.leaders.push(election::LeaderKey { name: campaign.name.clone(), key, rev, lease: campaign.lease });
+            let key = [
+                campaign.name.as_ref(),
+                format!("/{:x}", campaign.lease).as_bytes(),
+            ]
+            .concat()
+            .into();
+            self.leaders.push(election::LeaderKey {
+                name: campaign.name.clone(),
+                key,
+                rev,
+                lease: campaign.lease,
+            });
         }
     }
 
@@ -106,14 +126,20 @@ impl Generator {
     }
 
     fn value(&mut self) -> Bytes {
-        let length = if self.one_of(3) { 60 } else { self.rng.random_range(0..6) };
+        let length = if self.one_of(3) {
+            60
+        } else {
+            self.rng.random_range(0..6)
+        };
         let letter = self.rng.random_range(b'a'..=b'c');
         vec![letter; length].into()
     }
 
     fn lease(&mut self, percent: u32) -> i64 {
         match self.one_of(percent) {
-            true if self.one_of(90) && !self.leases.is_empty() => self.leases[self.rng.random_range(0..self.leases.len())],
+            true if self.one_of(90) && !self.leases.is_empty() => {
+                self.leases[self.rng.random_range(0..self.leases.len())]
+            }
             true => 999,
             false => 0,
         }
@@ -122,7 +148,9 @@ impl Generator {
     fn some_revision(&mut self) -> i64 {
         match self.rng.random_range(0..12) {
             0..=5 => 0,
-            6..=9 => self.rng.random_range((self.revision - 30).max(0)..=self.revision),
+            6..=9 => self
+                .rng
+                .random_range((self.revision - 30).max(0)..=self.revision),
             10 => self.rng.random_range(0..=self.revision),
             _ => self.revision + self.rng.random_range(0..3),
         }
@@ -133,7 +161,11 @@ impl Generator {
         pb::RangeRequest {
             key: self.key(),
             range_end: self.range_end(),
-            limit: if self.one_of(30) { self.rng.random_range(0..5) } else { 0 },
+            limit: if self.one_of(30) {
+                self.rng.random_range(0..5)
+            } else {
+                0
+            },
             revision: self.some_revision(),
             sort_order: self.rng.random_range(0..3),
             sort_target: self.rng.random_range(0..5),
@@ -151,8 +183,16 @@ impl Generator {
         let (ignore_value, ignore_lease) = (self.one_of(6), self.one_of(6));
         pb::PutRequest {
             key: self.key(),
-            value: if ignore_value && self.one_of(80) { Bytes::new() } else { self.value() },
-            lease: if ignore_lease && self.one_of(80) { 0 } else { self.lease(25) },
+            value: if ignore_value && self.one_of(80) {
+                Bytes::new()
+            } else {
+                self.value()
+            },
+            lease: if ignore_lease && self.one_of(80) {
+                0
+            } else {
+                self.lease(25)
+            },
             prev_kv: self.one_of(40),
             ignore_value,
             ignore_lease,
@@ -160,8 +200,16 @@ impl Generator {
     }
 
     fn delete(&mut self) -> pb::DeleteRangeRequest {
-        let range_end = if self.one_of(75) { Bytes::new() } else { self.range_end() };
-        pb::DeleteRangeRequest { key: self.key(), range_end, prev_kv: self.one_of(40) }
+        let range_end = if self.one_of(75) {
+            Bytes::new()
+        } else {
+            self.range_end()
+        };
+        pb::DeleteRangeRequest {
+            key: self.key(),
+            range_end,
+            prev_kv: self.one_of(40),
+        }
     }
 
     fn compare(&mut self) -> pb::Compare {
@@ -178,7 +226,11 @@ impl Generator {
             result: self.rng.random_range(0..4),
             target,
             key: self.key(),
-            range_end: if self.one_of(15) { self.range_end() } else { Bytes::new() },
+            range_end: if self.one_of(15) {
+                self.range_end()
+            } else {
+                Bytes::new()
+            },
             target_union: Some(union),
         }
     }
@@ -186,13 +238,18 @@ impl Generator {
     fn op(&mut self, depth: u32) -> pb::RequestOp {
         use pb::request_op::Request;
         let request = match self.rng.random_range(0..10) {
-            0..=2 => Request::RequestRange(pb::RangeRequest { sort_target: SortTarget::Key.into(), ..self.range() }),
+            0..=2 => Request::RequestRange(pb::RangeRequest {
+                sort_target: SortTarget::Key.into(),
+                ..self.range()
+            }),
             3..=6 => Request::RequestPut(self.put()),
             7..=8 => Request::RequestDeleteRange(self.delete()),
             _ if depth > 0 => Request::RequestTxn(self.txn(depth - 1)),
             _ => Request::RequestPut(self.put()),
         };
-        pb::RequestOp { request: Some(request) }
+        pb::RequestOp {
+            request: Some(request),
+        }
     }
 
     /// Leaves out what one of the two servers cannot answer.
@@ -202,8 +259,12 @@ impl Generator {
             let mut from_key_on = false;
             for op in txn.success.iter_mut().chain(&mut txn.failure) {
                 match &mut op.request {
-                    Some(Request::RequestDeleteRange(delete)) => from_key_on |= delete.range_end.as_ref() == [0],
-                    Some(Request::RequestPut(put)) if strip => (put.ignore_value, put.ignore_lease) = (false, false),
+                    Some(Request::RequestDeleteRange(delete)) => {
+                        from_key_on |= delete.range_end.as_ref() == [0]
+                    }
+                    Some(Request::RequestPut(put)) if strip => {
+                        (put.ignore_value, put.ignore_lease) = (false, false)
+                    }
                     Some(Request::RequestTxn(inner)) => from_key_on |= updates(inner, strip),
                     _ => {}
                 }
@@ -222,7 +283,11 @@ impl Generator {
         let compare = (0..count(self, 2)).map(|_| self.compare()).collect();
         let success = (0..count(self, 4)).map(|_| self.op(depth)).collect();
         let failure = (0..count(self, 3)).map(|_| self.op(depth)).collect();
-        pb::TxnRequest { compare, success, failure }
+        pb::TxnRequest {
+            compare,
+            success,
+            failure,
+        }
     }
 
     pub fn ask(&mut self) -> Ask {
@@ -233,38 +298,64 @@ impl Generator {
             600..790 => Ask::Txn(self.whole_txn()),
             790..800 => {
                 let revision = self.some_revision();
-                Ask::Compact(pb::CompactionRequest { revision, physical: self.one_of(20) })
+                Ask::Compact(pb::CompactionRequest {
+                    revision,
+                    physical: self.one_of(20),
+                })
             }
             800..830 => {
                 let id = self.rng.random_range(1..40);
                 self.leases.push(id);
-                let ttl = if self.one_of(5) { 9_000_000_001 } else { self.rng.random_range(3600..7200) };
+                let ttl = if self.one_of(5) {
+                    9_000_000_001
+                } else {
+                    self.rng.random_range(3600..7200)
+                };
                 Ask::Grant(pb::LeaseGrantRequest { ttl, id })
             }
             830..850 => Ask::Revoke(pb::LeaseRevokeRequest { id: self.lease(95) }),
             850..870 => Ask::KeepAlive(self.lease(95)),
-            870..890 => Ask::TimeToLive(pb::LeaseTimeToLiveRequest { id: self.lease(95), keys: self.one_of(70) }),
+            870..890 => Ask::TimeToLive(pb::LeaseTimeToLiveRequest {
+                id: self.lease(95),
+                keys: self.one_of(70),
+            }),
             890..900 => Ask::Leases,
             900..910 => Ask::HashKv(self.some_revision()),
             910..915 => Ask::Alarms,
             915..935 => {
                 let lease = self.lease(100);
-                Ask::Campaign(election::CampaignRequest { name: self.line(lease), lease, value: self.value() })
+                Ask::Campaign(election::CampaignRequest {
+                    name: self.line(lease),
+                    lease,
+                    value: self.value(),
+                })
             }
             935..950 => match self.leader() {
-                Some(leader) => Ask::Proclaim(election::ProclaimRequest { leader: Some(leader), value: self.value() }),
+                Some(leader) => Ask::Proclaim(election::ProclaimRequest {
+                    leader: Some(leader),
+                    value: self.value(),
+                }),
                 None => Ask::Proclaim(election::ProclaimRequest::default()),
             },
             950..960 => {
                 let lease = self.lease(100);
-                Ask::Leader(election::LeaderRequest { name: self.line(lease) })
+                Ask::Leader(election::LeaderRequest {
+                    name: self.line(lease),
+                })
             }
-            960..975 => Ask::Resign(election::ResignRequest { leader: self.leader() }),
+            960..975 => Ask::Resign(election::ResignRequest {
+                leader: self.leader(),
+            }),
             975..990 => {
                 let lease = self.lease(100);
-                Ask::Lock(lock::LockRequest { name: self.line(lease), lease })
+                Ask::Lock(lock::LockRequest {
+                    name: self.line(lease),
+                    lease,
+                })
             }
-            _ => Ask::Unlock(lock::UnlockRequest { key: self.leader().map_or_else(|| self.key(), |l| l.key) }),
+            _ => Ask::Unlock(lock::UnlockRequest {
+                key: self.leader().map_or_else(|| self.key(), |l| l.key),
+            }),
         }
     }
 
@@ -274,7 +365,11 @@ impl Generator {
     }
 
     fn leader(&mut self) -> Option<election::LeaderKey> {
-        if self.leaders.is_empty() { None } else { Some(self.leaders[self.rng.random_range(0..self.leaders.len())].clone()) }
+        if self.leaders.is_empty() {
+            None
+        } else {
+            Some(self.leaders[self.rng.random_range(0..self.leaders.len())].clone())
+        }
     }
 
     /// On a new stream there are none.
@@ -293,13 +388,17 @@ impl Generator {
                     range_end: self.range_end(),
                     start_revision: self.some_revision(),
                     progress_notify: false,
-                    filters: (0..2).filter(|_| self.rng.random_range(0..6) == 0).collect(),
+                    filters: (0..2)
+                        .filter(|_| self.rng.random_range(0..6) == 0)
+                        .collect(),
                     prev_kv: self.one_of(50),
                     watch_id: 0,
                     fragment: self.one_of(20),
                 };
                 match self.rng.random_range(0..10) {
-                    0 if !self.watches.is_empty() => create.watch_id = self.watches[self.rng.random_range(0..self.watches.len())],
+                    0 if !self.watches.is_empty() => {
+                        create.watch_id = self.watches[self.rng.random_range(0..self.watches.len())]
+                    }
                     1..=3 => {
                         create.watch_id = 1000 + self.rng.random_range(0..1_000_000);
                         create.start_revision = 0;
@@ -314,10 +413,16 @@ impl Generator {
                 RequestUnion::CreateRequest(create)
             }
             _ => {
-                let watch_id = if self.watches.is_empty() { 77 } else { self.watches.swap_remove(0) };
+                let watch_id = if self.watches.is_empty() {
+                    77
+                } else {
+                    self.watches.swap_remove(0)
+                };
                 RequestUnion::CancelRequest(pb::WatchCancelRequest { watch_id })
             }
         };
-        pb::WatchRequest { request_union: Some(union) }
+        pb::WatchRequest {
+            request_union: Some(union),
+        }
     }
 }

@@ -27,7 +27,9 @@ impl Batch {
     /// Whether this change is still looked at.
     pub(super) fn looks_at(&mut self, change: &KeyChange<'_>) -> bool {
         let revision = change.version.mod_revision;
-        if revision != self.last && (self.changes >= CHANGES_MAX || self.bytes >= BYTES_MAX || self.seen >= SEEN_MAX) {
+        if revision != self.last
+            && (self.changes >= CHANGES_MAX || self.bytes >= BYTES_MAX || self.seen >= SEEN_MAX)
+        {
             return false;
         }
         self.last = revision;

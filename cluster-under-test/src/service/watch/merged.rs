@@ -6,7 +6,9 @@
 use super::{Answers, Asked, WatchService, requests::refused_range};
 use crate::{
     pb::{
-        etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse, watch_request::RequestUnion},
+        etcdserverpb::{
+            WatchCreateRequest, WatchRequest, WatchResponse, watch_request::RequestUnion,
+        },
         internal::SlotMark,
     },
     service::{Replica, shards::Route},
@@ -52,7 +54,15 @@ enum Woken {
 impl<E: Env> Merged<E> {
     pub(super) fn new(service: WatchService<E>, requests: Streaming<WatchRequest>) -> Self {
         let (parts, watches, answers) = (BTreeMap::new(), BTreeMap::new(), VecDeque::new());
-        Merged { service, requests: Some(requests), parts, watches, next_id: 0, last: 0, answers }
+        Merged {
+            service,
+            requests: Some(requests),
+            parts,
+            watches,
+            next_id: 0,
+            last: 0,
+            answers,
+        }
     }
 
     pub(super) async fn next(&mut self) -> Option<Result<WatchResponse, Status>> {
@@ -69,13 +79,20 @@ impl<E: Env> Merged<E> {
                 Woken::Asked(Err(status)) => return Some(Err(status)),
                 Woken::Told(group, Some(Ok(answer))) => self.told(group, answer),
                 Woken::Told(_, Some(Err(status))) => return Some(Err(status)),
-                Woken::Told(_, None) => return Some(Err(Status::unavailable("etcdserver: server stopped"))),
+                Woken::Told(_, None) => {
+                    return Some(Err(Status::unavailable("etcdserver: server stopped")));
+                }
             }
         }
     }
 
     async fn wait(&mut self) -> Woken {
-        let Merged { requests, parts, last, .. } = self;
+        let Merged {
+            requests,
+            parts,
+            last,
+            ..
+        } = self;
         let asked = async {
             match requests {
                 Some(requests) => requests.message().await,
@@ -110,7 +127,9 @@ impl<E: Env> Merged<E> {
                 }
             }
             Some(RequestUnion::ProgressRequest(progress)) => {
-                self.parts.keys().for_each(|group| self.ask(*group, RequestUnion::ProgressRequest(progress), None));
+                self.parts.keys().for_each(|group| {
+                    self.ask(*group, RequestUnion::ProgressRequest(progress), None)
+                });
             }
             None => {}
         }
@@ -123,11 +142,26 @@ impl<E: Env> Merged<E> {
         }
         let refused = |by: &Replica<E>, why: &str| {
             let (header, cancel_reason) = (by.header_now(), why.to_string());
-            WatchResponse { header, watch_id: -1, created: true, canceled: true, cancel_reason, ..Default::default() }
+            WatchResponse {
+                header,
+                watch_id: -1,
+                created: true,
+                canceled: true,
+                cancel_reason,
+                ..Default::default()
+            }
         };
-        let slot = match self.service.shards.slot_of_range(&create.key, &create.range_end) {
+        let slot = match self
+            .service
+            .shards
+            .slot_of_range(&create.key, &create.range_end)
+        {
             Ok(slot) => slot,
-            Err(status) => return self.answers.push_back(refused(self.service.shards.first(), status.message())),
+            Err(status) => {
+                return self
+                    .answers
+                    .push_back(refused(self.service.shards.first(), status.message()));
+            }
         };
         let Route { replica, mark } = self.service.shards.route(slot);
         // It takes no id.
@@ -135,7 +169,10 @@ impl<E: Env> Merged<E> {
             return self.answers.push_back(refused(&replica, why));
         }
         if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
-            return self.answers.push_back(refused(&replica, "mvcc: duplicate watch ID provided on the WatchStream"));
+            return self.answers.push_back(refused(
+                &replica,
+                "mvcc: duplicate watch ID provided on the WatchStream",
+            ));
         }
         if create.watch_id == 0 {
             while self.watches.contains_key(&self.next_id) {
@@ -149,8 +186,14 @@ impl<E: Env> Merged<E> {
         let service = &self.service;
         let part = self.parts.entry(group).or_insert_with(|| {
             let (ask, mut asked) = mpsc::unbounded_channel();
-            let requests = futures_util::stream::poll_fn(move |cx| asked.poll_recv(cx).map(|request| request.map(Ok)));
-            Part { ask: Some(ask), answers: service.answers(replica, Box::pin(requests)), beginning: VecDeque::new() }
+            let requests = futures_util::stream::poll_fn(move |cx| {
+                asked.poll_recv(cx).map(|request| request.map(Ok))
+            });
+            Part {
+                ask: Some(ask),
+                answers: service.answers(replica, Box::pin(requests)),
+                beginning: VecDeque::new(),
+            }
         });
         part.beginning.push_back(create.watch_id);
         self.watches.insert(create.watch_id, group);
@@ -160,18 +203,36 @@ impl<E: Env> Merged<E> {
     fn ask(&self, group: u64, request: RequestUnion, mark: Option<SlotMark>) {
         if let Some(ask) = self.parts.get(&group).and_then(|part| part.ask.as_ref()) {
             // Who listens no more has told so.
-            let _ = ask.send(Asked { request: WatchRequest { request_union: Some(request) }, mark });
+            let _ = ask.send(Asked {
+                request: WatchRequest {
+                    request_union: Some(request),
+                },
+                mark,
+            });
         }
     }
 
     fn told(&mut self, group: u64, answer: WatchResponse) {
-        let asked_for = if answer.created { self.parts.get_mut(&group).and_then(|part| part.beginning.pop_front()) } else { None };
+        let asked_for = if answer.created {
+            self.parts
+                .get_mut(&group)
+                .and_then(|part| part.beginning.pop_front())
+        } else {
+            None
+        };
         if answer.canceled {
-            self.watches.remove(&asked_for.filter(|_| answer.watch_id < 0).unwrap_or(answer.watch_id));
+            self.watches.remove(
+                &asked_for
+                    .filter(|_| answer.watch_id < 0)
+                    .unwrap_or(answer.watch_id),
+            );
         }
         if answer.watch_id < 0 && !answer.created && self.parts.len() > 1 {
             let of_group = self.watches.iter().filter(|(_, of)| **of == group);
-            return self.answers.extend(of_group.map(|(id, _)| WatchResponse { watch_id: *id, ..answer.clone() }));
+            return self.answers.extend(of_group.map(|(id, _)| WatchResponse {
+                watch_id: *id,
+                ..answer.clone()
+            }));
         }
         self.answers.push_back(answer);
     }

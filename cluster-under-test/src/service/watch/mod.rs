@@ -56,7 +56,11 @@ pub(crate) struct WatchService<E: Env> {
 
 impl<E: Env> Clone for WatchService<E> {
     fn clone(&self) -> Self {
-        WatchService { shards: self.shards.clone(), open: self.open.clone(), progress_every: self.progress_every }
+        WatchService {
+            shards: self.shards.clone(),
+            open: self.open.clone(),
+            progress_every: self.progress_every,
+        }
     }
 }
 
@@ -87,7 +91,9 @@ impl<E: Env> WatchService<E> {
             async move {
                 // What was acknowledged before does not come from now on: a follower may not have heard of it yet, nor a new leader applied it.
                 // A member that hears nobody takes watches, too, and need not find out first.
-                if asked.begins_now() && (replica.is_new_leader() || replica.served_leader().is_some()) {
+                if asked.begins_now()
+                    && (replica.is_new_leader() || replica.served_leader().is_some())
+                {
                     let _ = timeout::<E, _>(replica.leaderless / 4, replica.read_barrier()).await;
                 }
                 Ok(asked)
@@ -116,7 +122,9 @@ impl<E: Env> WatchService<E> {
             progress_every: self.progress_every,
             answers: VecDeque::new(),
         };
-        Box::pin(stream::unfold(watching, |mut watching| async move { watching.next().await.map(|answer| (answer, watching)) }))
+        Box::pin(stream::unfold(watching, |mut watching| async move {
+            watching.next().await.map(|answer| (answer, watching))
+        }))
     }
 }
 
@@ -124,14 +132,25 @@ impl<E: Env> WatchService<E> {
 impl<E: Env> watch_server::Watch for WatchService<E> {
     type WatchStream = Answers;
 
-    async fn watch(&self, request: Request<Streaming<WatchRequest>>) -> Result<Response<Self::WatchStream>, Status> {
+    async fn watch(
+        &self,
+        request: Request<Streaming<WatchRequest>>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
         let requires_leader = require_leader::asks(request.metadata());
         let requests = request.into_inner();
         let answers: Answers = match self.shards.only() {
-            Some(replica) => self.answers(replica.clone(), Box::pin(requests.map_ok(|request| Asked { request, mark: None }))),
+            Some(replica) => self.answers(
+                replica.clone(),
+                Box::pin(requests.map_ok(|request| Asked {
+                    request,
+                    mark: None,
+                })),
+            ),
             None => {
                 let merged = Merged::new(self.clone(), requests);
-                Box::pin(stream::unfold(merged, |mut merged| async move { merged.next().await.map(|answer| (answer, merged)) }))
+                Box::pin(stream::unfold(merged, |mut merged| async move {
+                    merged.next().await.map(|answer| (answer, merged))
+                }))
             }
         };
         Ok(Response::new(match requires_leader {

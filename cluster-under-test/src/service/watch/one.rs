@@ -41,17 +41,34 @@ impl Watch {
     /// The event that a change is for this watch. `unfiltered` is a planted bug's.
     pub(super) fn event(&self, change: &KeyChange<'_>, unfiltered: bool) -> Option<Event> {
         let deleted = change.version.value.is_none();
-        if change.version.mod_revision < self.next || (!unfiltered && if deleted { self.no_delete } else { self.no_put }) {
+        if change.version.mod_revision < self.next
+            || (!unfiltered && if deleted { self.no_delete } else { self.no_put })
+        {
             return None;
         }
         let mut kv = change.version.to_kv(change.key, false);
         if deleted {
             // etcd tells the key and the revision of a deletion, and no more.
-            kv = crate::pb::KeyValue { key: kv.key, mod_revision: kv.mod_revision, ..Default::default() };
+            kv = crate::pb::KeyValue {
+                key: kv.key,
+                mod_revision: kv.mod_revision,
+                ..Default::default()
+            };
         }
-        let prev_kv = change.before.filter(|_| self.prev_kv).map(|before| before.to_kv(change.key, false));
-        let kind = if deleted { EventType::Delete } else { EventType::Put };
-        Some(Event { r#type: kind.into(), kv: Some(kv), prev_kv })
+        let prev_kv = change
+            .before
+            .filter(|_| self.prev_kv)
+            .map(|before| before.to_kv(change.key, false));
+        let kind = if deleted {
+            EventType::Delete
+        } else {
+            EventType::Put
+        };
+        Some(Event {
+            r#type: kind.into(),
+            kv: Some(kv),
+            prev_kv,
+        })
     }
 }
 

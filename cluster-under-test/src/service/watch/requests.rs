@@ -4,7 +4,10 @@ use super::{Asked, one::Watch, watching::Watching};
 use crate::{
     Bug, WATCH_MOVED,
     pb::{
-        etcdserverpb::{WatchCreateRequest, WatchResponse, watch_create_request::FilterType, watch_request::RequestUnion},
+        etcdserverpb::{
+            WatchCreateRequest, WatchResponse, watch_create_request::FilterType,
+            watch_request::RequestUnion,
+        },
         internal::SlotMark,
     },
 };
@@ -37,7 +40,11 @@ impl<E: Env> Watching<E> {
 
     fn create(&mut self, create: WatchCreateRequest, mark: Option<SlotMark>) {
         // As etcd: an empty key is the lowest one.
-        let key = if create.key.is_empty() { Bytes::from_static(b"\0") } else { create.key };
+        let key = if create.key.is_empty() {
+            Bytes::from_static(b"\0")
+        } else {
+            create.key
+        };
         let range_end = create.range_end;
         let refused = if let Some(why) = refused_range(&key, &range_end) {
             Some(why)
@@ -51,8 +58,13 @@ impl<E: Env> Watching<E> {
             None
         };
         if let Some(why) = refused {
-            let answer =
-                WatchResponse { watch_id: -1, created: true, canceled: true, cancel_reason: why.to_string(), ..Default::default() };
+            let answer = WatchResponse {
+                watch_id: -1,
+                created: true,
+                canceled: true,
+                cancel_reason: why.to_string(),
+                ..Default::default()
+            };
             return self.answer(answer);
         }
         let id = match create.watch_id {
@@ -72,7 +84,11 @@ impl<E: Env> Watching<E> {
         let filters = |kind: FilterType| create.filters.contains(&kind.into());
         let (now, floor, term) = {
             let applying = self.replica.machine.applying();
-            (applying.store.revision(), applying.store.floor_at(&key), applying.term())
+            (
+                applying.store.revision(),
+                applying.store.floor_at(&key),
+                applying.term(),
+            )
         };
         // A revision before all others is compacted away as soon as anything is; before that, -1 is no revision at all, as in etcd.
         let mut next = match create.start_revision {
@@ -86,7 +102,10 @@ impl<E: Env> Watching<E> {
         if create.start_revision > 1 && E::bug(Bug::WatchResumeRepeats) {
             next -= 1;
         }
-        if create.start_revision > floor && E::bug(Bug::MonitorStartsOver) && self.open.load(Ordering::Relaxed) == 0 {
+        if create.start_revision > floor
+            && E::bug(Bug::MonitorStartsOver)
+            && self.open.load(Ordering::Relaxed) == 0
+        {
             next = floor.max(1);
         }
         if E::bug(Bug::WatchIgnoresCompaction) {
@@ -114,7 +133,12 @@ impl<E: Env> Watching<E> {
         self.open.fetch_add(1, Ordering::Relaxed);
         // A client that gave no start takes it from here.
         let header = self.replica.header(now, term);
-        self.answers.push_back(WatchResponse { header, watch_id: id, created: true, ..Default::default() });
+        self.answers.push_back(WatchResponse {
+            header,
+            watch_id: id,
+            created: true,
+            ..Default::default()
+        });
         // Refused even where the last changes are still at hand: nobody may rely on that.
         if next < floor {
             self.compacted(id, floor);
@@ -124,7 +148,11 @@ impl<E: Env> Watching<E> {
     fn cancel(&mut self, watch_id: i64) {
         // As etcd: nothing is said of a watch that is not there.
         if self.close(watch_id) {
-            self.answer(WatchResponse { watch_id, canceled: true, ..Default::default() });
+            self.answer(WatchResponse {
+                watch_id,
+                canceled: true,
+                ..Default::default()
+            });
         }
     }
 
@@ -136,7 +164,12 @@ impl<E: Env> Watching<E> {
             && (self.behind.is_empty() || E::bug(Bug::WatchProgressOvertakes))
         {
             self.how_far = None;
-            (0..asked).for_each(|_| self.answer(WatchResponse { watch_id: -1, ..Default::default() }));
+            (0..asked).for_each(|_| {
+                self.answer(WatchResponse {
+                    watch_id: -1,
+                    ..Default::default()
+                })
+            });
         }
     }
 }

@@ -34,24 +34,30 @@ impl<E: Env> Watching<E> {
             let unfiltered = E::bug(Bug::WatchCatchesUpUnfiltered);
             let stand = applying.store.slot_changes() == self.slots;
             stand.then(|| {
-                applying.recent.visit(&applying.store, watch.next, applying.store.floor_at(&watch.key), |change| {
-                    let revision = change.version.mod_revision;
-                    if revision > told {
-                        return ControlFlow::Break(());
-                    }
-                    if !batch.looks_at(&change) {
-                        upto = batch.last;
-                        return ControlFlow::Break(());
-                    }
-                    if watch.covers(change.key)
-                        && let Some(mut event) = watch.event(&change, unfiltered)
-                    {
-                        event.prev_kv = event.prev_kv.filter(|_| !E::bug(Bug::WatchWithoutPrevious));
-                        batch.take(&change);
-                        events.push(event);
-                    }
-                    ControlFlow::Continue(())
-                })
+                applying.recent.visit(
+                    &applying.store,
+                    watch.next,
+                    applying.store.floor_at(&watch.key),
+                    |change| {
+                        let revision = change.version.mod_revision;
+                        if revision > told {
+                            return ControlFlow::Break(());
+                        }
+                        if !batch.looks_at(&change) {
+                            upto = batch.last;
+                            return ControlFlow::Break(());
+                        }
+                        if watch.covers(change.key)
+                            && let Some(mut event) = watch.event(&change, unfiltered)
+                        {
+                            event.prev_kv =
+                                event.prev_kv.filter(|_| !E::bug(Bug::WatchWithoutPrevious));
+                            batch.take(&change);
+                            events.push(event);
+                        }
+                        ControlFlow::Continue(())
+                    },
+                )
             })
         };
         match visited {
@@ -88,27 +94,40 @@ impl<E: Env> Watching<E> {
                 self.told = upto;
                 return true;
             }
-            let visited = applying.recent.visit(&applying.store, from, applying.store.compacted(), |change| {
-                if !batch.looks_at(&change) {
-                    upto = batch.last;
-                    return ControlFlow::Break(());
-                }
-                let single = index.single.get(change.key).into_iter().flatten();
-                let ranges = index.ranges.iter().filter(|id| watches[*id].covers(change.key));
-                for id in single.chain(ranges) {
-                    if let Some(event) = watches[id].event(&change, false) {
-                        batch.take(&change);
-                        news.entry(*id).or_default().push(event);
+            let visited = applying.recent.visit(
+                &applying.store,
+                from,
+                applying.store.compacted(),
+                |change| {
+                    if !batch.looks_at(&change) {
+                        upto = batch.last;
+                        return ControlFlow::Break(());
                     }
-                }
-                ControlFlow::Continue(())
-            });
+                    let single = index.single.get(change.key).into_iter().flatten();
+                    let ranges = index
+                        .ranges
+                        .iter()
+                        .filter(|id| watches[*id].covers(change.key));
+                    for id in single.chain(ranges) {
+                        if let Some(event) = watches[id].event(&change, false) {
+                            batch.take(&change);
+                            news.entry(*id).or_default().push(event);
+                        }
+                    }
+                    ControlFlow::Continue(())
+                },
+            );
             (visited, upto)
         };
         if let Err(floor) = visited {
             // Those that begin at the floor or behind it go on.
             let at = self.told + 1;
-            let lost: Vec<i64> = self.watches.iter().filter(|(_, w)| w.next.max(at) < floor).map(|(id, _)| *id).collect();
+            let lost: Vec<i64> = self
+                .watches
+                .iter()
+                .filter(|(_, w)| w.next.max(at) < floor)
+                .map(|(id, _)| *id)
+                .collect();
             self.told = floor - 1;
             lost.into_iter().for_each(|id| self.compacted(id, floor));
             return true;
@@ -129,25 +148,39 @@ impl<E: Env> Watching<E> {
         let watch = self.watches.get_mut(&id).expect("only watches are told");
         watch.lively = true;
         let parts = match watch.fragment {
-            _ if E::bug(Bug::WatchSplitsRevision) => events.into_iter().map(|event| vec![event]).collect(),
+            _ if E::bug(Bug::WatchSplitsRevision) => {
+                events.into_iter().map(|event| vec![event]).collect()
+            }
             true => fragments(events),
             false => vec![events],
         };
         let last = parts.len() - 1;
         for (i, events) in parts.into_iter().enumerate() {
             let header = self.replica.header(upto, term);
-            self.answers.push_back(WatchResponse { header, watch_id: id, fragment: i < last, events, ..Default::default() });
+            self.answers.push_back(WatchResponse {
+                header,
+                watch_id: id,
+                fragment: i < last,
+                events,
+                ..Default::default()
+            });
         }
     }
 
     /// Tells the watches that asked for it, and were told nothing for long, how far they are.
     pub(super) fn tell_how_far(&mut self) {
         self.tell_at = E::now() + self.progress_every;
-        let silent = self.watches.iter().filter(|(id, w)| w.progress && !w.lively && !self.behind.contains(id));
+        let silent = self
+            .watches
+            .iter()
+            .filter(|(id, w)| w.progress && !w.lively && !self.behind.contains(id));
         let silent: Vec<i64> = silent.map(|(id, _)| *id).collect();
         self.watches.values_mut().for_each(|w| w.lively = false);
         for watch_id in silent {
-            self.answer(WatchResponse { watch_id, ..Default::default() });
+            self.answer(WatchResponse {
+                watch_id,
+                ..Default::default()
+            });
         }
     }
 }

@@ -24,7 +24,11 @@ impl<E: Env> Watching<E> {
                 return Some(Ok(answer));
             }
             // What its client asks comes first: one that cannot keep up must be able to cancel.
-            if let Some(asked) = self.requests.as_mut().and_then(|requests| requests.try_next().now_or_never()) {
+            if let Some(asked) = self
+                .requests
+                .as_mut()
+                .and_then(|requests| requests.try_next().now_or_never())
+            {
                 match asked {
                     Ok(Some(request)) => self.asked(request),
                     Ok(None) => self.requests = None,
@@ -42,7 +46,9 @@ impl<E: Env> Watching<E> {
             }
             match self.wait().await {
                 Woken::Applied(true) => {}
-                Woken::Applied(false) => return Some(Err(Status::unavailable("etcdserver: server stopped"))),
+                Woken::Applied(false) => {
+                    return Some(Err(Status::unavailable("etcdserver: server stopped")));
+                }
                 Woken::Asked(Ok(Some(request))) => self.asked(request),
                 Woken::Asked(Ok(None)) => self.requests = None,
                 Woken::Asked(Err(status)) => return Some(Err(status)),

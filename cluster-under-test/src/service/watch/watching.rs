@@ -63,7 +63,9 @@ impl<E: Env> Watching<E> {
 
     /// Ends a watch; whether it was there.
     pub(super) fn close(&mut self, id: i64) -> bool {
-        let Some(watch) = self.watches.remove(&id) else { return false };
+        let Some(watch) = self.watches.remove(&id) else {
+            return false;
+        };
         self.index.remove(id, &watch);
         self.behind.remove(&id);
         self.progressive -= usize::from(watch.progress);
@@ -78,16 +80,32 @@ impl<E: Env> Watching<E> {
             let applying = self.replica.machine.applying();
             let store = &applying.store;
             self.slots = store.slot_changes();
-            let gone = self.watches.iter().filter_map(|(id, watch)| Some((id, watch, watch.mark.filter(|mark| !store.has(mark))?)));
-            let heard = |id: &i64, watch: &Watch| if self.behind.contains(id) { watch.next - 1 } else { self.told.max(watch.next - 1) };
+            let gone = self.watches.iter().filter_map(|(id, watch)| {
+                Some((id, watch, watch.mark.filter(|mark| !store.has(mark))?))
+            });
+            let heard = |id: &i64, watch: &Watch| {
+                if self.behind.contains(id) {
+                    watch.next - 1
+                } else {
+                    self.told.max(watch.next - 1)
+                }
+            };
             let left_at = |mark: SlotMark| store.left_at(Slot(mark.slot as u16)).unwrap_or(0);
-            gone.map(|(id, watch, mark)| (*id, heard(id, watch).min(left_at(mark)))).collect()
+            gone.map(|(id, watch, mark)| (*id, heard(id, watch).min(left_at(mark))))
+                .collect()
         };
         for (watch_id, heard) in gone {
             self.close(watch_id);
             let term = self.replica.machine.applying().term();
-            let (header, cancel_reason) = (self.replica.header(heard, term), WATCH_MOVED.to_string());
-            self.answers.push_back(WatchResponse { header, watch_id, canceled: true, cancel_reason, ..Default::default() });
+            let (header, cancel_reason) =
+                (self.replica.header(heard, term), WATCH_MOVED.to_string());
+            self.answers.push_back(WatchResponse {
+                header,
+                watch_id,
+                canceled: true,
+                cancel_reason,
+                ..Default::default()
+            });
         }
     }
 
@@ -95,7 +113,15 @@ impl<E: Env> Watching<E> {
     pub(super) fn compacted(&mut self, id: i64, floor: i64) {
         self.close(id);
         // As etcd's: the revision of such a watch is none.
-        let header = self.replica.header(0, self.replica.machine.applying().term());
-        self.answers.push_back(WatchResponse { header, watch_id: id, canceled: true, compact_revision: floor, ..Default::default() });
+        let header = self
+            .replica
+            .header(0, self.replica.machine.applying().term());
+        self.answers.push_back(WatchResponse {
+            header,
+            watch_id: id,
+            canceled: true,
+            compact_revision: floor,
+            ..Default::default()
+        });
     }
 }

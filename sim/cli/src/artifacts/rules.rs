@@ -4,21 +4,43 @@ use squall_run::Pack;
 
 /// Returns the pack's own wording, or that of a general checker, or else the checker's description.
 pub(crate) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
-    let description = || squall_judge::every(pack.checkers()).find(|known| known.name == checker).map(|known| known.about);
-    pack.rule(checker, kind).or_else(|| general(checker, kind)).or_else(description).filter(|rule| !rule.is_empty()).map(str::to_string)
+    let description = || {
+        squall_judge::every(pack.checkers())
+            .find(|known| known.name == checker)
+            .map(|known| known.about)
+    };
+    pack.rule(checker, kind)
+        .or_else(|| general(checker, kind))
+        .or_else(description)
+        .filter(|rule| !rule.is_empty())
+        .map(str::to_string)
 }
 
 fn general(checker: &str, kind: &str) -> Option<&'static str> {
     Some(match (checker, kind) {
-        ("linearizable", "no-order") => "Operations must appear to take effect one at a time, as the model specifies (linearizability).",
-        ("replicas-equal", _) => "Replicas that have applied the same log entries must have the same state.",
-        ("liveness", "not-served") => "After the faults end, every client must be served again within the time limit.",
-        ("liveness", "no-writes") => "After the faults end, writes must succeed again within the time limit.",
+        ("linearizable", "no-order") => {
+            "Operations must appear to take effect one at a time, as the model specifies (linearizability)."
+        }
+        ("replicas-equal", _) => {
+            "Replicas that have applied the same log entries must have the same state."
+        }
+        ("liveness", "not-served") => {
+            "After the faults end, every client must be served again within the time limit."
+        }
+        ("liveness", "no-writes") => {
+            "After the faults end, writes must succeed again within the time limit."
+        }
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
         ("liveness", "dead-replica") => "After the faults end, every healthy node must be running.",
-        ("available", _) => "The service must not be unavailable for longer than `available.max_gap`.",
-        ("quorum-writes", _) => "A majority that stays connected and healthy must serve writes within the time limit, even during faults.",
-        ("prompt", _) => "After the faults end, every operation must complete within `prompt.within`.",
+        ("available", _) => {
+            "The service must not be unavailable for longer than `available.max_gap`."
+        }
+        ("quorum-writes", _) => {
+            "A majority that stays connected and healthy must serve writes within the time limit, even during faults."
+        }
+        ("prompt", _) => {
+            "After the faults end, every operation must complete within `prompt.within`."
+        }
         ("no-panic", "panic") => "A node must not panic.",
         ("no-panic", "refusal") => "A node with a healthy disk must not exit with an error.",
         _ => return None,

@@ -47,7 +47,9 @@ const WORLD: &str = include_str!("bench_world.yaml");
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     match &args.what {
-        What::World(world) if world.instructions.are_asked() => world.instructions.run(&world.scenarios, world.seed),
+        What::World(world) if world.instructions.are_asked() => {
+            world.instructions.run(&world.scenarios, world.seed)
+        }
         What::World(world) => bench_world(world, systems),
         What::Checker(checker) => crate::commands::bench_checker::run(checker),
     }
@@ -55,12 +57,18 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 
 fn bench_world(args: &World, systems: &Systems) -> Result<Exit, Failure> {
     let (name, text) = match &args.scenarios[..] {
-        [_, _, ..] => return Err(Failure::Usage("several scenarios go with --instructions".to_string())),
+        [_, _, ..] => {
+            return Err(Failure::Usage(
+                "several scenarios go with --instructions".to_string(),
+            ));
+        }
         [path] => (path.display().to_string(), crate::input::read(path)?),
         [] => ("bench_world.yaml".to_string(), WORLD.to_string()),
     };
-    let scenario = squall_scenario::parse(&name, &text, &systems.vocabulary()).map_err(|d| Failure::Scenario(Box::new(d)))?;
-    let (mut speeds, mut rates, mut shares, mut rss_early) = (Vec::new(), Vec::new(), Vec::new(), 0.0);
+    let scenario = squall_scenario::parse(&name, &text, &systems.vocabulary())
+        .map_err(|d| Failure::Scenario(Box::new(d)))?;
+    let (mut speeds, mut rates, mut shares, mut rss_early) =
+        (Vec::new(), Vec::new(), Vec::new(), 0.0);
     let mut peak = 0f64;
     let runs = args.runs.unwrap_or(if args.json { 1 } else { 5 });
     for i in 0..runs {
@@ -83,15 +91,29 @@ fn bench_world(args: &World, systems: &Systems) -> Result<Exit, Failure> {
     }
     if !args.json {
         println!("{} runs of {}", runs, scenario.name);
-        println!("simulated seconds per CPU-second    {}", spread(&mut speeds));
+        println!(
+            "simulated seconds per CPU-second    {}",
+            spread(&mut speeds)
+        );
         println!("completed operations per CPU-second {}", spread(&mut rates));
-        println!("checking and reporting, % of CPU    {}", spread(&mut shares));
-        println!("memory: peak {peak:.0} MB; {rss_early:.0} MB after the first runs, {:.0} MB after the last", rss_mb());
+        println!(
+            "checking and reporting, % of CPU    {}",
+            spread(&mut shares)
+        );
+        println!(
+            "memory: peak {peak:.0} MB; {rss_early:.0} MB after the first runs, {:.0} MB after the last",
+            rss_mb()
+        );
     }
     Ok(Exit::Ok)
 }
 
 fn spread(values: &mut [f64]) -> String {
     values.sort_by(f64::total_cmp);
-    format!("min {:.1}  median {:.1}  max {:.1}", values[0], values[values.len() / 2], values[values.len() - 1])
+    format!(
+        "min {:.1}  median {:.1}  max {:.1}",
+        values[0],
+        values[values.len() / 2],
+        values[values.len() - 1]
+    )
 }

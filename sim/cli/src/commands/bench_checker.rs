@@ -83,13 +83,21 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         write_generated(file, spec)?;
         return Ok(Exit::Ok);
     }
-    let mut rows = Rows { json: args.json, table: vec![], right: true };
+    let mut rows = Rows {
+        json: args.json,
+        table: vec![],
+        right: true,
+    };
     if let Some(dir) = &args.histories {
         recorded(dir, args.times, &mut rows)?;
     }
     generated(args, &mut rows)?;
     rows.print();
-    Ok(if rows.right { Exit::Ok } else { Exit::Violation })
+    Ok(if rows.right {
+        Exit::Ok
+    } else {
+        Exit::Violation
+    })
 }
 
 /// Decides random histories in every way, and says where two ways differ.
@@ -98,23 +106,33 @@ fn differential(n: u64, seed: u64) -> Result<Exit, Failure> {
     for i in 0..n {
         let mut draws = stream(seed.wrapping_add(i), "differential");
         let told = squall_linear::fuzz::round(&mut |n| draws.below(n)).map(|round| round.legal);
-        match told.and_then(|legal| linearizable::differential(&mut draws).map(|other| [legal, other.legal])) {
-            Ok(both) => both.iter().for_each(|l| if *l { legal += 1 } else { illegal += 1 }),
+        match told.and_then(|legal| {
+            linearizable::differential(&mut draws).map(|other| [legal, other.legal])
+        }) {
+            Ok(both) => both
+                .iter()
+                .for_each(|l| if *l { legal += 1 } else { illegal += 1 }),
             Err(why) => {
                 println!("seed {}: {why}", seed.wrapping_add(i));
                 return Ok(Exit::Violation);
             }
         }
     }
-    println!("{} histories, {legal} legal, {illegal} not: every way says the same, and every proof holds", legal + illegal);
+    println!(
+        "{} histories, {legal} legal, {illegal} not: every way says the same, and every proof holds",
+        legal + illegal
+    );
     Ok(Exit::Ok)
 }
 
 fn write_generated(file: &Path, spec: generate::Spec) -> Result<(), Failure> {
     let mut out = BufWriter::new(File::create(file).map_err(Failure::io(file))?);
-    write_jsonl(generate::generate(spec).map(squall_history::Entry::untyped), &mut out)
-        .and_then(|()| out.flush())
-        .map_err(Failure::io(file))
+    write_jsonl(
+        generate::generate(spec).map(squall_history::Entry::untyped),
+        &mut out,
+    )
+    .and_then(|()| out.flush())
+    .map_err(Failure::io(file))
 }
 
 struct Rows {
@@ -125,16 +143,34 @@ struct Rows {
 
 impl Rows {
     fn add(&mut self, name: &str, engine: &str, row: Option<&Json>, expect: &str) {
-        let number = |key: &str| row.and_then(|row| row[key].as_f64()).map_or("-".to_string(), |n| format!("{n:.3}"));
-        let verdict = row.and_then(|row| row["verdict"].as_str()).unwrap_or("-").to_string();
+        let number = |key: &str| {
+            row.and_then(|row| row[key].as_f64())
+                .map_or("-".to_string(), |n| format!("{n:.3}"))
+        };
+        let verdict = row
+            .and_then(|row| row["verdict"].as_str())
+            .unwrap_or("-")
+            .to_string();
         if engine.starts_with("squall") && verdict != expect {
             self.right = false;
         }
         if self.json {
-            println!("{}", json!({ "row": name, "engine": engine, "expect": expect, "found": row }));
+            println!(
+                "{}",
+                json!({ "row": name, "engine": engine, "expect": expect, "found": row })
+            );
         }
-        let peak = row.and_then(|row| row["peak_mb"].as_f64()).map_or("-".to_string(), |mb| format!("{mb:.0}"));
-        self.table.push([name.into(), engine.into(), verdict, number("read_ms"), number("check_ms"), peak]);
+        let peak = row
+            .and_then(|row| row["peak_mb"].as_f64())
+            .map_or("-".to_string(), |mb| format!("{mb:.0}"));
+        self.table.push([
+            name.into(),
+            engine.into(),
+            verdict,
+            number("read_ms"),
+            number("check_ms"),
+            peak,
+        ]);
     }
 
     fn print(&self) {
@@ -142,17 +178,26 @@ impl Rows {
             return;
         }
         let mut builder = Builder::new();
-        builder.push_record(["history", "checker", "verdict", "read ms", "check ms", "peak MB"]);
+        builder.push_record([
+            "history", "checker", "verdict", "read ms", "check ms", "peak MB",
+        ]);
         self.table.iter().for_each(|row| builder.push_record(row));
         println!("{}", builder.build().with(Style::markdown()));
-        println!("CPU time, medians; a dash: no answer within {} s of CPU time", PATIENCE.as_secs());
+        println!(
+            "CPU time, medians; a dash: no answer within {} s of CPU time",
+            PATIENCE.as_secs()
+        );
     }
 }
 
 /// A row in a process of its own.
 fn child(arguments: &[&str]) -> Option<Json> {
-    let mut child =
-        Command::new(std::env::current_exe().ok()?).args(arguments).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
+    let mut child = Command::new(std::env::current_exe().ok()?)
+        .args(arguments)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .ok()?;
     let mut output = child.stdout.take()?;
     let mut text = String::new();
     std::io::Read::read_to_string(&mut output, &mut text).ok()?;
@@ -174,7 +219,16 @@ fn recorded(dir: &Path, times: u64, rows: &mut Rows) -> Result<(), Failure> {
     }
     let times = times.to_string();
     let measure = |file: &Path, engine: &str| {
-        child(&["bench", "checker", "--measure", &file.display().to_string(), "--engine", engine, "--times", &times])
+        child(&[
+            "bench",
+            "checker",
+            "--measure",
+            &file.display().to_string(),
+            "--engine",
+            engine,
+            "--times",
+            &times,
+        ])
     };
     let word = |valid: bool| if valid { "valid" } else { "invalid" };
     for engine in &engines {
@@ -200,26 +254,54 @@ fn recorded(dir: &Path, times: u64, rows: &mut Rows) -> Result<(), Failure> {
             "WRONG".to_string()
         };
         let row = json!({ "verdict": verdict, "check_ms": total, "peak_mb": peak });
-        rows.add(&format!("{} etcd logs", etcd.len()), engine, Some(&row), "valid");
+        rows.add(
+            &format!("{} etcd logs", etcd.len()),
+            engine,
+            Some(&row),
+            "valid",
+        );
     }
     let mut worst: Option<(String, Json)> = None;
     let kv = ["c10-bad", "c10-ok", "c50-ok", "c01-bad"];
-    let bad = etcd.iter().filter(|(_, verdict)| *verdict == "invalid").map(|(file, _)| file.clone());
+    let bad = etcd
+        .iter()
+        .filter(|(_, verdict)| *verdict == "invalid")
+        .map(|(file, _)| file.clone());
     let bad = bad.chain(["c01-bad", "c10-bad"].map(|name| dir.join(format!("kv/{name}.txt"))));
     for file in bad {
-        let Some(row) = measure(&file, "squall-explain") else { continue };
-        let slower = worst.as_ref().is_none_or(|(_, w)| w["check_ms"].as_f64() < row["check_ms"].as_f64());
+        let Some(row) = measure(&file, "squall-explain") else {
+            continue;
+        };
+        let slower = worst
+            .as_ref()
+            .is_none_or(|(_, w)| w["check_ms"].as_f64() < row["check_ms"].as_f64());
         if slower {
-            worst = Some((file.file_stem().unwrap_or_default().to_string_lossy().into_owned(), row));
+            worst = Some((
+                file.file_stem()
+                    .unwrap_or_default()
+                    .to_string_lossy()
+                    .into_owned(),
+                row,
+            ));
         }
     }
     if let Some((name, row)) = worst {
-        rows.add(&format!("{name}, counterexample (the slowest)"), "squall", Some(&row), "invalid");
+        rows.add(
+            &format!("{name}, counterexample (the slowest)"),
+            "squall",
+            Some(&row),
+            "invalid",
+        );
     }
     for name in kv {
         let file = dir.join(format!("kv/{name}.txt"));
         for engine in &engines {
-            rows.add(name, engine, measure(&file, engine).as_ref(), word(name.ends_with("ok")));
+            rows.add(
+                name,
+                engine,
+                measure(&file, engine).as_ref(),
+                word(name.ends_with("ok")),
+            );
         }
     }
     Ok(())
@@ -230,14 +312,51 @@ fn generated(args: &Args, rows: &mut Rows) -> Result<(), Failure> {
     let file = dir.path().join("history.jsonl");
     for (name, ops, clients, keys, unknown) in [
         ("1,000,000 operations, 10 clients", 1_000_000, 10, 100, 0),
-        ("1,000,000 operations, 10 clients, 1 % unknown", 1_000_000, 10, 100, 10),
-        ("100,000 operations, 50 clients, whole store", 100_000, 50, 100, 0),
-        ("100,000 operations, 10 clients, 10 % unknown", 100_000, 10, 100, 100),
+        (
+            "1,000,000 operations, 10 clients, 1 % unknown",
+            1_000_000,
+            10,
+            100,
+            10,
+        ),
+        (
+            "100,000 operations, 50 clients, whole store",
+            100_000,
+            50,
+            100,
+            0,
+        ),
+        (
+            "100,000 operations, 10 clients, 10 % unknown",
+            100_000,
+            10,
+            100,
+            100,
+        ),
     ] {
         let ranges_per_mille = if ops == 100_000 { 1 } else { 0 };
-        write_generated(&file, generate::Spec { ops, clients, keys, unknown_per_mille: unknown, ranges_per_mille, seed: args.seed })?;
-        let told: Vec<Json> =
-            (0..args.times).filter_map(|_| child(&["check", &file.display().to_string(), "--model", "kv", "--json"])).collect();
+        write_generated(
+            &file,
+            generate::Spec {
+                ops,
+                clients,
+                keys,
+                unknown_per_mille: unknown,
+                ranges_per_mille,
+                seed: args.seed,
+            },
+        )?;
+        let told: Vec<Json> = (0..args.times)
+            .filter_map(|_| {
+                child(&[
+                    "check",
+                    &file.display().to_string(),
+                    "--model",
+                    "kv",
+                    "--json",
+                ])
+            })
+            .collect();
         let middle = |key: &str| {
             let mut all: Vec<f64> = told.iter().filter_map(|row| row[key].as_f64()).collect();
             all.sort_by(f64::total_cmp);
@@ -257,9 +376,14 @@ fn measure(file: &Path, engine: &str, times: u64) -> Result<Json, Failure> {
     let text = fs::read_to_string(file).map_err(Failure::io(file))?;
     let started = ProcessTime::now();
     let bad = |e: String| Failure::Usage(format!("{}: {e}", file.display()));
-    let (format, history) = formats::read(&text, formats::ReadOptions::default()).map_err(|e| bad(e.to_string()))?;
+    let (format, history) =
+        formats::read(&text, formats::ReadOptions::default()).map_err(|e| bad(e.to_string()))?;
     let read_ms = started.elapsed().as_secs_f64() * 1e3;
-    let model = if format == formats::Format::JepsenLog { "cas-register" } else { "append-kv" };
+    let model = if format == formats::Format::JepsenLog {
+        "cas-register"
+    } else {
+        "append-kv"
+    };
     let (mut all, mut verdict, begun) = (Vec::new(), "", ProcessTime::now());
     for _ in 0..times {
         let started = ProcessTime::now();
@@ -270,23 +394,45 @@ fn measure(file: &Path, engine: &str, times: u64) -> Result<Json, Failure> {
         }
     }
     all.sort_by(f64::total_cmp);
-    Ok(json!({ "verdict": verdict, "read_ms": read_ms, "check_ms": all[all.len() / 2], "peak_mb": peak_rss_mb(), "times": all.len() }))
+    Ok(
+        json!({ "verdict": verdict, "read_ms": read_ms, "check_ms": all[all.len() / 2], "peak_mb": peak_rss_mb(), "times": all.len() }),
+    )
 }
 
 fn decide(history: &RawHistory, model: &str, engine: &str) -> Result<&'static str, String> {
     match engine {
         "squall" | "squall-explain" => {
-            let named = MODELS.iter().find(|m| m.name == model).ok_or("no such model")?;
-            let explain = if engine == "squall-explain" { Effort::Bounded } else { Effort::Nothing };
-            Ok(match (named.judge)(history, &mut Options { explain, ..Options::default() }).map_err(|e| e.to_string())?.verdict {
-                Found::Linearizable(_) => "valid",
-                Found::Not(_) | Found::Anomalies(_) => "invalid",
-                Found::Unknown(_) => "unknown",
-            })
+            let named = MODELS
+                .iter()
+                .find(|m| m.name == model)
+                .ok_or("no such model")?;
+            let explain = if engine == "squall-explain" {
+                Effort::Bounded
+            } else {
+                Effort::Nothing
+            };
+            Ok(
+                match (named.judge)(
+                    history,
+                    &mut Options {
+                        explain,
+                        ..Options::default()
+                    },
+                )
+                .map_err(|e| e.to_string())?
+                .verdict
+                {
+                    Found::Linearizable(_) => "valid",
+                    Found::Not(_) | Found::Anomalies(_) => "invalid",
+                    Found::Unknown(_) => "unknown",
+                },
+            )
         }
         #[cfg(feature = "compare")]
         other => super::bench_others::decide(history, other),
         #[cfg(not(feature = "compare"))]
-        other => Err(format!("{other} is not in this build: build with --features compare")),
+        other => Err(format!(
+            "{other} is not in this build: build with --features compare"
+        )),
     }
 }

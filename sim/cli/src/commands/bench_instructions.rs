@@ -22,7 +22,12 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE", requires = "instructions")]
     baseline: Option<PathBuf>,
     /// How much more than its baseline a run may take, in per cent
-    #[arg(long, value_name = "PERCENT", default_value_t = 3.0, requires = "baseline")]
+    #[arg(
+        long,
+        value_name = "PERCENT",
+        default_value_t = 3.0,
+        requires = "baseline"
+    )]
     at_most: f64,
     /// Write the counts into the --baseline instead
     #[arg(long, requires = "baseline")]
@@ -41,18 +46,36 @@ struct Baseline {
 /// What this binary executes for one run of a scenario, in millions. Starting and reading the scenario are in it.
 fn count(binary: &Path, scenario: Option<&Path>, seed: u64) -> Result<u64, Failure> {
     let mut command = Command::new("valgrind");
-    command.args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null"]).arg(binary).args(["bench", "world"]);
-    command.args(scenario).args(["--runs", "1", "--seed", &seed.to_string()]);
+    command
+        .args([
+            "--tool=cachegrind",
+            "--cache-sim=no",
+            "--cachegrind-out-file=/dev/null",
+        ])
+        .arg(binary)
+        .args(["bench", "world"]);
+    command
+        .args(scenario)
+        .args(["--runs", "1", "--seed", &seed.to_string()]);
     let out = command.output().map_err(|e| match e.kind() {
-        io::ErrorKind::NotFound => Failure::Usage("instructions are counted by valgrind: install it".to_string()),
+        io::ErrorKind::NotFound => {
+            Failure::Usage("instructions are counted by valgrind: install it".to_string())
+        }
         _ => Failure::Usage(format!("valgrind: {e}")),
     })?;
     let said = String::from_utf8_lossy(&out.stderr);
     // ==123== I refs:        1,234,567
-    let refs = said.lines().filter_map(|line| line.split_once("refs:")).map(|(_, number)| number.trim().replace(',', "")).next();
+    let refs = said
+        .lines()
+        .filter_map(|line| line.split_once("refs:"))
+        .map(|(_, number)| number.trim().replace(',', ""))
+        .next();
     match refs.and_then(|number| number.parse::<u64>().ok()) {
         Some(refs) if out.status.success() => Ok(refs / 1_000_000),
-        _ => Err(Failure::Usage(format!("{} did not end well under valgrind:\n{said}", binary.display()))),
+        _ => Err(Failure::Usage(format!(
+            "{} did not end well under valgrind:\n{said}",
+            binary.display()
+        ))),
     }
 }
 
@@ -63,39 +86,58 @@ impl Args {
 
     /// Counts them, of the usual scenario if none is named.
     pub(crate) fn run(&self, scenarios: &[PathBuf], seed: u64) -> Result<Exit, Failure> {
-        let mine = std::env::current_exe().map_err(|e| Failure::Usage(format!("this binary: {e}")))?;
+        let mine =
+            std::env::current_exe().map_err(|e| Failure::Usage(format!("this binary: {e}")))?;
         let kept = match &self.baseline {
             Some(path) if !self.write => {
                 let text = fs::read_to_string(path).map_err(Failure::io(path))?;
-                serde_json::from_str(&text).map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))?
+                serde_json::from_str(&text)
+                    .map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))?
             }
             _ => Baseline::default(),
         };
-        let named: Vec<Option<&Path>> =
-            if scenarios.is_empty() { vec![None] } else { scenarios.iter().map(|path| Some(&**path)).collect() };
+        let named: Vec<Option<&Path>> = if scenarios.is_empty() {
+            vec![None]
+        } else {
+            scenarios.iter().map(|path| Some(&**path)).collect()
+        };
         let (mut table, mut counted, mut grown) = (Builder::default(), Baseline::default(), false);
         table.push_record(["scenario", "million instructions", "before", "ratio"]);
         for scenario in named {
-            let name = scenario.map_or("bench world".to_string(), |path| path.display().to_string());
+            let name =
+                scenario.map_or("bench world".to_string(), |path| path.display().to_string());
             let now = count(&mine, scenario, seed)?;
             let before = match &self.against {
                 Some(other) => Some(count(other, scenario, seed)?),
                 None => kept.scenarios.get(&name).copied(),
             };
             let ratio = before.map(|before| now as f64 / before as f64);
-            grown |= self.baseline.is_some() && ratio.is_some_and(|ratio| ratio > 1.0 + self.at_most / 100.0);
+            grown |= self.baseline.is_some()
+                && ratio.is_some_and(|ratio| ratio > 1.0 + self.at_most / 100.0);
             let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_string());
-            let (before, ratio) = (or_dash(before.map(|n| n.to_string())), or_dash(ratio.map(|ratio| format!("{ratio:.3}"))));
+            let (before, ratio) = (
+                or_dash(before.map(|n| n.to_string())),
+                or_dash(ratio.map(|ratio| format!("{ratio:.3}"))),
+            );
             counted.scenarios.insert(name.clone(), now);
             table.push_record([name, now.to_string(), before, ratio]);
         }
         println!("{}", table.build().with(Style::psql()));
         if let Some(path) = self.baseline.as_ref().filter(|_| self.write) {
-            let text = serde_json::to_string_pretty(&counted).expect("names and numbers can be written") + "\n";
+            let text = serde_json::to_string_pretty(&counted)
+                .expect("names and numbers can be written")
+                + "\n";
             fs::write(path, text).map_err(Failure::io(path))?;
         }
         if grown {
-            println!("more than {} % above {}", self.at_most, self.baseline.as_deref().unwrap_or(Path::new("the baseline")).display());
+            println!(
+                "more than {} % above {}",
+                self.at_most,
+                self.baseline
+                    .as_deref()
+                    .unwrap_or(Path::new("the baseline"))
+                    .display()
+            );
         }
         Ok(if grown { Exit::Violation } else { Exit::Ok })
     }

@@ -28,10 +28,18 @@ fn step(state: &Value, op: &Op) -> Option<Value> {
         Op::Write(value) => Some(value.clone()),
         Op::Cas(from, to, done) => match done {
             Some(yes) if *yes != (from == state) => None,
-            _ => Some(if from == state { to.clone() } else { state.clone() }),
+            _ => Some(if from == state {
+                to.clone()
+            } else {
+                state.clone()
+            }),
         },
         Op::Append(text) => {
-            let held = if let Value::Text(held) = state { held } else { "" };
+            let held = if let Value::Text(held) = state {
+                held
+            } else {
+                ""
+            };
             Some(Value::text(&format!("{held}{text}")))
         }
     }
@@ -44,7 +52,9 @@ fn op(call: &RawCall) -> Option<Op> {
         ("read" | "get", RawEnd::Ok(Some(value))) => Some(Op::Read(Some(value.clone()))),
         ("read" | "get", _) => None,
         ("cas", end) => {
-            let Value::List(pair) = &call.input else { return None };
+            let Value::List(pair) = &call.input else {
+                return None;
+            };
             let done = match end {
                 RawEnd::Failed(_) => Some(false),
                 _ if unknown => None,
@@ -53,7 +63,11 @@ fn op(call: &RawCall) -> Option<Op> {
             Some(Op::Cas(pair[0].clone(), pair[1].clone(), done))
         }
         (_, RawEnd::Failed(_)) => None,
-        ("append", _) => Some(Op::Append(if let Value::Text(text) = &call.input { text.to_string() } else { String::new() })),
+        ("append", _) => Some(Op::Append(if let Value::Text(text) = &call.input {
+            text.to_string()
+        } else {
+            String::new()
+        })),
         _ => Some(Op::Write(call.input.clone())),
     }
 }
@@ -64,7 +78,9 @@ fn keys(history: &RawHistory) -> Vec<(bool, Vec<(Op, usize, usize)>)> {
     let text = history.calls.iter().any(|call| &*call.kind == "append");
     for call in &history.calls {
         if let Some(op) = op(call) {
-            keys.entry(call.key.as_ref()).or_default().push((op, call.invoked, call.returned));
+            keys.entry(call.key.as_ref())
+                .or_default()
+                .push((op, call.invoked, call.returned));
         }
     }
     keys.into_values().map(|calls| (text, calls)).collect()
@@ -124,7 +140,12 @@ fn wgl<S: Specification<Operation = Op>>(calls: &[(Op, usize, usize)]) -> bool {
         events.push((*to, process, Action::Response(op.clone())));
     }
     events.sort_by_key(|(at, process, _)| (*at, *process));
-    WGLChecker::<S>::is_linearizable(History::from_actions(events.into_iter().map(|(_, process, action)| (process, action)).collect()))
+    WGLChecker::<S>::is_linearizable(History::from_actions(
+        events
+            .into_iter()
+            .map(|(_, process, action)| (process, action))
+            .collect(),
+    ))
 }
 
 pub(crate) fn decide(history: &RawHistory, engine: &str) -> Result<&'static str, String> {
@@ -132,7 +153,11 @@ pub(crate) fn decide(history: &RawHistory, engine: &str) -> Result<&'static str,
         let found = match (engine, text) {
             ("porcupine-rs", false) => porcupine::<Register>(&calls),
             ("porcupine-rs", true) => porcupine::<Text>(&calls),
-            ("todc-utils", text) => match if text { wgl::<Text>(&calls) } else { wgl::<Register>(&calls) } {
+            ("todc-utils", text) => match if text {
+                wgl::<Text>(&calls)
+            } else {
+                wgl::<Register>(&calls)
+            } {
                 true => CheckResult::Ok,
                 false => CheckResult::Illegal,
             },

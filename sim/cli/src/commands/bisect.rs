@@ -58,10 +58,18 @@ struct Tree {
 }
 
 fn git(dir: &Path, args: &[&str]) -> Result<String, Failure> {
-    let out = Command::new("git").args(args).current_dir(dir).output().map_err(Failure::io(Path::new("git")))?;
+    let out = Command::new("git")
+        .args(args)
+        .current_dir(dir)
+        .output()
+        .map_err(Failure::io(Path::new("git")))?;
     match out.status.success() {
         true => Ok(String::from_utf8_lossy(&out.stdout).trim().to_string()),
-        false => Err(Failure::Usage(format!("git {}: {}", args.join(" "), String::from_utf8_lossy(&out.stderr).trim()))),
+        false => Err(Failure::Usage(format!(
+            "git {}: {}",
+            args.join(" "),
+            String::from_utf8_lossy(&out.stderr).trim()
+        ))),
     }
 }
 
@@ -70,7 +78,16 @@ impl Tree {
         let repository = PathBuf::from(git(Path::new("."), &["rev-parse", "--show-toplevel"])?);
         let dir = tempfile::tempdir().map_err(Failure::io(Path::new("a temporary directory")))?;
         let tree = Tree { repository, dir };
-        git(&tree.repository, &["worktree", "add", "--detach", &tree.path().display().to_string(), commit])?;
+        git(
+            &tree.repository,
+            &[
+                "worktree",
+                "add",
+                "--detach",
+                &tree.path().display().to_string(),
+                commit,
+            ],
+        )?;
         Ok(tree)
     }
 
@@ -83,7 +100,15 @@ impl Drop for Tree {
     fn drop(&mut self) {
         // What git leaves in a worktree that is gone is cleared by the next `git worktree prune`.
         _ = git(&self.path(), &["bisect", "reset"]);
-        _ = git(&self.repository, &["worktree", "remove", "--force", &self.path().display().to_string()]);
+        _ = git(
+            &self.repository,
+            &[
+                "worktree",
+                "remove",
+                "--force",
+                &self.path().display().to_string(),
+            ],
+        );
     }
 }
 
@@ -99,34 +124,71 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     // In the worktree, HEAD is a different commit. Resolve each name once, here.
     let resolve = |name: &str| {
-        git(Path::new("."), &["rev-parse", "--verify", "--quiet", "--end-of-options", &format!("{name}^{{commit}}")])
-            .map_err(|_| Failure::Usage(format!("`{name}` is not a commit of this repository")))
+        git(
+            Path::new("."),
+            &[
+                "rev-parse",
+                "--verify",
+                "--quiet",
+                "--end-of-options",
+                &format!("{name}^{{commit}}"),
+            ],
+        )
+        .map_err(|_| Failure::Usage(format!("`{name}` is not a commit of this repository")))
     };
     let (good, bad) = (resolve(&args.good)?, resolve(&args.bad)?);
     if good == bad {
-        return Err(Failure::Usage(format!("--good {} and --bad {} are the same commit", args.good, args.bad)));
+        return Err(Failure::Usage(format!(
+            "--good {} and --bad {} are the same commit",
+            args.good, args.bad
+        )));
     }
-    if git(Path::new("."), &["merge-base", "--is-ancestor", &bad, &good]).is_ok() {
-        return Err(Failure::Usage(format!("--bad {} is an ancestor of --good {}: swap them", args.bad, args.good)));
+    if git(
+        Path::new("."),
+        &["merge-base", "--is-ancestor", &bad, &good],
+    )
+    .is_ok()
+    {
+        return Err(Failure::Usage(format!(
+            "--bad {} is an ancestor of --good {}: swap them",
+            args.bad, args.good
+        )));
     }
     let tree = Tree::at(&bad)?;
     let plan = tree.dir.path().join("plan.yaml");
     fs::copy(&path, &plan).map_err(Failure::io(&path))?;
     let project = Project::here();
     let binary = args.binary.clone().unwrap_or_else(|| project.binary());
-    let binary = if binary.components().count() == 1 { Path::new(".").join(binary) } else { binary };
+    let binary = if binary.components().count() == 1 {
+        Path::new(".").join(binary)
+    } else {
+        binary
+    };
     let dir = tree.path();
     let execute = |command: &mut Command| {
-        command.current_dir(&dir).env("BUILD", args.build.as_deref().unwrap_or(project.build)).env("BINARY", &binary).env("PLAN", &plan);
+        command
+            .current_dir(&dir)
+            .env("BUILD", args.build.as_deref().unwrap_or(project.build))
+            .env("BINARY", &binary)
+            .env("PLAN", &plan);
         // Standard output is reserved for the result.
-        command.env("REPLAY", REPLAY).stdout(Stdio::from(std::io::stderr())).status().map_err(Failure::io(Path::new("sh")))
+        command
+            .env("REPLAY", REPLAY)
+            .stdout(Stdio::from(std::io::stderr()))
+            .status()
+            .map_err(Failure::io(Path::new("sh")))
     };
     let is_interrupted = || interrupted.load(std::sync::atomic::Ordering::Relaxed);
     // git trusts both ends, and would blame an innocent commit if either were wrong.
     let mut failure = 0;
     for (flag, name, commit) in [("--bad", &args.bad, &bad), ("--good", &args.good, &good)] {
-        git(&dir, &["checkout", "--quiet", "--force", "--detach", commit])?;
-        let code = execute(Command::new("sh").args(["-c", REPLAY]))?.code().unwrap_or(-1);
+        git(
+            &dir,
+            &["checkout", "--quiet", "--force", "--detach", commit],
+        )?;
+        let code = execute(Command::new("sh").args(["-c", REPLAY]))?
+            .code()
+            .unwrap_or(-1);
         if is_interrupted() {
             return Ok(Exit::Interrupted);
         }
@@ -137,25 +199,42 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             }
             (false, 0) => continue,
             (true, 0) => "the plan passes there. Choose a commit at which it fails".to_string(),
-            (false, code) if FAILURES.contains(&code) => "the plan already fails there. Choose an earlier commit".to_string(),
+            (false, code) if FAILURES.contains(&code) => {
+                "the plan already fails there. Choose an earlier commit".to_string()
+            }
             (_, 125) => "the build failed. Choose another commit, or fix --build".to_string(),
-            (_, 126 | 127) => format!("cannot run {} after the build. Check --binary", binary.display()),
-            (_, code) => format!("the replay gave no verdict (exit code {code}). Choose another commit"),
+            (_, 126 | 127) => format!(
+                "cannot run {} after the build. Check --binary",
+                binary.display()
+            ),
+            (_, code) => {
+                format!("the replay gave no verdict (exit code {code}). Choose another commit")
+            }
         };
         return Err(Failure::Usage(format!("{flag} {name}: {problem}")));
     }
     git(&dir, &["checkout", "--quiet", "--force", "--detach", &bad])?;
     git(&dir, &["bisect", "start", &bad, &good])?;
-    let status = execute(Command::new("git").args(["bisect", "run", "sh", "-c", STEP]).env("FAILURE", failure.to_string()))?;
+    let status = execute(
+        Command::new("git")
+            .args(["bisect", "run", "sh", "-c", STEP])
+            .env("FAILURE", failure.to_string()),
+    )?;
     if is_interrupted() {
         return Ok(Exit::Interrupted);
     }
     if status.success() {
         let commit = git(&dir, &["log", "-1", "--format=%H %s", "refs/bisect/bad"])?;
-        println!("first failing commit: {}", commit.replace(char::is_control, " "));
+        println!(
+            "first failing commit: {}",
+            commit.replace(char::is_control, " ")
+        );
         Ok(Exit::Ok)
     } else {
-        println!("no single commit was found:\n{}", git(&dir, &["bisect", "log"])?);
+        println!(
+            "no single commit was found:\n{}",
+            git(&dir, &["bisect", "log"])?
+        );
         Ok(Exit::Inconclusive)
     }
 }

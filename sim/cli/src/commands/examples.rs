@@ -16,12 +16,19 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let schema = schema::text(systems);
     let (mut written, mut unchanged, mut edited) = (0, 0, 0);
-    for (name, contents) in SCENARIOS.iter().copied().chain([("schema.json", schema.as_str())]) {
+    for (name, contents) in SCENARIOS
+        .iter()
+        .copied()
+        .chain([("schema.json", schema.as_str())])
+    {
         let path = args.dir.join(name);
         match fs::read(&path) {
             Ok(existing) if existing == contents.as_bytes() => unchanged += 1,
             Ok(_) => {
-                eprintln!("warning: {} differs from the bundled file and was not replaced", path.display());
+                eprintln!(
+                    "warning: {} differs from the bundled file and was not replaced",
+                    path.display()
+                );
                 edited += 1;
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -33,8 +40,14 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             Err(error) => return Err(Failure::io(&path)(error)),
         }
     }
-    println!("{}: {written} files written, {unchanged} up to date, {edited} edited and left unchanged", args.dir.display());
+    println!(
+        "{}: {written} files written, {unchanged} up to date, {edited} edited and left unchanged",
+        args.dir.display()
+    );
     let first = args.dir.join("tutorial/01-no-faults.yaml");
-    println!("next: {}", squall_report::CommandLine::new("run").path(&first));
+    println!(
+        "next: {}",
+        squall_report::CommandLine::new("run").path(&first)
+    );
     Ok(Exit::Ok)
 }

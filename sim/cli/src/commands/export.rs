@@ -14,13 +14,27 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     if !args.dir.join("plan.yaml").exists() {
-        return Err(Failure::Usage(format!("{} holds no plan.yaml: give the directory of one run", args.dir.display())));
+        return Err(Failure::Usage(format!(
+            "{} holds no plan.yaml: give the directory of one run",
+            args.dir.display()
+        )));
     }
     let whole = args.dir.canonicalize().map_err(Failure::io(&args.dir))?;
-    let mut named: Vec<_> = whole.iter().rev().take(2).map(|part| part.to_string_lossy()).collect();
+    let mut named: Vec<_> = whole
+        .iter()
+        .rev()
+        .take(2)
+        .map(|part| part.to_string_lossy())
+        .collect();
     named.reverse();
-    let out = args.out.clone().unwrap_or_else(|| PathBuf::from(format!("{}.zip", named.join("-"))));
+    let out = args
+        .out
+        .clone()
+        .unwrap_or_else(|| PathBuf::from(format!("{}.zip", named.join("-"))));
     let files = pack(&args.dir, &out)?;
-    println!("{files} files; on another machine:\n{}", squall_report::CommandLine::replay(&out));
+    println!(
+        "{files} files; on another machine:\n{}",
+        squall_report::CommandLine::replay(&out)
+    );
     Ok(Exit::Ok)
 }

@@ -24,7 +24,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         Some(checkout) => Source::path(checkout),
         None => Source::git(args.git.as_deref(), args.rev.as_deref()),
     };
-    let summary = source.and_then(|source| squall_init::create(&args.dir, &source)).map_err(|error| Failure::Usage(error.to_string()))?;
+    let summary = source
+        .and_then(|source| squall_init::create(&args.dir, &source))
+        .map_err(|error| Failure::Usage(error.to_string()))?;
     println!("{summary}");
     Ok(Exit::Ok)
 }

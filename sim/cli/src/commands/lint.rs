@@ -24,7 +24,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let vocabulary = systems.vocabulary();
     let mut errors = 0;
     for file in &files {
-        let diagnostics = match input::read(file).map(|source| parse(&file.display().to_string(), &source, &vocabulary)) {
+        let diagnostics = match input::read(file)
+            .map(|source| parse(&file.display().to_string(), &source, &vocabulary))
+        {
             Ok(Ok(_)) => continue,
             Ok(Err(diagnostics)) => diagnostics,
             Err(Failure::Scenario(diagnostics)) => *diagnostics,
@@ -45,7 +47,16 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     if !args.json {
         let s = |n: usize| if n == 1 { "" } else { "s" };
-        println!("{} file{}, {errors} error{}", files.len(), s(files.len()), s(errors));
+        println!(
+            "{} file{}, {errors} error{}",
+            files.len(),
+            s(files.len()),
+            s(errors)
+        );
     }
-    Ok(if errors == 0 { Exit::Ok } else { Exit::Scenario })
+    Ok(if errors == 0 {
+        Exit::Ok
+    } else {
+        Exit::Scenario
+    })
 }

@@ -70,12 +70,21 @@ fn heading(pack: &Arc<dyn Pack>) -> String {
 }
 
 /// Prints the entries that all systems share, then those of each system.
-fn by_system(systems: &Systems, general: Vec<[String; 2]>, own: impl Fn(&Arc<dyn Pack>) -> Vec<[String; 2]>) {
+fn by_system(
+    systems: &Systems,
+    general: Vec<[String; 2]>,
+    own: impl Fn(&Arc<dyn Pack>) -> Vec<[String; 2]>,
+) {
     if !general.is_empty() {
         println!("All systems:");
         print(general);
     }
-    for (pack, rows) in systems.all().iter().map(|pack| (pack, own(pack))).filter(|(_, rows)| !rows.is_empty()) {
+    for (pack, rows) in systems
+        .all()
+        .iter()
+        .map(|pack| (pack, own(pack)))
+        .filter(|(_, rows)| !rows.is_empty())
+    {
         println!("{}", heading(pack));
         print(rows);
     }
@@ -88,14 +97,22 @@ fn row(name: &str, about: &str) -> [String; 2] {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     if let Some(dir) = &args.out {
         if !matches!(args.what, What::Reference) {
-            return Err(Failure::Usage("`--out` applies only to `list reference`".to_string()));
+            return Err(Failure::Usage(
+                "`--out` applies only to `list reference`".to_string(),
+            ));
         }
         let count = crate::reference::write(systems, dir)?;
         println!("Wrote {count} pages to {}", dir.display());
         return Ok(Exit::Ok);
     }
     match args.what {
-        What::Systems => print(systems.all().iter().map(|s| row(s.name(), s.about())).collect()),
+        What::Systems => print(
+            systems
+                .all()
+                .iter()
+                .map(|s| row(s.name(), s.about()))
+                .collect(),
+        ),
         What::Faults => {
             println!("{TRIGGERS}");
             for kind in faults::REGISTRY {
@@ -103,36 +120,85 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             }
         }
         What::Workloads => {
-            for pack in systems.all().iter().filter(|pack| !pack.workloads().is_empty()) {
+            for pack in systems
+                .all()
+                .iter()
+                .filter(|pack| !pack.workloads().is_empty())
+            {
                 println!("{}\n", heading(pack));
-                pack.workloads().iter().for_each(|kind| documented(kind.name, &kind.about(), &kind.arguments(), kind.example));
+                pack.workloads().iter().for_each(|kind| {
+                    documented(kind.name, &kind.about(), &kind.arguments(), kind.example)
+                });
             }
         }
         What::Checkers => {
-            let rows = |checkers: &[Checker]| checkers.iter().map(|checker| row(checker.name, checker.about)).collect();
-            by_system(systems, rows(squall_judge::GENERAL), |pack| rows(pack.checkers()));
+            let rows = |checkers: &[Checker]| {
+                checkers
+                    .iter()
+                    .map(|checker| row(checker.name, checker.about))
+                    .collect()
+            };
+            by_system(systems, rows(squall_judge::GENERAL), |pack| {
+                rows(pack.checkers())
+            });
         }
         What::Models => {
-            let general = squall_linear::MODELS.iter().map(|model| row(model.name, model.about)).collect();
-            by_system(systems, general, |pack| pack.model().map(|model| row(model.name, model.about)).into_iter().collect());
+            let general = squall_linear::MODELS
+                .iter()
+                .map(|model| row(model.name, model.about))
+                .collect();
+            by_system(systems, general, |pack| {
+                pack.model()
+                    .map(|model| row(model.name, model.about))
+                    .into_iter()
+                    .collect()
+            });
         }
-        What::Bugs => by_system(systems, vec![], |pack| pack.bugs().iter().map(|bug| row(bug.name, bug.about)).collect()),
+        What::Bugs => by_system(systems, vec![], |pack| {
+            pack.bugs()
+                .iter()
+                .map(|bug| row(bug.name, bug.about))
+                .collect()
+        }),
         What::Targets => {
-            let general = TARGET_WORDS.iter().map(|(word, about)| row(word, about)).collect();
-            by_system(systems, general, |pack| pack.holder().map(|holder| row(holder.name, holder.about)).into_iter().collect());
+            let general = TARGET_WORDS
+                .iter()
+                .map(|(word, about)| row(word, about))
+                .collect();
+            by_system(systems, general, |pack| {
+                pack.holder()
+                    .map(|holder| row(holder.name, holder.about))
+                    .into_iter()
+                    .collect()
+            });
         }
         What::Events => {
             let event_row = |event: Event| row(event.name(), event.about());
             let general = Event::ALL.iter().copied().map(event_row).collect();
-            by_system(systems, general, |pack| pack.events().iter().map(|own| event_row(own.event)).collect());
+            by_system(systems, general, |pack| {
+                pack.events()
+                    .iter()
+                    .map(|own| event_row(own.event))
+                    .collect()
+            });
         }
         What::Failpoints => {
-            by_system(systems, vec![], |pack| pack.failpoints().iter().map(|point| row(point.name, point.about)).collect());
+            by_system(systems, vec![], |pack| {
+                pack.failpoints()
+                    .iter()
+                    .map(|point| row(point.name, point.about))
+                    .collect()
+            });
         }
         What::Reference => print!("{}", crate::reference::text(systems)),
         What::Formats => {
             println!("Formats for --format NAME, and the results that each can write:\n");
-            print(REGISTRY.iter().map(|f| row(f.name, &format!("{}. Writes {}", f.about, writes(f)))).collect());
+            print(
+                REGISTRY
+                    .iter()
+                    .map(|f| row(f.name, &format!("{}. Writes {}", f.about, writes(f))))
+                    .collect(),
+            );
         }
     }
     Ok(Exit::Ok)
@@ -140,13 +206,23 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 
 /// Lists the kinds of result that a format can write, and the name of its file in a saved run.
 fn writes(format: &Format) -> String {
-    let kinds: Vec<String> = Kind::ALL.iter().filter(|kind| format.can_write(**kind).is_ok()).map(Kind::to_string).collect();
-    let saved = format.kept_as().map_or(String::new(), |(file, _)| format!("; saved as {file}"));
+    let kinds: Vec<String> = Kind::ALL
+        .iter()
+        .filter(|kind| format.can_write(**kind).is_ok())
+        .map(Kind::to_string)
+        .collect();
+    let saved = format
+        .kept_as()
+        .map_or(String::new(), |(file, _)| format!("; saved as {file}"));
     format!("{}{saved}", kinds.join(", "))
 }
 
 fn documented(name: &str, about: &str, args: &[Argument], example: &str) {
     println!("{name}: {about}");
-    print(args.iter().map(|a| row(&format!("{}: {}", a.name, a.form), &a.about)).collect());
+    print(
+        args.iter()
+            .map(|a| row(&format!("{}: {}", a.name, a.form), &a.about))
+            .collect(),
+    );
     println!("   - {example}\n");
 }

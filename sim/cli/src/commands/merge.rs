@@ -78,7 +78,12 @@ impl Part {
             let opened = fs::File::open(file).map_err(Failure::io(file))?;
             _ = BufReader::new(opened).read_line(&mut first);
         }
-        Ok(Part { dir, asked, files, first })
+        Ok(Part {
+            dir,
+            asked,
+            files,
+            first,
+        })
     }
 
     /// Describes the difference that prevents merging this shard with `other`.
@@ -91,9 +96,15 @@ impl Part {
                 (one.path, one.expected.file.0) = Default::default();
                 one
             };
-            (asked.files.iter().map(|(_, hash)| hash.clone()).collect(), asked.scenarios.iter().map(unnamed).collect())
+            (
+                asked.files.iter().map(|(_, hash)| hash.clone()).collect(),
+                asked.scenarios.iter().map(unnamed).collect(),
+            )
         };
-        let (same_build, same_commit) = (a.source_sha256 == b.source_sha256, a.commit.is_some() && a.commit == b.commit);
+        let (same_build, same_commit) = (
+            a.source_sha256 == b.source_sha256,
+            a.commit.is_some() && a.commit == b.commit,
+        );
         match () {
             () if !same_build && !same_commit => Some("different code"),
             () if !same_build && !trust_commit => Some(
@@ -108,14 +119,32 @@ impl Part {
 
     /// Returns the shards in this directory, which has `records` records. `is_sharded` is true if any input is a single shard.
     fn shards(&self, records: usize, is_sharded: bool) -> Vec<MergedShard> {
-        let Asked { shard, ended, ended_after, merged, .. } = &self.asked;
+        let Asked {
+            shard,
+            ended,
+            ended_after,
+            merged,
+            ..
+        } = &self.asked;
         // Stopping early does not excuse records that were lost afterwards.
         let is_intact = ended_after.is_none_or(|runs| records >= runs);
         // Release 6ceb66f copied one shard's `ended` to the merged result, where it would excuse all shards.
         let is_old_merge = is_sharded && shard.is_none() && ended_after.is_none();
-        let own = [MergedShard { shard: *shard, ended: ended.clone().filter(|_| !is_old_merge) }];
-        let all = if merged.is_empty() { &own[..] } else { &merged[..] };
-        all.iter().map(|one| MergedShard { shard: one.shard, ended: one.ended.clone().filter(|_| is_intact) }).collect()
+        let own = [MergedShard {
+            shard: *shard,
+            ended: ended.clone().filter(|_| !is_old_merge),
+        }];
+        let all = if merged.is_empty() {
+            &own[..]
+        } else {
+            &merged[..]
+        };
+        all.iter()
+            .map(|one| MergedShard {
+                shard: one.shard,
+                ended: one.ended.clone().filter(|_| is_intact),
+            })
+            .collect()
     }
 }
 
@@ -126,10 +155,16 @@ fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Failure> {
         None => legacy::infer_scenarios(
             &parts[0].asked.files,
             parts[0].asked.seeds,
-            &parts.iter().flat_map(|part| part.files.clone()).collect::<Vec<_>>(),
+            &parts
+                .iter()
+                .flat_map(|part| part.files.clone())
+                .collect::<Vec<_>>(),
         )?,
     };
-    parts.iter_mut().filter(|part| part.asked.scenarios.is_empty()).for_each(|part| part.asked.scenarios.clone_from(&scenarios));
+    parts
+        .iter_mut()
+        .filter(|part| part.asked.scenarios.is_empty())
+        .for_each(|part| part.asked.scenarios.clone_from(&scenarios));
     Ok(())
 }
 
@@ -152,14 +187,23 @@ fn merge_all(args: &Args) -> Result<Exit, Failure> {
         let before = found.len();
         find(&dir, DEPTH, &mut found)?;
         if found.len() == before {
-            return Err(Failure::Usage(format!("{} contains no sweep: no sweep.json was found", given.display())));
+            return Err(Failure::Usage(format!(
+                "{} contains no sweep: no sweep.json was found",
+                given.display()
+            )));
         }
     }
-    let mut parts = found.into_iter().map(Part::read).collect::<Result<Vec<_>, _>>()?;
+    let mut parts = found
+        .into_iter()
+        .map(Part::read)
+        .collect::<Result<Vec<_>, _>>()?;
     parts.sort_by(|a, b| (a.asked.shard, &a.first).cmp(&(b.asked.shard, &b.first)));
     complete_legacy_parts(&mut parts)?;
     let one = &parts[0];
-    if let Some((other, what)) = parts.iter().find_map(|part| Some((part, part.differs(one, args.trust_commit)?))) {
+    if let Some((other, what)) = parts
+        .iter()
+        .find_map(|part| Some((part, part.differs(one, args.trust_commit)?)))
+    {
         return Err(Failure::Usage(format!(
             "{} and {} are not shards of one sweep: they ran {what}",
             one.dir.display(),
@@ -178,29 +222,57 @@ fn merge_all(args: &Args) -> Result<Exit, Failure> {
     out.flush().map_err(Failure::io(&path))?;
     // Only the shards that stopped early are excused when this result is merged again, not the whole sweep.
     let mut asked = one.asked.clone();
-    (asked.shard, asked.ended, asked.ended_after, asked.merged) = (None, None, Some(sweep.runs()), shards.into_iter().collect());
+    (asked.shard, asked.ended, asked.ended_after, asked.merged) =
+        (None, None, Some(sweep.runs()), shards.into_iter().collect());
     asked.save(&dir)?;
     let all = || items(&asked.scenarios, asked.seeds.0..asked.seeds.1, None);
     let mut missing: BTreeMap<&str, Missing> = BTreeMap::new();
-    for item in all().filter(|item| !asked.merged.iter().any(|part| part.ended.is_some() && item.is_in(part.shard))) {
+    for item in all().filter(|item| {
+        !asked
+            .merged
+            .iter()
+            .any(|part| part.ended.is_some() && item.is_in(part.shard))
+    }) {
         let seed = item.seed_text();
         let is_caught = item.of.expected.canary.is_some() && sweep.is_caught(item.scenario());
         if !(is_caught || sweep.has(item.scenario(), &seed)) {
             let missing = missing.entry(item.scenario()).or_default();
             missing.count += 1;
-            missing.first.extend((missing.count <= NAMED).then_some(seed));
+            missing
+                .first
+                .extend((missing.count <= NAMED).then_some(seed));
         }
     }
     let mut ended: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (part, why) in asked.merged.iter().filter_map(|part| Some((part, part.ended.as_deref()?))) {
-        ended.entry(why).or_default().extend(part.shard.map(|(i, n)| format!("{i}/{n}")));
+    for (part, why) in asked
+        .merged
+        .iter()
+        .filter_map(|part| Some((part, part.ended.as_deref()?)))
+    {
+        ended
+            .entry(why)
+            .or_default()
+            .extend(part.shard.map(|(i, n)| format!("{i}/{n}")));
     }
-    let ended = ended
-        .into_iter()
-        .map(|(why, parts)| if parts.is_empty() { why.to_string() } else { format!("{why} (shard {})", parts.join(", ")) });
+    let ended = ended.into_iter().map(|(why, parts)| {
+        if parts.is_empty() {
+            why.to_string()
+        } else {
+            format!("{why} (shard {})", parts.join(", "))
+        }
+    });
     (sweep.selected, sweep.context) = (expected(all()), asked.context());
-    (sweep.context.strict, sweep.context.incomplete) = (args.output.strict, describe_missing(&missing, &asked.merged));
-    let reasons: Vec<String> = sweep.context.incomplete.clone().into_iter().chain(ended).collect();
+    (sweep.context.strict, sweep.context.incomplete) = (
+        args.output.strict,
+        describe_missing(&missing, &asked.merged),
+    );
+    let reasons: Vec<String> = sweep
+        .context
+        .incomplete
+        .clone()
+        .into_iter()
+        .chain(ended)
+        .collect();
     sweep.cut_short = (!reasons.is_empty()).then(|| reasons.join("; "));
     (sweep.small, sweep.columns) = (small(&sweep), columns());
     finish(&args.output, &sweep, &dir, None)
@@ -214,16 +286,23 @@ const BATCH: usize = 256;
 
 /// Reads the records of a file, and hands them over in order.
 fn read(file: &Path, over: &SyncSender<Batch>) -> Result<(), Failure> {
-    let mut lines = BufReader::with_capacity(1 << 18, fs::File::open(file).map_err(Failure::io(file))?);
+    let mut lines =
+        BufReader::with_capacity(1 << 18, fs::File::open(file).map_err(Failure::io(file))?);
     let mut batch = Batch::new();
     loop {
         let mut line = vec![];
-        if lines.read_until(b'\n', &mut line).map_err(Failure::io(file))? == 0 {
+        if lines
+            .read_until(b'\n', &mut line)
+            .map_err(Failure::io(file))?
+            == 0
+        {
             _ = over.send(batch);
             return Ok(());
         }
         // What a kill has torn is a run that was not done.
-        let Some(record) = record(&line, file)? else { continue };
+        let Some(record) = record(&line, file)? else {
+            continue;
+        };
         batch.push((line, record));
         if batch.len() == BATCH && over.send(std::mem::take(&mut batch)).is_err() {
             return Ok(());
@@ -232,7 +311,12 @@ fn read(file: &Path, over: &SyncSender<Batch>) -> Result<(), Failure> {
 }
 
 /// Adds the records of a shard and copies its saved runs. Returns the number of records.
-fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Result<usize, Failure> {
+fn merge(
+    part: &Part,
+    dir: &Path,
+    sweep: &mut Sweep,
+    out: &mut impl Write,
+) -> Result<usize, Failure> {
     std::thread::scope(|scope| {
         let (over, batches) = sync_channel::<Batch>(4);
         let reads = scope.spawn(move || part.files.iter().try_for_each(|file| read(file, &over)));
@@ -249,21 +333,32 @@ fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Re
             if !line.ends_with(b"\n") {
                 line.push(b'\n');
             }
-            sweep.rechecked += u64::from(record.made.as_ref().is_some_and(|made| made.twice) && !sweep.has(&record.scenario, &record.seed));
+            sweep.rechecked += u64::from(
+                record.made.as_ref().is_some_and(|made| made.twice)
+                    && !sweep.has(&record.scenario, &record.seed),
+            );
             if sweep.add(record) != Added::Again {
                 out.write_all(&line).map_err(Failure::io(dir))?;
             }
         }
-        reads.join().unwrap_or_else(|_| Err(Failure::Run(squall_run::RunError::Harness("reading records panicked".to_string()))))?;
+        reads.join().unwrap_or_else(|_| {
+            Err(Failure::Run(squall_run::RunError::Harness(
+                "reading records panicked".to_string(),
+            )))
+        })?;
         Ok(count)
     })
 }
 
 /// Where the run of a record is kept from now on, if it was kept.
 fn kept_here(record: &Record, part: &Part, dir: &Path) -> Result<Option<String>, Failure> {
-    let Some(kept) = &record.kept else { return Ok(None) };
+    let Some(kept) = &record.kept else {
+        return Ok(None);
+    };
     // Where it was is of another machine: it stands in the part's own directory, by scenario and seed.
-    let Some(name) = Path::new(kept).file_name() else { return Ok(None) };
+    let Some(name) = Path::new(kept).file_name() else {
+        return Ok(None);
+    };
     // Nor does a name lead out of it, whoever wrote the record.
     if Path::new(&record.scenario).file_name() != Some(record.scenario.as_ref()) {
         return Ok(None);
@@ -281,7 +376,12 @@ fn kept_here(record: &Record, part: &Part, dir: &Path) -> Result<Option<String>,
 fn with_kept(line: &[u8], kept: &str) -> Result<Vec<u8>, Failure> {
     let read = serde_json::from_slice::<Record>(line);
     let record = read.map_err(|e| Failure::Usage(format!("invalid record: {e}")))?;
-    Ok(Record { kept: Some(kept.to_string()), ..record }.to_line().into_bytes())
+    Ok(Record {
+        kept: Some(kept.to_string()),
+        ..record
+    }
+    .to_line()
+    .into_bytes())
 }
 
 /// Returns `text` with the paths in its `replay` commands changed from `was` to `is`. `escape` is the encoding of the file's format.
@@ -306,9 +406,21 @@ fn copy(from: &Path, to: &Path, (was, is): (&str, &str)) -> std::io::Result<()> 
         if kind.is_dir() {
             copy(&entry.path(), &to, (was, is))?;
         } else if kind.is_file() && to.extension().is_some_and(|e| e == "html" || e == "txt") {
-            let html = |text: &str| text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
-            let escape: fn(&str) -> String = if to.extension().is_some_and(|e| e == "html") { html } else { str::to_string };
-            fs::write(to, relocate(&fs::read_to_string(entry.path())?, (was, is), escape))?;
+            let html = |text: &str| {
+                text.replace('&', "&amp;")
+                    .replace('<', "&lt;")
+                    .replace('>', "&gt;")
+                    .replace('"', "&quot;")
+            };
+            let escape: fn(&str) -> String = if to.extension().is_some_and(|e| e == "html") {
+                html
+            } else {
+                str::to_string
+            };
+            fs::write(
+                to,
+                relocate(&fs::read_to_string(entry.path())?, (was, is), escape),
+            )?;
         } else if kind.is_file() {
             fs::copy(entry.path(), to)?;
         }
@@ -332,13 +444,27 @@ fn describe_missing(missing: &BTreeMap<&str, Missing>, present: &[MergedShard]) 
     }
     let present: BTreeSet<(u64, u64)> = present.iter().filter_map(|part| part.shard).collect();
     let n = present.iter().map(|(_, n)| *n).max().unwrap_or(1);
-    let absent: Vec<String> = (1..=n).filter(|i| n > 1 && !present.contains(&(*i, n))).map(|i| format!("{i}/{n}")).collect();
-    let absent = if absent.is_empty() { String::new() } else { format!("; no results from shard {}", absent.join(", ")) };
+    let absent: Vec<String> = (1..=n)
+        .filter(|i| n > 1 && !present.contains(&(*i, n)))
+        .map(|i| format!("{i}/{n}"))
+        .collect();
+    let absent = if absent.is_empty() {
+        String::new()
+    } else {
+        format!("; no results from shard {}", absent.join(", "))
+    };
     let describe = |(scenario, missing): (&&str, &Missing)| {
         let more = missing.count - missing.first.len();
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        let more = if more > 0 {
+            format!(" and {more} more")
+        } else {
+            String::new()
+        };
         format!("{scenario} {}{more}", missing.first.join(", "))
     };
     let runs = if count == 1 { "run is" } else { "runs are" };
-    Some(format!("{count} {runs} missing: {}{absent}", missing.iter().map(describe).collect::<Vec<_>>().join("; ")))
+    Some(format!(
+        "{count} {runs} missing: {}{absent}",
+        missing.iter().map(describe).collect::<Vec<_>>().join("; ")
+    ))
 }

@@ -17,6 +17,9 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let scenario = load(&args.scenario, &args.bug, systems)?.scenario;
-    print!("{}", squall_scenario::plan(&scenario, args.seed).to_yaml_text());
+    print!(
+        "{}",
+        squall_scenario::plan(&scenario, args.seed).to_yaml_text()
+    );
     Ok(Exit::Ok)
 }

@@ -8,7 +8,9 @@ use crate::{Exit, Systems, failure::Failure, session::load};
 use squall_env::{Env, LocalInstant, real::TokioEnv};
 use squall_history::{Entry, EntryKind, History, SimTime, View, write_jsonl};
 use squall_judge::{check_all, every};
-use squall_run::{ClientOptions, Connect, Driver, Newcomer, Pack, Pen, RealContext, RunError, StreamSink};
+use squall_run::{
+    ClientOptions, Connect, Driver, Newcomer, Pack, Pen, RealContext, RunError, StreamSink,
+};
 use squall_scenario::{Number, Plan, plan};
 use std::{
     fs,
@@ -47,16 +49,24 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let scenario = load(&args.scenario, &[], systems)?.scenario;
     let plan = plan(&scenario, args.seed);
     if !plan.faults.is_empty() {
-        eprintln!("squall: a cluster that really runs is not broken here: the scenario's faults are left out");
+        eprintln!(
+            "squall: a cluster that really runs is not broken here: the scenario's faults are left out"
+        );
     }
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
     let runtime = runtime.map_err(|e| Failure::Usage(format!("cannot start: {e}")))?;
     let system = systems.get(&plan.system)?;
     let own = system.checkers();
-    let history = crate::interrupt::despite_broken_pipes(|| runtime.block_on(record(&plan, system, &args.endpoints)))?;
+    let history = crate::interrupt::despite_broken_pipes(|| {
+        runtime.block_on(record(&plan, system, &args.endpoints))
+    })?;
     if let Some(path) = &args.history {
         let mut file = BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
-        write_jsonl(&history, &mut file).and_then(|()| file.flush()).map_err(Failure::io(path))?;
+        write_jsonl(&history, &mut file)
+            .and_then(|()| file.flush())
+            .map_err(Failure::io(path))?;
     }
     let view = View::new(&history);
     let ops = view.ops();
@@ -71,7 +81,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         );
         return Ok(Exit::Inconclusive);
     }
-    let client_side: Vec<String> = every(own).filter(|c| c.client_side && (c.applies)(&view)).map(|c| c.name.to_string()).collect();
+    let client_side: Vec<String> = every(own)
+        .filter(|c| c.client_side && (c.applies)(&view))
+        .map(|c| c.name.to_string())
+        .collect();
     let mut exit = Exit::Ok;
     for (name, verdict) in check_all(&view, &client_side, own) {
         println!("{name:18} {}", verdict.word());
@@ -79,7 +92,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             squall_judge::Verdict::Valid => {}
             squall_judge::Verdict::Unknown(why) => {
                 println!("  {why}");
-                exit = if exit == Exit::Ok { Exit::Inconclusive } else { exit };
+                exit = if exit == Exit::Ok {
+                    Exit::Inconclusive
+                } else {
+                    exit
+                };
             }
             squall_judge::Verdict::Invalid(witness) => {
                 println!("  {}: {}", witness.kind, witness.summary);
@@ -117,41 +134,80 @@ impl Pen for Notes {
     }
 }
 
-async fn record(plan: &Plan, system: Arc<dyn Pack>, endpoints: &[SocketAddr]) -> Result<History, Failure> {
+async fn record(
+    plan: &Plan,
+    system: Arc<dyn Pack>,
+    endpoints: &[SocketAddr],
+) -> Result<History, Failure> {
     let mut options = plan.client_options.clone();
     if options.timeout == ClientOptions::default().timeout {
         options.timeout = OP_TIMEOUT;
     }
     let nodes = endpoints.len() as u32;
     if let Some(node) = options.only(1, nodes).filter(|node| node.0 > nodes) {
-        return Err(Failure::Usage(format!("clients ask only {node}, but n{nodes} is the last of the endpoints")));
+        return Err(Failure::Usage(format!(
+            "clients ask only {node}, but n{nodes} is the last of the endpoints"
+        )));
     }
     let context = {
         let (all, options) = (endpoints.to_vec(), options.clone());
         move |ordinal, sink| {
-            let endpoints = options.only(ordinal, nodes).map_or(all.clone(), |node| vec![all[node.0 as usize - 1]]);
+            let endpoints = options
+                .only(ordinal, nodes)
+                .map_or(all.clone(), |node| vec![all[node.0 as usize - 1]]);
             let retries = options.retries.map(Number::small);
-            RealContext { endpoints, op_timeout: options.timeout, retries, ordinal, sink }
+            RealContext {
+                endpoints,
+                op_timeout: options.timeout,
+                retries,
+                ordinal,
+                sink,
+            }
         }
     };
-    if system.connect(context(1, StreamSink::new(|_| {}))).is_none() {
-        let why = format!("clients of the system `{}` are simulated only: it cannot be recorded", system.name());
+    if system
+        .connect(context(1, StreamSink::new(|_| {})))
+        .is_none()
+    {
+        let why = format!(
+            "clients of the system `{}` are simulated only: it cannot be recorded",
+            system.name()
+        );
         return Err(Failure::Usage(why));
     }
     system.is_new(endpoints).await.map_err(Failure::Usage)?;
     let leftovers = system.leftovers();
-    let connect: Connect =
-        Arc::new(move |client: Newcomer| system.connect(context(client.ordinal, client.sink)).expect("it connected before"));
-    let notes = Arc::new(Notes { began: TokioEnv::now(), history: Mutex::default() });
-    let driver: Driver<TokioEnv> = Driver::new(notes.clone(), Arc::default(), connect, [options.clone(), options], leftovers);
+    let connect: Connect = Arc::new(move |client: Newcomer| {
+        system
+            .connect(context(client.ordinal, client.sink))
+            .expect("it connected before")
+    });
+    let notes = Arc::new(Notes {
+        began: TokioEnv::now(),
+        history: Mutex::default(),
+    });
+    let driver: Driver<TokioEnv> = Driver::new(
+        notes.clone(),
+        Arc::default(),
+        connect,
+        [options.clone(), options],
+        leftovers,
+    );
     let mut running = Vec::new();
-    driver.start(plan.planned_workloads(), |_, life| running.push(TokioEnv::spawn(life)));
+    driver.start(plan.planned_workloads(), |_, life| {
+        running.push(TokioEnv::spawn(life))
+    });
     TokioEnv::sleep(plan.duration).await;
     driver.stop();
     for client in running {
-        client.await.map_err(|e| Failure::Run(RunError::Harness(format!("a client ended badly: {e}"))))?;
+        client
+            .await
+            .map_err(|e| Failure::Run(RunError::Harness(format!("a client ended badly: {e}"))))?;
     }
-    notes.write(EntryKind::Healed { within: WITHIN.as_nanos() as u64, nodes: vec![] });
+    notes.write(EntryKind::Healed {
+        within: WITHIN.as_nanos() as u64,
+        nodes: vec![],
+    });
     notes.write(EntryKind::FinalReads);
     driver.read_again(LAST_READS).await;
     notes.write(EntryKind::End);

@@ -53,22 +53,30 @@ pub(crate) struct Args {
 }
 
 fn host(text: &str) -> Result<Party, String> {
-    let number = |letter| text.strip_prefix(letter).and_then(|number| number.parse().ok());
+    let number = |letter| {
+        text.strip_prefix(letter)
+            .and_then(|number| number.parse().ok())
+    };
     let node = number('n').map(|node| Party::Node(NodeId(node)));
-    node.or_else(|| Some(Party::Client(ClientId(number('c')?)))).ok_or_else(|| format!("`{text}` is no client or node such as c2 or n3"))
+    node.or_else(|| Some(Party::Client(ClientId(number('c')?))))
+        .ok_or_else(|| format!("`{text}` is no client or node such as c2 or n3"))
 }
 
 fn window(text: &str) -> Result<(SimTime, SimTime), String> {
     let (from, to) = squall_input::units::time_range(text)?;
     if from == to && !text.contains("..") {
-        return Err(format!("`{text}` is not a part of a run: write two times, as in `2s..2.5s`"));
+        return Err(format!(
+            "`{text}` is not a part of a run: write two times, as in `2s..2.5s`"
+        ));
     }
     let (from, to) = (SimTime(0) + from, SimTime(0) + to);
     // Moments are shown in whole microseconds: of the last one, all of it.
     if from <= to {
         Ok((from, to + Duration::from_nanos(999)))
     } else {
-        Err(format!("{from} is after {to}: write the earlier moment first"))
+        Err(format!(
+            "{from} is after {to}: write the earlier moment first"
+        ))
     }
 }
 
@@ -76,9 +84,18 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let given = Given::open(&args.plan)?;
     let path = plan_path(&given.path);
     let name = given.name(&args.plan, &path);
-    let replay = if args.plan == Path::new("-") { CommandLine::new("replay").arg("-") } else { CommandLine::replay(&name) }.to_string();
+    let replay = if args.plan == Path::new("-") {
+        CommandLine::new("replay").arg("-")
+    } else {
+        CommandLine::replay(&name)
+    }
+    .to_string();
     let plan = load_plan(&path, systems)?;
-    let other_code = if given.path.is_dir() { differs(&given.path)? } else { None };
+    let other_code = if given.path.is_dir() {
+        differs(&given.path)?
+    } else {
+        None
+    };
     if let Some(warning) = &other_code {
         eprintln!("warning: {warning}");
     }
@@ -88,9 +105,19 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let at = SimTime(0) + until;
         let (run, moment) = squall_run::run_to(&plan, pack, at)?;
         let Some((holdings, on_the_wire)) = moment else {
-            return Err(Failure::Usage(format!("the run ends at {}: there is nothing at {at}", SimTime(0) + run.sim)));
+            return Err(Failure::Usage(format!(
+                "the run ends at {}: there is nothing at {at}",
+                SimTime(0) + run.sim
+            )));
         };
-        show(&Moment { at, history: &run.history, inside: Some((&holdings, &on_the_wire)) }, args.output.format());
+        show(
+            &Moment {
+                at,
+                history: &run.history,
+                inside: Some((&holdings, &on_the_wire)),
+            },
+            args.output.format(),
+        );
         return Ok(Exit::Ok);
     }
     if let Some(event) = &args.step {
@@ -100,23 +127,34 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let mut judged = run_traced(&plan, window, systems)?;
         let end = SimTime(0) + judged.run.sim;
         if window.0 > end {
-            return Err(Failure::Usage(format!("the run ends at {end}: nothing is said after that")));
+            return Err(Failure::Usage(format!(
+                "the run ends at {end}: nothing is said after that"
+            )));
         }
         judged.report.replay = Some(replay);
         let format = args.output.format();
         if !format.shows_messages && format.name != Format::TEXT.name {
-            return Err(Failure::Usage(format!("the format `{}` shows no messages: text and html do", format.name)));
+            return Err(Failure::Usage(format!(
+                "the format `{}` shows no messages: text and html do",
+                format.name
+            )));
         }
         if let Some(host) = args.led_to {
             let told = &judged.report.told;
             let chain = led_to(told, host, window.1);
             if chain.is_empty() {
-                return Err(Failure::Usage(format!("nothing reached {host} from {} to {}", window.0, window.1)));
+                return Err(Failure::Usage(format!(
+                    "nothing reached {host} from {} to {}",
+                    window.0, window.1
+                )));
             }
             terminal::show(&squall_report::trace(chain.iter().map(|i| &told[*i])));
             return Ok(Exit::Ok);
         }
-        let page = format.shows_messages.then(|| crate::artifacts::render(format, &plan, &judged)).transpose()?;
+        let page = format
+            .shows_messages
+            .then(|| crate::artifacts::render(format, &plan, &judged))
+            .transpose()?;
         match page {
             Some(page) => print!("{page}"),
             None => terminal::show(&squall_report::trace(&judged.report.told)),
@@ -125,13 +163,22 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     if let Some(file) = &args.packets {
         let (run, packets) = squall_run::run_captured(&plan, pack)?;
-        let written = packets.write(Vec::new()).and_then(|bytes| fs::write(file, &bytes).map(|()| bytes.len()));
+        let written = packets
+            .write(Vec::new())
+            .and_then(|bytes| fs::write(file, &bytes).map(|()| bytes.len()));
         let bytes = written.map_err(|e| Failure::Usage(format!("{}: {e}", file.display())))?;
-        println!("{}: {bytes} bytes of packets, from 0 to {}", file.display(), SimTime(0) + run.sim);
+        println!(
+            "{}: {bytes} bytes of packets, from 0 to {}",
+            file.display(),
+            SimTime(0) + run.sim
+        );
         return Ok(Exit::Ok);
     }
     if let Some(other) = &args.diff {
-        let (ours, theirs) = (run_once(&plan, systems)?.run.history, history_of(other, &*pack, systems)?);
+        let (ours, theirs) = (
+            run_once(&plan, systems)?.run.history,
+            history_of(other, &*pack, systems)?,
+        );
         return Ok(match parting(&ours, &theirs) {
             None => {
                 println!("the same run, entry for entry");
@@ -145,54 +192,107 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     let mut another = None;
     let compare = |run: &Run| {
-        let Some(kept) = given.path.is_dir().then(|| digest_of(&given.path)).flatten() else { return Ok(None) };
+        let Some(kept) = given
+            .path
+            .is_dir()
+            .then(|| digest_of(&given.path))
+            .flatten()
+        else {
+            return Ok(None);
+        };
         if is_run_of(run, &kept, &given.path, &*pack)? {
             return Ok(None);
         }
-        another = Some(format!("this is not the run of {}: its digest was {}", args.plan.display(), kept.0));
-        Ok(another.as_ref().map(|text| format!("ANOTHER RUN  {text}; what follows is about the plan as this code runs it")))
+        another = Some(format!(
+            "this is not the run of {}: its digest was {}",
+            args.plan.display(),
+            kept.0
+        ));
+        Ok(another.as_ref().map(|text| {
+            format!("ANOTHER RUN  {text}; what follows is about the plan as this code runs it")
+        }))
     };
     // A sweep saves a nondeterministic plan with its two histories, and it takes two runs to reproduce that.
     let mut output = args.output.clone();
     output.recheck |= given.path.join("b.jsonl").exists();
-    let (exit, _) = finish_one(&plan, None, systems, &output, Some(replay), Asked::Valid, compare)?;
+    let (exit, _) = finish_one(
+        &plan,
+        None,
+        systems,
+        &output,
+        Some(replay),
+        Asked::Valid,
+        compare,
+    )?;
     match another {
-        Some(text) if other_code.is_none() => Err(Failure::NonDeterminism(format!("{text}, and the code is the same"))),
+        Some(text) if other_code.is_none() => Err(Failure::NonDeterminism(format!(
+            "{text}, and the code is the same"
+        ))),
         _ => Ok(exit),
     }
 }
 
 fn show(moment: &Moment<'_>, format: &Format) {
-    if format.for_people { terminal::show(&moment.to_string()) } else { println!("{}", moment.json()) }
+    if format.for_people {
+        terminal::show(&moment.to_string())
+    } else {
+        println!("{}", moment.json())
+    }
 }
 
 /// The run at each moment at which an event happened.
 fn step(plan: &Plan, event: &str, format: &Format, systems: &Systems) -> Result<Exit, Failure> {
     let run = run_once(plan, systems)?.run;
-    let named = |entry: &Entry| if let EntryKind::Event { event, .. } = &entry.what { Some(event.name()) } else { None };
-    let places: Vec<usize> = (0..run.history.len()).filter(|i| named(&run.history[*i]) == Some(event)).collect();
+    let named = |entry: &Entry| {
+        if let EntryKind::Event { event, .. } = &entry.what {
+            Some(event.name())
+        } else {
+            None
+        }
+    };
+    let places: Vec<usize> = (0..run.history.len())
+        .filter(|i| named(&run.history[*i]) == Some(event))
+        .collect();
     if places.is_empty() {
         let happened: BTreeSet<&str> = run.history.iter().filter_map(named).collect();
         let happened = happened.into_iter().collect::<Vec<_>>().join(", ");
-        return Err(Failure::Usage(format!("`{event}` did not happen in this run. What did: {happened}")));
+        return Err(Failure::Usage(format!(
+            "`{event}` did not happen in this run. What did: {happened}"
+        )));
     }
     for (n, place) in (1..).zip(&places) {
         if format.for_people {
             println!("{event}, {n} of {}", places.len());
         }
         let history = &run.history[..=*place];
-        show(&Moment { at: history[*place].t, history, inside: None }, format);
+        show(
+            &Moment {
+                at: history[*place].t,
+                history,
+                inside: None,
+            },
+            format,
+        );
     }
     Ok(Exit::Ok)
 }
 
 /// Whether a run is the one that was kept, as far as both of them go.
-fn is_run_of(run: &Run, (digest, entries): &(String, Option<usize>), dir: &Path, pack: &dyn Pack) -> Result<bool, Failure> {
+fn is_run_of(
+    run: &Run,
+    (digest, entries): &(String, Option<usize>),
+    dir: &Path,
+    pack: &dyn Pack,
+) -> Result<bool, Failure> {
     Ok(match entries {
         // The kept one was stopped: it is the beginning of this one.
-        Some(entries) if run.history.len() >= *entries => squall_history::digest_of(&run.history[..*entries]) == *digest,
+        Some(entries) if run.history.len() >= *entries => {
+            squall_history::digest_of(&run.history[..*entries]) == *digest
+        }
         // This one was: the other way round.
-        _ if run.stopped => kept_history(&dir.join("history.jsonl"), pack)?.starts_with(&run.history),
+        _ if run.stopped => {
+            kept_history(&dir.join("history.jsonl"), pack)?.starts_with(&run.history)
+        }
         Some(_) => false,
         None => run.digest == *digest,
     })
@@ -204,7 +304,11 @@ fn kept_history(path: &Path, pack: &dyn Pack) -> Result<History, Failure> {
 
 /// A history: of a report directory, of a file of JSON lines, or of a plan that is run for it.
 fn history_of(path: &Path, pack: &dyn Pack, systems: &Systems) -> Result<History, Failure> {
-    let kept = if path.is_dir() { path.join("history.jsonl") } else { path.to_path_buf() };
+    let kept = if path.is_dir() {
+        path.join("history.jsonl")
+    } else {
+        path.to_path_buf()
+    };
     if kept.extension().is_some_and(|e| e == "jsonl") && kept.exists() {
         return kept_history(&kept, pack);
     }

@@ -81,13 +81,20 @@ impl Output {
 
     /// Says something to people: where standard output holds what programs read, beside it.
     fn say(&self, line: &str) {
-        if self.format().for_people { println!("{line}") } else { eprintln!("{line}") }
+        if self.format().for_people {
+            println!("{line}")
+        } else {
+            eprintln!("{line}")
+        }
     }
 
     fn once(&self, plan: &Plan, systems: &Systems) -> Result<Judged, Failure> {
         if self.format().needs_messages {
             if self.fail_fast {
-                return Err(Failure::Usage(format!("the format `{}` needs the whole run: leave --fail-fast out", self.format().name)));
+                return Err(Failure::Usage(format!(
+                    "the format `{}` needs the whole run: leave --fail-fast out",
+                    self.format().name
+                )));
             }
             return run_traced(plan, (SimTime(0), SimTime::MAX), systems);
         }
@@ -113,17 +120,28 @@ pub(crate) fn parse_seeds(text: &str) -> Result<std::ops::Range<u64>, String> {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let Loaded { scenario, source } = load(&args.scenario, &args.bug, systems)?;
     if Plan::try_from(scenario.clone()).is_ok() && (args.seed.is_some() || args.seeds.is_some()) {
-        let text = format!("{} is a plan: nothing in it is left to a seed. Run it without one", args.scenario.display());
+        let text = format!(
+            "{} is a plan: nothing in it is left to a seed. Run it without one",
+            args.scenario.display()
+        );
         return Err(Failure::Usage(text));
     }
     if args.seeds.is_some() && (args.output.history.is_some() || args.output.keep) {
-        return Err(Failure::Usage("--history and --keep are about one run: give --seed".to_string()));
+        return Err(Failure::Usage(
+            "--history and --keep are about one run: give --seed".to_string(),
+        ));
     }
     match &args.seeds {
         Some(seeds) => many(&scenario, &source, seeds.clone(), args, systems),
-        None => finish_one(&plan(&scenario, args.seed.unwrap_or(0)), Some(&source), systems, &args.output, None, Asked::AsExpected, |_| {
-            Ok(None)
-        })
+        None => finish_one(
+            &plan(&scenario, args.seed.unwrap_or(0)),
+            Some(&source),
+            systems,
+            &args.output,
+            None,
+            Asked::AsExpected,
+            |_| Ok(None),
+        )
         .map(|(exit, _)| exit),
     }
 }
@@ -139,7 +157,13 @@ pub(crate) fn finish_one(
     asked: Asked,
     first: impl FnOnce(&Run) -> Result<Option<String>, Failure>,
 ) -> Result<(Exit, Run), Failure> {
-    let save_plan = |failure| if replay.is_some() { failure } else { with_saved_plan(failure, plan, &output.reports) };
+    let save_plan = |failure| {
+        if replay.is_some() {
+            failure
+        } else {
+            with_saved_plan(failure, plan, &output.reports)
+        }
+    };
     let mut judged = output.once(plan, systems).map_err(save_plan)?;
     // What makes the report another one than the reader takes it for is said before it.
     if let Some(line) = first(&judged.run)? {
@@ -147,14 +171,17 @@ pub(crate) fn finish_one(
     }
     if let Some(path) = &output.history {
         let mut file = BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
-        write_jsonl(&judged.run.history, &mut file).and_then(|()| file.flush()).map_err(Failure::io(path))?;
+        write_jsonl(&judged.run.history, &mut file)
+            .and_then(|()| file.flush())
+            .map_err(Failure::io(path))?;
     }
     judged.report.replay = replay;
     // Who runs a plan again asks whether it is valid, whatever its scenario expects.
     if asked == Asked::Valid {
         judged.report.canary = None;
     }
-    let keeping = output.keep || (judged.report.verdict() != Judgement::Valid && judged.report.replay.is_none());
+    let keeping = output.keep
+        || (judged.report.verdict() != Judgement::Valid && judged.report.replay.is_none());
     judged.report.columns = columns();
     let text = crate::artifacts::render(output.format(), plan, &judged)?;
     if output.format().for_people {
@@ -167,8 +194,14 @@ pub(crate) fn finish_one(
         let replay = replay_line(save(plan, source, &judged, &output.reports));
         output.say(&format!("replay      {replay}"));
     }
-    if let Some(checker) = plan.expect.checker().filter(|checker| asked == Asked::Valid && judged.report.violated().contains(checker)) {
-        eprintln!("note: this plan expects a violation of `{checker}`, so `run` exits with 0. `replay` exits with 1 for every invalid run");
+    if let Some(checker) = plan
+        .expect
+        .checker()
+        .filter(|checker| asked == Asked::Valid && judged.report.violated().contains(checker))
+    {
+        eprintln!(
+            "note: this plan expects a violation of `{checker}`, so `run` exits with 0. `replay` exits with 1 for every invalid run"
+        );
     }
     if output.recheck {
         recheck(plan, &judged, output.fail_fast, systems)?;
@@ -195,12 +228,20 @@ struct Totals {
     failure: Option<Failure>,
 }
 
-fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+fn many(
+    scenario: &Scenario,
+    source: &str,
+    seeds: std::ops::Range<u64>,
+    args: &Args,
+    systems: &Systems,
+) -> Result<Exit, Failure> {
     let runs = args.output.format().runs()?;
     // A canary must fail within a number of seeds; more of them prove nothing.
     let seeds = match scenario.expect {
         Expect::Valid => seeds,
-        Expect::Violation { within_seeds, .. } => seeds.start..seeds.end.min(seeds.start.saturating_add(within_seeds)),
+        Expect::Violation { within_seeds, .. } => {
+            seeds.start..seeds.end.min(seeds.start.saturating_add(within_seeds))
+        }
     };
     let (next, stop) = (AtomicU64::new(seeds.start), AtomicBool::new(false));
     let totals = Mutex::new(Totals::default());
@@ -212,10 +253,22 @@ fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &A
             if seed >= seeds.end {
                 return;
             }
-            let ended = one_of_many(&plan(scenario, seed), source, seed, args, systems, (&totals, runs));
+            let ended = one_of_many(
+                &plan(scenario, seed),
+                source,
+                seed,
+                args,
+                systems,
+                (&totals, runs),
+            );
             progress.say(|| {
                 let totals = totals.lock().expect("no worker panics under the lock");
-                format!("{} of {} runs, {} not as hoped for", totals.records.len(), seeds.end - seeds.start, totals.worst.len())
+                format!(
+                    "{} of {} runs, {} not as hoped for",
+                    totals.records.len(),
+                    seeds.end - seeds.start,
+                    totals.worst.len()
+                )
             });
             if ended {
                 stop.store(true, Ordering::Relaxed);
@@ -225,19 +278,28 @@ fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &A
     std::thread::scope(|scope| (0..args.jobs).for_each(|_| drop(scope.spawn(worker))));
     drop(progress);
 
-    let totals = totals.into_inner().expect("no worker panics under the lock");
+    let totals = totals
+        .into_inner()
+        .expect("no worker panics under the lock");
     if let Some(failure) = totals.failure {
         return Err(failure);
     }
     let bites = matches!(scenario.expect, Expect::Violation { .. });
     // A violation outranks what could not be decided; then the lowest seed.
-    let found = totals.worst.values().find(|(violation, ..)| *violation).or_else(|| totals.worst.values().next());
+    let found = totals
+        .worst
+        .values()
+        .find(|(violation, ..)| *violation)
+        .or_else(|| totals.worst.values().next());
     if let Some((_, _, text)) = found {
         args.output.say(text);
     }
     let (asked, done) = (seeds.end - seeds.start, totals.records.len() as u64);
     let cut = interrupted.load(Ordering::Relaxed) && done < asked;
-    let mut sweep = Sweep::of(vec![selected(scenario, &args.scenario, asked)], totals.records.into_values());
+    let mut sweep = Sweep::of(
+        vec![selected(scenario, &args.scenario, asked)],
+        totals.records.into_values(),
+    );
     sweep.cut_short = cut.then(|| "interrupted".to_string());
     sweep.context.bugs.clone_from(&args.bug);
     sweep.context.first_seed = seeds.start;
@@ -247,10 +309,22 @@ fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &A
     if let Runs::Together(write) = runs {
         print!("{}", write(&sweep));
     }
-    let silent: Vec<&str> = scenario.sometimes.iter().map(|event| event.name()).filter(|event| !sweep.happened(event)).collect();
+    let silent: Vec<&str> = scenario
+        .sometimes
+        .iter()
+        .map(|event| event.name())
+        .filter(|event| !sweep.happened(event))
+        .collect();
     if !silent.is_empty() {
-        let few = if done >= 20 { "" } else { " (too few runs to judge by: 20 are needed)" };
-        eprintln!("never happened in {done} runs, although the scenario says sometimes: {}{few}", silent.join(", "));
+        let few = if done >= 20 {
+            ""
+        } else {
+            " (too few runs to judge by: 20 are needed)"
+        };
+        eprintln!(
+            "never happened in {done} runs, although the scenario says sometimes: {}{few}",
+            silent.join(", ")
+        );
     }
     if cut {
         eprintln!("interrupted after {done} of {asked} runs");
@@ -260,20 +334,37 @@ fn many(scenario: &Scenario, source: &str, seeds: std::ops::Range<u64>, args: &A
         (false, None) => Exit::Ok,
         (_, Some((_, exit, _))) => *exit,
         (true, None) => {
-            eprintln!("{}: a canary that did not fail within {asked} seeds", scenario.name);
+            eprintln!(
+                "{}: a canary that did not fail within {asked} seeds",
+                scenario.name
+            );
             Exit::Violation
         }
     })
 }
 
 /// Runs one of many seeds. True when the others need not be run.
-fn one_of_many(plan: &Plan, source: &str, seed: u64, args: &Args, systems: &Systems, (totals, runs): (&Mutex<Totals>, Runs)) -> bool {
+fn one_of_many(
+    plan: &Plan,
+    source: &str,
+    seed: u64,
+    args: &Args,
+    systems: &Systems,
+    (totals, runs): (&Mutex<Totals>, Runs),
+) -> bool {
     let output = &args.output;
-    let job =
-        Seed { source: source.to_string(), reports: output.reports.clone().into(), fail_fast: output.fail_fast, recheck: output.recheck };
+    let job = Seed {
+        source: source.to_string(),
+        reports: output.reports.clone().into(),
+        fail_fast: output.fail_fast,
+        recheck: output.recheck,
+    };
     let result = job.run(plan, systems);
     let mut totals = totals.lock().expect("no worker panics under the lock");
-    let SeedResult { mut record, finding } = match result {
+    let SeedResult {
+        mut record,
+        finding,
+    } = match result {
         Ok(result) => result,
         Err(failure) => {
             eprintln!("seed {seed}:");
@@ -285,11 +376,15 @@ fn one_of_many(plan: &Plan, source: &str, seed: u64, args: &Args, systems: &Syst
         print!("{}", write(&record));
     }
     // A canary's search continues until the checker that it names has found it.
-    let violation = finding.is_some() && (record.verdict != Ending::Unknown || record.meaning() == Meaning::Caught);
+    let violation = finding.is_some()
+        && (record.verdict != Ending::Unknown || record.meaning() == Meaning::Caught);
     if let Some(finding) = finding {
         record.kept = finding.saved_in;
         let cpu_s = totals.records.values().map(|r| r.cpu_s).sum::<f64>() + record.cpu_s;
-        let text = format!("seed {seed}: {} after {cpu_s:.1} CPU-seconds\n  {}", finding.verdict, finding.replay);
+        let text = format!(
+            "seed {seed}: {} after {cpu_s:.1} CPU-seconds\n  {}",
+            finding.verdict, finding.replay
+        );
         totals.worst.insert(seed, (violation, finding.exit, text));
     }
     totals.records.insert(seed, record);

@@ -54,7 +54,8 @@ pub(crate) fn serve(systems: &Systems) -> Result<Exit, Failure> {
     systems.0.iter().for_each(|pack| pack.prepare());
     let mut asked = fork_server::serve();
     while let Some(arguments) = asked.map_err(Failure::io(Path::new("standard input")))? {
-        let request = Request::try_parse_from(arguments).map_err(|e| Failure::Usage(e.to_string()))?;
+        let request =
+            Request::try_parse_from(arguments).map_err(|e| Failure::Usage(e.to_string()))?;
         if request.stays {
             fork_server::settle();
         }
@@ -82,18 +83,27 @@ fn record(args: &Args, systems: &Systems) -> Result<Ending, Failure> {
     let judged = match run_once(&plan, systems) {
         Err(Failure::Aborted(aborted)) => {
             let mut record = aborted.record(&plan.name, plan.seed.as_deref().unwrap_or_default());
-            record.canary = plan.expect.checker().map(|checker| Canary { checker: checker.to_string(), caught: false });
+            record.canary = plan.expect.checker().map(|checker| Canary {
+                checker: checker.to_string(),
+                caught: false,
+            });
             record.cpu_s = started.elapsed().as_secs_f64();
-            let saved = args.keep.as_ref().and_then(|dir| save_plan(&plan, place(dir, &plan)).ok());
+            let saved = args
+                .keep
+                .as_ref()
+                .and_then(|dir| save_plan(&plan, place(dir, &plan)).ok());
             record.kept = saved.map(|dir| dir.display().to_string());
-            write_unlocked(std::io::stdout(), &format!("\n{}\n", record.to_line())).map_err(Failure::io(Path::new("standard output")))?;
+            write_unlocked(std::io::stdout(), &format!("\n{}\n", record.to_line()))
+                .map_err(Failure::io(Path::new("standard output")))?;
             return Ok(record.verdict);
         }
         judged => judged?,
     };
     if let Some(path) = &args.history {
         let mut file = std::io::BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
-        write_jsonl(&judged.run.history, &mut file).and_then(|()| file.flush()).map_err(Failure::io(path))?;
+        write_jsonl(&judged.run.history, &mut file)
+            .and_then(|()| file.flush())
+            .map_err(Failure::io(path))?;
     }
     let mut record = Record::of(&judged.report, plan.expect.checker());
     // A canary's violation is what it is for.
@@ -103,7 +113,12 @@ fn record(args: &Args, systems: &Systems) -> Result<Ending, Failure> {
         // The verdict stands, whether it can be kept or not.
         match keep(&plan, Some(&source), &judged, &dir) {
             Ok(()) => record.kept = Some(dir.display().to_string()),
-            Err(failure) => _ = record.reasons.insert("harness".to_string(), format!("not kept: {}", failure.to_string().trim())),
+            Err(failure) => {
+                _ = record.reasons.insert(
+                    "harness".to_string(),
+                    format!("not kept: {}", failure.to_string().trim()),
+                )
+            }
         }
     }
     // On a line of its own: the service may have begun one.

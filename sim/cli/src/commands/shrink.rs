@@ -52,7 +52,13 @@ pub(crate) struct Args {
 impl Args {
     /// The defaults for one directory, when another command shrinks it.
     pub(crate) fn of(plan: PathBuf) -> Args {
-        Args { plan, budget: Duration::from_secs(60), jobs: 2, out: None, to_stderr: true }
+        Args {
+            plan,
+            budget: Duration::from_secs(60),
+            jobs: 2,
+            out: None,
+            to_stderr: true,
+        }
     }
 }
 
@@ -82,7 +88,11 @@ pub(crate) fn fresh(i: u64) -> u64 {
 
 /// The plan of a report directory, or the plan itself.
 pub(crate) fn plan_path(path: &Path) -> PathBuf {
-    if path.is_dir() { path.join("plan.yaml") } else { path.to_path_buf() }
+    if path.is_dir() {
+        path.join("plan.yaml")
+    } else {
+        path.to_path_buf()
+    }
 }
 
 /// The same; of a directory the one that was shrunk, if one was.
@@ -90,35 +100,73 @@ pub(crate) fn smallest_plan(path: &Path) -> Result<PathBuf, Failure> {
     if !path.is_dir() {
         return Ok(path.to_path_buf());
     }
-    let found = ["plan.min.yaml", "plan.yaml"].map(|name| path.join(name)).into_iter().find(|plan| plan.exists());
-    found.ok_or_else(|| Failure::Usage(format!("{} holds neither plan.min.yaml nor plan.yaml", path.display())))
+    let found = ["plan.min.yaml", "plan.yaml"]
+        .map(|name| path.join(name))
+        .into_iter()
+        .find(|plan| plan.exists());
+    found.ok_or_else(|| {
+        Failure::Usage(format!(
+            "{} holds neither plan.min.yaml nor plan.yaml",
+            path.display()
+        ))
+    })
 }
 
 pub(crate) fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Failure> {
     let scenario = load(path, &[], systems)?.scenario;
-    let no_plan = |why| format!("{} is a scenario, not a plan ({why}): `squall run` it, or `squall plan` it first", path.display());
+    let no_plan = |why| {
+        format!(
+            "{} is a scenario, not a plan ({why}): `squall run` it, or `squall plan` it first",
+            path.display()
+        )
+    };
     Plan::try_from(scenario).map_err(|why| Failure::Usage(no_plan(why)))
 }
 
 /// The promises that a run broke, each with the checker that says so.
 pub(crate) fn broken(judged: &Judged) -> impl Iterator<Item = (&'static str, &Witness)> {
-    judged.report.verdicts.iter().filter_map(|(name, v)| if let Verdict::Invalid(w) = v { Some((*name, &**w)) } else { None })
+    judged.report.verdicts.iter().filter_map(|(name, v)| {
+        if let Verdict::Invalid(w) = v {
+            Some((*name, &**w))
+        } else {
+            None
+        }
+    })
 }
 
 /// What the run fails by first: the rest may follow from that.
 pub(crate) fn earliest(judged: &Judged) -> Option<(Wanted, SimTime)> {
     let (checker, witness) = broken(judged).min_by_key(|(_, witness)| witness.at)?;
-    Some((Wanted { checker, kind: witness.kind }, witness.at))
+    Some((
+        Wanted {
+            checker,
+            kind: witness.kind,
+        },
+        witness.at,
+    ))
 }
 
 /// What the run fails by: what its scenario expects if that is among it, else the most telling.
 pub(crate) fn wanted(plan: &Plan, judged: &Judged) -> Option<(Wanted, SimTime)> {
-    let expected = if let Expect::Violation { checker, .. } = &plan.expect { Some(checker.as_str()) } else { None };
+    let expected = if let Expect::Violation { checker, .. } = &plan.expect {
+        Some(checker.as_str())
+    } else {
+        None
+    };
     let telling = fingerprint(&judged.report.verdicts);
     let chosen = broken(judged)
         .find(|(name, _)| Some(*name) == expected)
-        .or_else(|| broken(judged).find(|(name, w)| telling.as_deref() == Some(format!("{name}/{}", w.kind).as_str())))?;
-    Some((Wanted { checker: chosen.0, kind: chosen.1.kind }, chosen.1.at))
+        .or_else(|| {
+            broken(judged)
+                .find(|(name, w)| telling.as_deref() == Some(format!("{name}/{}", w.kind).as_str()))
+        })?;
+    Some((
+        Wanted {
+            checker: chosen.0,
+            kind: chosen.1.kind,
+        },
+        chosen.1.at,
+    ))
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
@@ -126,49 +174,126 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 }
 
 /// The same, until somebody interrupts it: what was found so far is written then.
-pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicBool) -> Result<Exit, Failure> {
-    if args.out.is_none() && !args.plan.is_dir() && args.plan.file_name().is_none_or(|name| name != "plan.yaml") {
+pub(crate) fn shrink_until(
+    args: &Args,
+    systems: &Systems,
+    interrupted: &AtomicBool,
+) -> Result<Exit, Failure> {
+    if args.out.is_none()
+        && !args.plan.is_dir()
+        && args.plan.file_name().is_none_or(|name| name != "plan.yaml")
+    {
         // Beside a scenario it would be found by sweeps, under the same name.
-        return Err(Failure::Usage(format!("{} is not in a report directory: say --out where the small plan goes", args.plan.display())));
+        return Err(Failure::Usage(format!(
+            "{} is not in a report directory: say --out where the small plan goes",
+            args.plan.display()
+        )));
     }
     let path = plan_path(&args.plan);
     let plan = load_plan(&path, systems)?;
     // The first run is made in this process, and a sweep shrinks one failure after another.
     static HAS_RUN: AtomicBool = AtomicBool::new(false);
-    if args.to_stderr && HAS_RUN.swap(true, Ordering::Relaxed) && !systems.get(&plan.system)?.may_share_process() {
-        let status =
-            this_program().args(["shrink", "--"]).arg(&args.plan).stdout(std::io::stderr()).status().map_err(Failure::io(&path))?;
-        return Ok(if status.success() { Exit::Ok } else { Exit::Harness });
+    if args.to_stderr
+        && HAS_RUN.swap(true, Ordering::Relaxed)
+        && !systems.get(&plan.system)?.may_share_process()
+    {
+        let status = this_program()
+            .args(["shrink", "--"])
+            .arg(&args.plan)
+            .stdout(std::io::stderr())
+            .status()
+            .map_err(Failure::io(&path))?;
+        return Ok(if status.success() {
+            Exit::Ok
+        } else {
+            Exit::Harness
+        });
     }
     let judged = run_once(&plan, systems)?;
     let Some((wanted, at)) = wanted(&plan, &judged) else {
-        return Err(Failure::Usage(format!("{} does not fail: there is nothing to shrink", path.display())));
+        return Err(Failure::Usage(format!(
+            "{} does not fail: there is nothing to shrink",
+            path.display()
+        )));
     };
-    let (errors, violation) = (CandidateErrors::default(), Violation::new(wanted.checker, wanted.kind));
+    let (errors, violation) = (
+        CandidateErrors::default(),
+        Violation::new(wanted.checker, wanted.kind),
+    );
     let fails = |plan: &Plan, world: u64| {
-        errors.attempt(&plan.with_world_seed(world), |plan| violation.is_in_candidate(plan, systems)).unwrap_or_default()
+        errors
+            .attempt(&plan.with_world_seed(world), |plan| {
+                violation.is_in_candidate(plan, systems)
+            })
+            .unwrap_or_default()
     };
-    let worlds = std::iter::once(plan.world_seed()).chain((1_001..).take(TRIALS - 1).map(fresh)).collect();
-    let mut runner = Runner::new(&fails, worlds, (args.budget.as_secs_f64() - judged.report.cpu_s, args.jobs as usize), interrupted);
-    let replay = |plan: &Plan, world: u64| errors.attempt(&plan.with_world_seed(world), |plan| violation.locate(plan, systems))?;
+    let worlds = std::iter::once(plan.world_seed())
+        .chain((1_001..).take(TRIALS - 1).map(fresh))
+        .collect();
+    let mut runner = Runner::new(
+        &fails,
+        worlds,
+        (
+            args.budget.as_secs_f64() - judged.report.cpu_s,
+            args.jobs as usize,
+        ),
+        interrupted,
+    );
+    let replay = |plan: &Plan, world: u64| {
+        errors.attempt(&plan.with_world_seed(world), |plan| {
+            violation.locate(plan, systems)
+        })?
+    };
     runner.replay = Some(&replay);
     let small = shrink(&plan, &judged.run.history, at, &mut runner);
-    let (runs, spent, stopped) = (runner.runs + 1, runner.spent + judged.report.cpu_s, runner.is_spent());
+    let (runs, spent, stopped) = (
+        runner.runs + 1,
+        runner.spent + judged.report.cpu_s,
+        runner.is_spent(),
+    );
     let small = small.with_world_seed(runner.home(&small));
     // Whoever interrupts it waits for no more runs.
     let was_interrupted = interrupted.load(Ordering::Relaxed);
-    let luck: Option<Vec<bool>> = (!was_interrupted)
-        .then(|| in_parallel(&(1..=FRESH).map(fresh).collect::<Vec<_>>(), args.jobs as usize, |world| fails(&small, *world).0));
+    let luck: Option<Vec<bool>> = (!was_interrupted).then(|| {
+        in_parallel(
+            &(1..=FRESH).map(fresh).collect::<Vec<_>>(),
+            args.jobs as usize,
+            |world| fails(&small, *world).0,
+        )
+    });
     runner.progress.clear();
-    let lucky = luck.map_or("it was not tried how many".to_string(), |luck| luck.iter().filter(|failed| **failed).count().to_string());
+    let lucky = luck.map_or("it was not tried how many".to_string(), |luck| {
+        luck.iter().filter(|failed| **failed).count().to_string()
+    });
 
-    let out = args.out.clone().unwrap_or_else(|| path.with_file_name("plan.min.yaml"));
+    let out = args
+        .out
+        .clone()
+        .unwrap_or_else(|| path.with_file_name("plan.min.yaml"));
     let (before, after) = (Weight::of(&plan), Weight::of(&small));
-    let text = format!("{}{}", comments(&plan, &wanted, &judged, &lucky), small.to_yaml_text());
+    let text = format!(
+        "{}{}",
+        comments(&plan, &wanted, &judged, &lucky),
+        small.to_yaml_text()
+    );
     let partial = out.with_extension("partial");
-    fs::write(&partial, text).and_then(|()| fs::rename(&partial, &out)).map_err(Failure::io(&out))?;
-    let print = |line: String| if args.to_stderr { eprintln!("{line}") } else { println!("{line}") };
-    print(format!("{}/{}: {} -> {}", wanted.checker, wanted.kind, say(&before), say(&after)));
+    fs::write(&partial, text)
+        .and_then(|()| fs::rename(&partial, &out))
+        .map_err(Failure::io(&out))?;
+    let print = |line: String| {
+        if args.to_stderr {
+            eprintln!("{line}")
+        } else {
+            println!("{line}")
+        }
+    };
+    print(format!(
+        "{}/{}: {} -> {}",
+        wanted.checker,
+        wanted.kind,
+        say(&before),
+        say(&after)
+    ));
     print(format!(
         "{lucky} of {FRESH} fresh world seeds fail too; {runs} runs, {spent:.1} CPU-seconds{}",
         match (was_interrupted, stopped) {
@@ -181,15 +306,25 @@ pub(crate) fn shrink_until(args: &Args, systems: &Systems, interrupted: &AtomicB
     if args.out.is_none() {
         // The shortest way to what is wrong: the small run, with what was said in it.
         let from = SimTime(0) + (small.duration.saturating_sub(MESSAGES));
-        SaveTraced { from, dir: path.with_file_name(SMALL).into() }.run(&small, systems)?;
+        SaveTraced {
+            from,
+            dir: path.with_file_name(SMALL).into(),
+        }
+        .run(&small, systems)?;
     }
     errors.report(&out.with_extension("error.yaml"))?;
-    Ok(if was_interrupted { Exit::Interrupted } else { Exit::Ok })
+    Ok(if was_interrupted {
+        Exit::Interrupted
+    } else {
+        Exit::Ok
+    })
 }
 
 fn say(w: &Weight) -> String {
     let s = |n: usize| if n == 1 { "" } else { "s" };
-    let ops = w.ops.map_or("generated operations".to_string(), |n| format!("{n} operation{}", s(n)));
+    let ops = w.ops.map_or("generated operations".to_string(), |n| {
+        format!("{n} operation{}", s(n))
+    });
     format!(
         "{} fault{}, {} client{}, {ops}, {} node{}, {}",
         w.faults,
@@ -209,8 +344,16 @@ fn comments(plan: &Plan, wanted: &Wanted, judged: &Judged, lucky: &str) -> Strin
         _ => None,
     });
     let seed = plan.seed.as_deref().unwrap_or("?");
-    let flat: String = summary.unwrap_or_default().chars().map(|c| if c.is_control() { ' ' } else { c }).take(300).collect();
-    let mut text = format!("# Shrunk from `{}`, seed {seed}: it fails by {}/{}.\n", plan.name, wanted.checker, wanted.kind);
+    let flat: String = summary
+        .unwrap_or_default()
+        .chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .take(300)
+        .collect();
+    let mut text = format!(
+        "# Shrunk from `{}`, seed {seed}: it fails by {}/{}.\n",
+        plan.name, wanted.checker, wanted.kind
+    );
     text.push_str(&format!("# There: {flat}\n"));
     text.push_str(&format!("# {lucky} of {FRESH} fresh world seeds fail in the same way (world_seed is one that does).\n"));
     text

@@ -45,15 +45,17 @@ pub(crate) const SEEDS_MAX: u64 = 2_000_000;
 const COUNT: u64 = 20;
 
 /// The JUnit report of a shard without runs.
-const EMPTY_JUNIT: &str =
-    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
+const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     with_junit(&args.output, || sweep(args, systems))
 }
 
 /// Runs `command`, and ensures that the `--junit` file is red unless it succeeds, even if the process is killed.
-pub(crate) fn with_junit(output: &Output, command: impl FnOnce() -> Result<Exit, Failure>) -> Result<Exit, Failure> {
+pub(crate) fn with_junit(
+    output: &Output,
+    command: impl FnOnce() -> Result<Exit, Failure>,
+) -> Result<Exit, Failure> {
     let write_error = |message: &str| {
         let mut sweep = Sweep::default();
         sweep.context.incomplete = Some(message.to_string());
@@ -61,22 +63,33 @@ pub(crate) fn with_junit(output: &Output, command: impl FnOnce() -> Result<Exit,
     };
     // If the file cannot be written, the final report returns that error.
     _ = write_error("the sweep did not finish");
-    command().inspect(|exit| _ = (*exit == Exit::Nothing).then(|| write_error("nothing was run"))).inspect_err(|failure| {
-        // Aborted runs are in the report that has been written already.
-        if !matches!(failure, Failure::Aborted(_)) {
-            _ = write_error(failure.to_string().trim());
-        }
-    })
+    command()
+        .inspect(|exit| _ = (*exit == Exit::Nothing).then(|| write_error("nothing was run")))
+        .inspect_err(|failure| {
+            // Aborted runs are in the report that has been written already.
+            if !matches!(failure, Failure::Aborted(_)) {
+                _ = write_error(failure.to_string().trim());
+            }
+        })
 }
 
 fn write_junit(output: &Output, sweep: &Sweep) -> Result<(), Failure> {
-    let Some(path) = &output.junit else { return Ok(()) };
-    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(Failure::io(path))?;
+    let Some(path) = &output.junit else {
+        return Ok(());
+    };
+    path.parent()
+        .map_or(Ok(()), fs::create_dir_all)
+        .map_err(Failure::io(path))?;
     fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Failure::io(path))
 }
 
 /// Prints and writes the reports, and returns the exit code. A verdict takes precedence over a report that could not be written.
-pub(crate) fn finish(output: &Output, sweep: &Sweep, dir: &Path, stop: Option<Stop>) -> Result<Exit, Failure> {
+pub(crate) fn finish(
+    output: &Output,
+    sweep: &Sweep,
+    dir: &Path,
+    stop: Option<Stop>,
+) -> Result<Exit, Failure> {
     let exit = match exit(sweep, stop, sweep.context.strict) {
         Exit::Ok if !sweep.passed() => Exit::Inconclusive,
         exit => exit,
@@ -97,33 +110,54 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         Some(dir) => resume(dir, args)?,
         None => (ask(args, systems)?, PathBuf::new()),
     };
-    let is_budget_spent = args.time_budget.is_none() && asked.ended.as_deref() == Some(BUDGET_SPENT);
+    let is_budget_spent =
+        args.time_budget.is_none() && asked.ended.as_deref() == Some(BUDGET_SPENT);
     let options = options(args, asked.options.take().unwrap_or_default());
-    (asked.options, asked.ended, asked.ended_after, asked.merged) = (Some(options.clone()), None, None, vec![]);
+    (asked.options, asked.ended, asked.ended_after, asked.merged) =
+        (Some(options.clone()), None, None, vec![]);
     asked.scenarios = Selection::new(&asked, systems)?.chosen(systems);
     if asked.seeds.1 - asked.seeds.0 > SEEDS_MAX {
-        return Err(Failure::Usage(format!("a sweep can have at most {SEEDS_MAX} seeds: split the range into several sweeps")));
+        return Err(Failure::Usage(format!(
+            "a sweep can have at most {SEEDS_MAX} seeds: split the range into several sweeps"
+        )));
     }
-    let mut items: Vec<Item<'_>> = items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard).collect();
+    let mut items: Vec<Item<'_>> =
+        items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard).collect();
     if items.is_empty() && (asked.scenarios.is_empty() || asked.seeds.0 == asked.seeds.1) {
         eprintln!("nothing is selected: no scenario was found");
         return Ok(Exit::Nothing);
     }
     let selected = expected(items.iter().copied());
     if args.dry_run {
-        selected.iter().for_each(|one| println!("{}\t{}\t{}", one.scenario, one.seeds, CommandLine::quote(&one.file.0)));
+        selected.iter().for_each(|one| {
+            println!(
+                "{}\t{}\t{}",
+                one.scenario,
+                one.seeds,
+                CommandLine::quote(&one.file.0)
+            )
+        });
         return Ok(Exit::Ok);
     }
-    let dir = if args.resume.is_some() { dir } else { new_directory(&args.reports)? };
+    let dir = if args.resume.is_some() {
+        dir
+    } else {
+        new_directory(&args.reports)?
+    };
     asked.save(&dir)?;
     let mut state = State::open(&dir)?;
     if let (true, Some((i, n))) = (items.is_empty(), asked.shard) {
-        println!("shard {i} of {n} has nothing to do: the other shards have all runs\nrecords: {}", dir.display());
+        println!(
+            "shard {i} of {n} has nothing to do: the other shards have all runs\nrecords: {}",
+            dir.display()
+        );
         return args
             .output
             .junit
             .as_ref()
-            .map_or(Ok(()), |path| fs::write(path, EMPTY_JUNIT).map_err(Failure::io(path)))
+            .map_or(Ok(()), |path| {
+                fs::write(path, EMPTY_JUNIT).map_err(Failure::io(path))
+            })
             .map(|()| Exit::Ok);
     }
     // Another process may still be running this sweep, so successive processes start at opposite ends.
@@ -131,18 +165,33 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let first = items.iter().take_while(|item| !item.is_ordinary()).count();
         items[first..].reverse();
     }
-    let remaining = |budget: u64| if is_budget_spent { 0 } else { budget.saturating_sub(state.usage.busy_ms(options.budget_since)) };
+    let remaining = |budget: u64| {
+        if is_budget_spent {
+            0
+        } else {
+            budget.saturating_sub(state.usage.busy_ms(options.budget_since))
+        }
+    };
     let remaining = options.time_budget_ms.map(remaining);
     if remaining == Some(0) && args.resume.is_some() {
-        eprintln!("note: the time budget is spent; to run more seeds, resume with a new --time-budget");
+        eprintln!(
+            "note: the time budget is spent; to run more seeds, resume with a new --time-budget"
+        );
     }
     let interrupted = crate::interrupt::interrupted().clone();
     let plain = !std::io::stderr().is_terminal();
     let bar = ProgressBar::with_draw_target(
         Some(items.len() as u64),
-        if plain { ProgressDrawTarget::hidden() } else { ProgressDrawTarget::stderr() },
+        if plain {
+            ProgressDrawTarget::hidden()
+        } else {
+            ProgressDrawTarget::stderr()
+        },
     );
-    bar.set_style(ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg}, {eta} left").expect("a constant template"));
+    bar.set_style(
+        ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg}, {eta} left")
+            .expect("a constant template"),
+    );
     let running = Running {
         items,
         selected,
@@ -151,7 +200,10 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         interrupted: interrupted.clone(),
         stop: Mutex::new(None),
         deadline: remaining.map(|remaining| wall_ms().saturating_add(remaining)),
-        limits: Limits { timeout: options.timeout(), memory: options.memory_limit },
+        limits: Limits {
+            timeout: options.timeout(),
+            memory: options.memory_limit,
+        },
         options: options.clone(),
         dir: dir.clone(),
         bugs: asked.bugs.clone(),
@@ -160,17 +212,33 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         bar,
         plain,
     };
-    let jobs = args.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |n| n.get() as u64));
+    let jobs = args
+        .jobs
+        .unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |n| n.get() as u64));
     let worked: Vec<Result<(), Failure>> = std::thread::scope(|scope| {
         // An error stops all workers. The completed runs are still reported.
         let work = || running.work().inspect_err(|_| running.halt(Stop::Failed));
         let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
-        let panicked = || Err(Failure::Run(squall_run::RunError::Harness("a worker of the sweep panicked".to_string())));
-        workers.into_iter().map(|w| w.join().unwrap_or_else(|_| panicked())).collect()
+        let panicked = || {
+            Err(Failure::Run(squall_run::RunError::Harness(
+                "a worker of the sweep panicked".to_string(),
+            )))
+        };
+        workers
+            .into_iter()
+            .map(|w| w.join().unwrap_or_else(|_| panicked()))
+            .collect()
     });
     running.bar.finish_and_clear();
     let worked = worked.into_iter().collect::<Result<(), Failure>>();
-    let stop = if worked.is_ok() { *running.stop.lock().unwrap_or_else(std::sync::PoisonError::into_inner) } else { Some(Stop::Failed) };
+    let stop = if worked.is_ok() {
+        *running
+            .stop
+            .lock()
+            .unwrap_or_else(std::sync::PoisonError::into_inner)
+    } else {
+        Some(Stop::Failed)
+    };
     let mut sweep = running.swept(stop);
     (sweep.columns, sweep.context) = (columns(), asked.context());
     sweep.context.strict = options.strict;
@@ -179,7 +247,9 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             (asked.ended, asked.ended_after) = (sweep.cut_short.clone(), Some(sweep.runs()));
             asked.save(&dir)?;
         }
-        Some(Stop::Interrupt | Stop::Failed) => sweep.context.incomplete.clone_from(&sweep.cut_short),
+        Some(Stop::Interrupt | Stop::Failed) => {
+            sweep.context.incomplete.clone_from(&sweep.cut_short)
+        }
         None => {}
     }
     if options.shrink && sweep.context.incomplete.is_none() && !sweep.failures().is_empty() {
@@ -196,7 +266,11 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 fn options(args: &Args, stored: Options) -> Options {
     Options {
         time_budget_ms: args.time_budget.map(millis).or(stored.time_budget_ms),
-        budget_since: if args.time_budget.is_some() && args.resume.is_some() { wall_ms() } else { stored.budget_since },
+        budget_since: if args.time_budget.is_some() && args.resume.is_some() {
+            wall_ms()
+        } else {
+            stored.budget_since
+        },
         until_quiet: args.until_quiet.or(stored.until_quiet),
         max_fail: args.max_fail.unwrap_or(stored.max_fail),
         recheck_percent: args.recheck.unwrap_or(stored.recheck_percent),
@@ -210,7 +284,11 @@ fn options(args: &Args, stored: Options) -> Options {
 /// This very program, even when the file that it was started from is replaced while the sweep goes on.
 fn own_binary() -> Result<PathBuf, Failure> {
     let link = PathBuf::from("/proc/self/exe");
-    if link.exists() { Ok(link) } else { std::env::current_exe().map_err(Failure::io(Path::new("squall"))) }
+    if link.exists() {
+        Ok(link)
+    } else {
+        std::env::current_exe().map_err(Failure::io(Path::new("squall")))
+    }
 }
 
 fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
@@ -221,11 +299,19 @@ fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
             first..first + args.count.unwrap_or(COUNT)
         }
     };
-    let mut paths = if args.no_regressions { vec![] } else { select::regressions() };
+    let mut paths = if args.no_regressions {
+        vec![]
+    } else {
+        select::regressions()
+    };
     let given = crate::input::persisted(&args.paths, &args.reports)?;
     paths.extend(given.iter().cloned());
     if args.bites {
-        paths = bitten(&select::files(&given)?, &args.reports.join("bites"), systems)?;
+        paths = bitten(
+            &select::files(&given)?,
+            &args.reports.join("bites"),
+            systems,
+        )?;
     }
     Asked::new(&select::files(&paths)?, seeds, args.shard, &args.bug)
 }
@@ -234,19 +320,31 @@ fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
 fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBuf>, Failure> {
     let mut written = Vec::new();
     for file in files {
-        let Some(bitten) = load(file, &[], systems)?.scenario.bitten else { continue };
+        let Some(bitten) = load(file, &[], systems)?.scenario.bitten else {
+            continue;
+        };
         let text = bitten.to_yaml_text();
         // Naming the directory after the contents separates files of the same name, and keeps the commands of earlier sweeps valid.
         let dir = dir.join(format!("{:010x}", select::first_seed(&text)));
         let name = file.file_name().unwrap_or_default().to_string_lossy();
-        let (path, fresh) =
-            (dir.join(name.strip_suffix(".gz").unwrap_or(&name)), dir.join(format!(".{}-{}", machine(), std::process::id())));
-        let write = || fs::create_dir_all(&dir).and_then(|()| fs::write(&fresh, &text)).and_then(|()| fs::rename(&fresh, &path));
+        let (path, fresh) = (
+            dir.join(name.strip_suffix(".gz").unwrap_or(&name)),
+            dir.join(format!(".{}-{}", machine(), std::process::id())),
+        );
+        let write = || {
+            fs::create_dir_all(&dir)
+                .and_then(|()| fs::write(&fresh, &text))
+                .and_then(|()| fs::rename(&fresh, &path))
+        };
         write().map_err(Failure::io(&path))?;
         written.push(path);
     }
     if written.len() < files.len() {
-        eprintln!("note: skipped {} of {} scenarios, which have no `bites` section", files.len() - written.len(), files.len());
+        eprintln!(
+            "note: skipped {} of {} scenarios, which have no `bites` section",
+            files.len() - written.len(),
+            files.len()
+        );
     }
     Ok(written)
 }
@@ -263,7 +361,11 @@ fn resume(dir: &str, args: &Args) -> Result<(Asked, PathBuf), Failure> {
         let text = "--resume uses the scenarios, seeds, shard and bugs of the original sweep: remove those arguments";
         return Err(Failure::Usage(text.to_string()));
     }
-    let dir = if dir.is_empty() { args.reports.join("latest") } else { PathBuf::from(dir) };
+    let dir = if dir.is_empty() {
+        args.reports.join("latest")
+    } else {
+        PathBuf::from(dir)
+    };
     // The link may move on while this sweep goes on.
     let dir = match fs::read_link(&dir) {
         Ok(target) => dir.parent().unwrap_or(Path::new(".")).join(target),

@@ -26,34 +26,69 @@ impl Violation {
 
     /// Returns when it occurred in a run, if it did.
     fn time_in(&self, judged: &Judged) -> Option<SimTime> {
-        judged.report.verdicts.iter().find_map(|(checker, verdict)| {
-            let Verdict::Invalid(witness) = verdict else { return None };
-            (*checker == self.0 && witness.kind == self.1).then_some(witness.at)
-        })
+        judged
+            .report
+            .verdicts
+            .iter()
+            .find_map(|(checker, verdict)| {
+                let Verdict::Invalid(witness) = verdict else {
+                    return None;
+                };
+                (*checker == self.0 && witness.kind == self.1).then_some(witness.at)
+            })
     }
 
     /// Returns whether a candidate of the shrinker has it, and the CPU-seconds that it took to find out.
-    pub(crate) fn is_in_candidate(&self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Failure> {
+    pub(crate) fn is_in_candidate(
+        &self,
+        plan: &Plan,
+        systems: &Systems,
+    ) -> Result<(bool, f64), Failure> {
         match Candidate(self.clone()).run(plan, systems) {
             // A plan that cannot be loaded again is of no use as a result.
-            Err(Failure::Forwarded { exit: Exit::Scenario, .. }) => Ok((false, 0.0)),
+            Err(Failure::Forwarded {
+                exit: Exit::Scenario,
+                ..
+            }) => Ok((false, 0.0)),
             result => result,
         }
     }
 
     /// Returns whether the plan has it when it is run with overrides, and the CPU-seconds that it took to find out.
-    pub(crate) fn is_in_variant(&self, plan: &Plan, otherwise: Otherwise, systems: &Systems) -> Result<(bool, f64), Failure> {
-        let Otherwise { drawn_anew, spared, clients_leave } = otherwise;
+    pub(crate) fn is_in_variant(
+        &self,
+        plan: &Plan,
+        otherwise: Otherwise,
+        systems: &Systems,
+    ) -> Result<(bool, f64), Failure> {
+        let Otherwise {
+            drawn_anew,
+            spared,
+            clients_leave,
+        } = otherwise;
         let spared = spared.map(|spared| match spared {
             Spared::Link(one, other) => (one, Some(other)),
             Spared::Party(party) => (party, None),
         });
-        Variant { violation: self.clone(), drawn_anew, spared, clients_leave }.run(plan, systems)
+        Variant {
+            violation: self.clone(),
+            drawn_anew,
+            spared,
+            clients_leave,
+        }
+        .run(plan, systems)
     }
 
     /// Returns the history of the plan's run and the time of the violation, if the run has it.
-    pub(crate) fn locate(&self, plan: &Plan, systems: &Systems) -> Result<Option<(History, SimTime)>, Failure> {
-        Locate(self.clone()).run(plan, systems)?.map(|(lines, at)| Ok((decode(&lines, plan, systems)?, at))).transpose()
+    pub(crate) fn locate(
+        &self,
+        plan: &Plan,
+        systems: &Systems,
+    ) -> Result<Option<(History, SimTime)>, Failure> {
+        Locate(self.clone())
+            .run(plan, systems)?
+            .map(|(lines, at)| Ok((decode(&lines, plan, systems)?, at)))
+            .transpose()
     }
 }
 
@@ -84,11 +119,31 @@ impl Job for Variant {
     type Output = (bool, f64);
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Failure> {
-        let Variant { violation, drawn_anew, spared, clients_leave } = self;
-        let spared = spared.map(|(one, other)| other.map_or(Spared::Party(one), |other| Spared::Link(one, other)));
+        let Variant {
+            violation,
+            drawn_anew,
+            spared,
+            clients_leave,
+        } = self;
+        let spared = spared
+            .map(|(one, other)| other.map_or(Spared::Party(one), |other| Spared::Link(one, other)));
         let stop_at = Some(StopAt::violation(&violation.0, &violation.1));
-        let judged = unexplained(|| run_otherwise(plan, Otherwise { drawn_anew, spared, clients_leave }, stop_at, systems))?;
-        Ok((violation.time_in(&judged).is_some(), cost(judged.report.cpu_s)))
+        let judged = unexplained(|| {
+            run_otherwise(
+                plan,
+                Otherwise {
+                    drawn_anew,
+                    spared,
+                    clients_leave,
+                },
+                stop_at,
+                systems,
+            )
+        })?;
+        Ok((
+            violation.time_in(&judged).is_some(),
+            cost(judged.report.cpu_s),
+        ))
     }
 }
 
@@ -101,7 +156,10 @@ impl Job for Locate {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Failure> {
         let judged = run_once(plan, systems)?;
-        Ok(self.0.time_in(&judged).map(|at| (encode(&judged.run.history), at)))
+        Ok(self
+            .0
+            .time_in(&judged)
+            .map(|at| (encode(&judged.run.history), at)))
     }
 }
 
@@ -117,7 +175,10 @@ impl Job for SaveTraced {
     type Output = ();
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<(), Failure> {
-        let (judged, dir) = (run_traced(plan, (self.from, SimTime::MAX), systems)?, Path::new(&self.dir));
+        let (judged, dir) = (
+            run_traced(plan, (self.from, SimTime::MAX), systems)?,
+            Path::new(&self.dir),
+        );
         keep(plan, None, &judged, dir)
     }
 }
@@ -143,9 +204,20 @@ impl Job for TraceResponse {
     type Output = ResponseTrace;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<ResponseTrace, Failure> {
-        let (report, client) = (run_traced(plan, self.window, systems)?.report, Party::Client(self.client));
-        let chain: Vec<_> = led_to(&report.told, client, self.window.1).into_iter().map(|i| &report.told[i]).collect();
-        let waited = chain.iter().any(|event| matches!((event.from, event.to), (Party::Node(_), To::Host(Party::Node(_)) | To::Disk)));
+        let (report, client) = (
+            run_traced(plan, self.window, systems)?.report,
+            Party::Client(self.client),
+        );
+        let chain: Vec<_> = led_to(&report.told, client, self.window.1)
+            .into_iter()
+            .map(|i| &report.told[i])
+            .collect();
+        let waited = chain.iter().any(|event| {
+            matches!(
+                (event.from, event.to),
+                (Party::Node(_), To::Host(Party::Node(_)) | To::Disk)
+            )
+        });
         Ok(ResponseTrace {
             text: (!chain.is_empty()).then(|| squall_report::trace(chain.iter().copied())),
             is_local: !waited && chain.first().is_some_and(|first| first.from == client),

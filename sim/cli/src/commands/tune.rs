@@ -44,7 +44,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     // A mistake is told before anything is built.
     let files = files(&args.paths)?;
     if files.is_empty() {
-        return Err(Failure::Usage("nothing is selected: there is no .yaml in there".to_string()));
+        return Err(Failure::Usage(
+            "nothing is selected: there is no .yaml in there".to_string(),
+        ));
     }
     for file in &files {
         load(file, &[], systems)?;
@@ -54,7 +56,13 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
     // From now on a signal ends what runs, and then this.
     crate::interrupt::interrupted();
-    tune(args).or_else(|failure| if is_interrupted() { Ok(Exit::Interrupted) } else { Err(failure) })
+    tune(args).or_else(|failure| {
+        if is_interrupted() {
+            Ok(Exit::Interrupted)
+        } else {
+            Err(failure)
+        }
+    })
 }
 
 fn is_interrupted() -> bool {
@@ -63,7 +71,10 @@ fn is_interrupted() -> bool {
 
 fn tune(args: &Args) -> Result<Exit, Failure> {
     let name = project::program_name();
-    let build = args.build.clone().unwrap_or_else(|| format!("{} --bin {name}", Project::here().build));
+    let build = args
+        .build
+        .clone()
+        .unwrap_or_else(|| format!("{} --bin {name}", Project::here().build));
     let merger = profdata()?;
     fs::create_dir_all(&args.out).map_err(Failure::io(&args.out))?;
     // Each crate is compiled in a directory of its own.
@@ -71,19 +82,36 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
     let (learning, profiles) = (out.join("learning"), out.join("profiles"));
 
     eprintln!("1 of 3: building a program that counts what it does");
-    cargo(&build, &learning, &format!("-Cprofile-generate={}", profiles.display()))?;
+    cargo(
+        &build,
+        &learning,
+        &format!("-Cprofile-generate={}", profiles.display()),
+    )?;
     // What ran while it was built (macros, build scripts) has counted, too.
     if profiles.exists() {
         fs::remove_dir_all(&profiles).map_err(Failure::io(&profiles))?;
     }
-    eprintln!("2 of 3: learning from {} seeds of each scenario", args.count);
-    let learned = sweep(&learning.join("release").join(name), args, &out, Some(&profiles))?;
+    eprintln!(
+        "2 of 3: learning from {} seeds of each scenario",
+        args.count
+    );
+    let learned = sweep(
+        &learning.join("release").join(name),
+        args,
+        &out,
+        Some(&profiles),
+    )?;
     if !profiles.exists() {
         let text = "the program did not count what it does: unset RUSTFLAGS, which replaces the flags that `squall tune` gives to cargo";
         return Err(Failure::Usage(text.to_string()));
     }
     let merged = out.join("merged.profdata");
-    output(Command::new(merger).args(["merge", "--sparse", "--output"]).arg(&merged).arg(&profiles))?;
+    output(
+        Command::new(merger)
+            .args(["merge", "--sparse", "--output"])
+            .arg(&merged)
+            .arg(&profiles),
+    )?;
     // Cargo builds anew when the name of a profile changes, not when what is in it does.
     let hash = Sha256::digest(fs::read(&merged).map_err(Failure::io(&merged))?);
     let name_of_profile: String = hash.iter().take(8).map(|b| format!("{b:02x}")).collect();
@@ -91,24 +119,40 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
     fs::rename(&merged, &profile).map_err(Failure::io(&merged))?;
 
     eprintln!("3 of 3: building the program for them");
-    cargo(&build, &out, &format!("-Cprofile-use={}", profile.display()))?;
+    cargo(
+        &build,
+        &out,
+        &format!("-Cprofile-use={}", profile.display()),
+    )?;
     let tuned = out.join("release").join(name);
     let own = std::env::current_exe().map_err(Failure::io(Path::new(name)))?;
     let mut cpu_s = [0.0; 2];
     for _ in 0..ROUNDS {
-        let (before, after) = (sweep(&own, args, &out, None)?, sweep(&tuned, args, &out, None)?);
+        let (before, after) = (
+            sweep(&own, args, &out, None)?,
+            sweep(&tuned, args, &out, None)?,
+        );
         if after.digest != learned.digest {
-            let text =
-                format!("{} gives other runs than a program that was built from the same sources without its profile", tuned.display());
+            let text = format!(
+                "{} gives other runs than a program that was built from the same sources without its profile",
+                tuned.display()
+            );
             return Err(Failure::NonDeterminism(text));
         }
         if before.digest != after.digest {
-            println!("{}\nnot compared: this program is built from other sources, or has other settings", tuned.display());
+            println!(
+                "{}\nnot compared: this program is built from other sources, or has other settings",
+                tuned.display()
+            );
             return Ok(Exit::Ok);
         }
         cpu_s = [cpu_s[0] + before.cpu_s, cpu_s[1] + after.cpu_s];
     }
-    println!("{}\nthe same runs in {:.2} times the CPU time", tuned.display(), cpu_s[1] / cpu_s[0]);
+    println!(
+        "{}\nthe same runs in {:.2} times the CPU time",
+        tuned.display(),
+        cpu_s[1] / cpu_s[0]
+    );
     Ok(Exit::Ok)
 }
 
@@ -118,23 +162,53 @@ struct Swept {
     cpu_s: f64,
 }
 
-fn sweep(program: &Path, args: &Args, out: &Path, profiles: Option<&Path>) -> Result<Swept, Failure> {
+fn sweep(
+    program: &Path,
+    args: &Args,
+    out: &Path,
+    profiles: Option<&Path>,
+) -> Result<Swept, Failure> {
     let mut command = Command::new(program);
-    command.arg("sweep").args(&args.paths).arg("--count").arg(args.count.to_string());
-    command.args(["--no-regressions", "--recheck", "0%", "--json", "--reports"]).arg(out.join("reports"));
+    command
+        .arg("sweep")
+        .args(&args.paths)
+        .arg("--count")
+        .arg(args.count.to_string());
+    command
+        .args(["--no-regressions", "--recheck", "0%", "--json", "--reports"])
+        .arg(out.join("reports"));
     if let Some(profiles) = profiles {
         // All processes add to one file for each program.
         command.env("LLVM_PROFILE_FILE", profiles.join("%m.profraw"));
     }
-    let no_limits = Limits { timeout: Duration::MAX, memory: u64::MAX };
-    let said = supervise::run(&mut command, no_limits, crate::interrupt::interrupted()).map_err(Failure::io(program))?;
-    // A violation is a run like others.
-    let swept: Option<Value> = serde_json::from_str(&said.stdout).ok().filter(|_| !is_interrupted());
-    let read = |swept: Value| {
-        let cpu_s = swept["scenarios"].as_array()?.iter().filter_map(|scenario| scenario["cpu_s"].as_f64()).sum();
-        Some(Swept { digest: swept["records_digest"].as_str()?.to_string(), cpu_s })
+    let no_limits = Limits {
+        timeout: Duration::MAX,
+        memory: u64::MAX,
     };
-    let failed = || Failure::Usage(format!("{} sweep: {}", program.display(), said.stderr.trim()));
+    let said = supervise::run(&mut command, no_limits, crate::interrupt::interrupted())
+        .map_err(Failure::io(program))?;
+    // A violation is a run like others.
+    let swept: Option<Value> = serde_json::from_str(&said.stdout)
+        .ok()
+        .filter(|_| !is_interrupted());
+    let read = |swept: Value| {
+        let cpu_s = swept["scenarios"]
+            .as_array()?
+            .iter()
+            .filter_map(|scenario| scenario["cpu_s"].as_f64())
+            .sum();
+        Some(Swept {
+            digest: swept["records_digest"].as_str()?.to_string(),
+            cpu_s,
+        })
+    };
+    let failed = || {
+        Failure::Usage(format!(
+            "{} sweep: {}",
+            program.display(),
+            said.stderr.trim()
+        ))
+    };
     swept.and_then(read).ok_or_else(failed)
 }
 
@@ -143,7 +217,14 @@ fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Failure> {
     // `build.rustflags` on the command line adds to those of the workspace; RUSTFLAGS would replace them.
     let flags = format!("build.rustflags=[{}]", Value::from(flag));
     let mut building = Command::new("sh")
-        .args(["-c", &format!("{build} \"$@\""), "sh", "--config", &flags, "--target-dir"])
+        .args([
+            "-c",
+            &format!("{build} \"$@\""),
+            "sh",
+            "--config",
+            &flags,
+            "--target-dir",
+        ])
         .arg(target)
         .stdout(Stdio::from(std::io::stderr()))
         .process_group(0)
@@ -158,7 +239,11 @@ fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Failure> {
         }
         std::thread::park_timeout(Duration::from_millis(50));
     };
-    if status.success() && !is_interrupted() { Ok(()) } else { Err(Failure::Usage(format!("`{build}` failed: see above"))) }
+    if status.success() && !is_interrupted() {
+        Ok(())
+    } else {
+        Err(Failure::Usage(format!("`{build}` failed: see above")))
+    }
 }
 
 /// Returns the path of `llvm-profdata`, which must match the compiler's version of LLVM.
@@ -166,10 +251,16 @@ fn profdata() -> Result<PathBuf, Failure> {
     if let Some(tool) = std::env::var_os("LLVM_PROFDATA") {
         return Ok(tool.into());
     }
-    let libraries = PathBuf::from(output(Command::new("rustc").args(["--print", "target-libdir"]))?);
+    let libraries = PathBuf::from(output(
+        Command::new("rustc").args(["--print", "target-libdir"]),
+    )?);
     let tool = libraries.with_file_name("bin").join("llvm-profdata");
     let text = "llvm-profdata was not found. Run `rustup component add llvm-tools`, or set LLVM_PROFDATA to its path";
-    if tool.exists() { Ok(tool) } else { Err(Failure::Usage(text.to_string())) }
+    if tool.exists() {
+        Ok(tool)
+    } else {
+        Err(Failure::Usage(text.to_string()))
+    }
 }
 
 fn output(command: &mut Command) -> Result<String, Failure> {
@@ -177,6 +268,10 @@ fn output(command: &mut Command) -> Result<String, Failure> {
     let out = command.output().map_err(Failure::io(Path::new(&name)))?;
     match out.status.success() {
         true => Ok(String::from_utf8_lossy(&out.stdout).trim().to_string()),
-        false => Err(Failure::Usage(format!("{}: {}", name.display(), String::from_utf8_lossy(&out.stderr).trim()))),
+        false => Err(Failure::Usage(format!(
+            "{}: {}",
+            name.display(),
+            String::from_utf8_lossy(&out.stderr).trim()
+        ))),
     }
 }

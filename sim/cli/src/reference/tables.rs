@@ -5,9 +5,24 @@ use squall_scenario::{Service, TARGET_WORDS, language::Argument};
 use std::sync::Arc;
 
 /// Renders a table, or "None." if there are no rows. Like every function here, it returns no final newline.
-pub(super) fn table<const N: usize>(header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    let rows: String = rows.into_iter().map(|row| format!("\n| {} |", row.map(|cell| cell.replace('|', "\\|")).join(" | "))).collect();
-    if rows.is_empty() { "None.".to_string() } else { format!("| {} |\n|{}{rows}", header.join(" | "), " --- |".repeat(N)) }
+pub(super) fn table<const N: usize>(
+    header: [&str; N],
+    rows: impl IntoIterator<Item = [String; N]>,
+) -> String {
+    let rows: String = rows
+        .into_iter()
+        .map(|row| {
+            format!(
+                "\n| {} |",
+                row.map(|cell| cell.replace('|', "\\|")).join(" | ")
+            )
+        })
+        .collect();
+    if rows.is_empty() {
+        "None.".to_string()
+    } else {
+        format!("| {} |\n|{}{rows}", header.join(" | "), " --- |".repeat(N))
+    }
 }
 
 /// Joins blocks with blank lines.
@@ -16,26 +31,56 @@ pub(super) fn sections(blocks: impl IntoIterator<Item = String>) -> String {
 }
 
 /// Renders a table of names and their descriptions.
-pub(super) fn names<'a>(header: &str, entries: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
-    table([header, "Description"], entries.into_iter().map(|(name, about)| [format!("`{name}`"), about.to_string()]))
+pub(super) fn names<'a>(
+    header: &str,
+    entries: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> String {
+    table(
+        [header, "Description"],
+        entries
+            .into_iter()
+            .map(|(name, about)| [format!("`{name}`"), about.to_string()]),
+    )
 }
 
 /// Renders the keys of a mapping, leaving out those that are accepted but not advertised.
 pub(super) fn keys(arguments: &[Argument]) -> String {
     let row = |argument: &Argument| {
         let required = if argument.needed { " (required)" } else { "" };
-        [format!("`{}`", argument.name), argument.form.to_string(), format!("{}{required}", argument.about)]
+        [
+            format!("`{}`", argument.name),
+            argument.form.to_string(),
+            format!("{}{required}", argument.about),
+        ]
     };
-    table(["Key", "Value", "Description"], arguments.iter().filter(|argument| argument.offered).map(row))
+    table(
+        ["Key", "Value", "Description"],
+        arguments
+            .iter()
+            .filter(|argument| argument.offered)
+            .map(row),
+    )
 }
 
 /// Renders the section for one kind of fault or workload. `heading` is its Markdown prefix, such as `##`.
-pub(super) fn kind(heading: &str, name: &str, about: &str, arguments: &[Argument], example: &str) -> String {
-    format!("{heading} `{name}`\n\n{about}\n\n{}\n\n```yaml\n- {example}\n```", keys(arguments))
+pub(super) fn kind(
+    heading: &str,
+    name: &str,
+    about: &str,
+    arguments: &[Argument],
+    example: &str,
+) -> String {
+    format!(
+        "{heading} `{name}`\n\n{about}\n\n{}\n\n```yaml\n- {example}\n```",
+        keys(arguments)
+    )
 }
 
 pub(super) fn targets(services: &[Arc<Service>]) -> String {
-    let holders = services.iter().filter_map(|service| service.holder).map(|holder| (holder.name, holder.about));
+    let holders = services
+        .iter()
+        .filter_map(|service| service.holder)
+        .map(|holder| (holder.name, holder.about));
     names("Target", TARGET_WORDS.iter().copied().chain(holders))
 }
 
@@ -46,17 +91,40 @@ pub(super) fn events(services: &[Arc<Service>]) -> String {
             Some(Subject::Client) => "client",
             None => "none",
         };
-        [format!("`{}`", event.name()), subject.to_string(), event.about().to_string()]
+        [
+            format!("`{}`", event.name()),
+            subject.to_string(),
+            event.about().to_string(),
+        ]
     };
-    let of_systems = services.iter().flat_map(|service| service.events).map(|info| info.event);
-    table(["Event", "Subject", "Description"], Event::ALL.iter().copied().chain(of_systems).map(row))
+    let of_systems = services
+        .iter()
+        .flat_map(|service| service.events)
+        .map(|info| info.event);
+    table(
+        ["Event", "Subject", "Description"],
+        Event::ALL.iter().copied().chain(of_systems).map(row),
+    )
 }
 
 /// Renders one table for each system that has planted bugs.
 pub(super) fn bugs(services: &[Arc<Service>]) -> String {
     let section = |service: &Arc<Service>| {
-        format!("## Bugs in `{}`\n\n{}", service.name, names("Bug", service.bugs.iter().map(|bug| (bug.name, bug.about))))
+        format!(
+            "## Bugs in `{}`\n\n{}",
+            service.name,
+            names("Bug", service.bugs.iter().map(|bug| (bug.name, bug.about)))
+        )
     };
-    let all = sections(services.iter().filter(|service| !service.bugs.is_empty()).map(section));
-    if all.is_empty() { "No system in this program has planted bugs.".to_string() } else { all }
+    let all = sections(
+        services
+            .iter()
+            .filter(|service| !service.bugs.is_empty())
+            .map(section),
+    );
+    if all.is_empty() {
+        "No system in this program has planted bugs.".to_string()
+    } else {
+        all
+    }
 }

@@ -19,18 +19,33 @@ pub(super) struct Page {
 impl Page {
     /// Replaces each `{{name}}` in `template` by its table.
     fn new(file: &str, summary: &str, template: &str, tables: &[(&str, String)]) -> Page {
-        let text = tables.iter().fold(template.to_string(), |text, (name, table)| text.replace(&format!("{{{{{name}}}}}"), table));
-        Page { file: file.to_string(), summary: summary.to_string(), text }
+        let text = tables
+            .iter()
+            .fold(template.to_string(), |text, (name, table)| {
+                text.replace(&format!("{{{{{name}}}}}"), table)
+            });
+        Page {
+            file: file.to_string(),
+            summary: summary.to_string(),
+            text,
+        }
     }
 
     pub(super) fn title(&self) -> &str {
-        self.text.lines().next().unwrap_or_default().trim_start_matches("# ")
+        self.text
+            .lines()
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches("# ")
     }
 }
 
 /// Returns the anchor that GitHub gives a heading.
 pub(super) fn slug(heading: &str) -> String {
-    heading.to_lowercase().replace(' ', "-").replace(|c: char| !c.is_alphanumeric() && c != '-' && c != '_', "")
+    heading
+        .to_lowercase()
+        .replace(' ', "-")
+        .replace(|c: char| !c.is_alphanumeric() && c != '-' && c != '_', "")
 }
 
 /// Returns every page in reading order, starting with the index.
@@ -47,7 +62,13 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
             "workloads.md",
             "Closed-loop and open-loop clients",
             include_str!("pages/workloads.md.in"),
-            &[("workloads", table(["System", "Workloads"], services.iter().map(|service| workload_row(service))))],
+            &[(
+                "workloads",
+                table(
+                    ["System", "Workloads"],
+                    services.iter().map(|service| workload_row(service)),
+                ),
+            )],
         ),
     ];
     pages.extend(services.iter().map(|service| workload_page(service)));
@@ -55,7 +76,13 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
         "faults.md",
         "Every kind by family; triggers; naming a fault or its target",
         include_str!("pages/faults.md.in"),
-        &[("families", table(["Family", "Kinds"], Family::ALL.iter().copied().map(family_row)))],
+        &[(
+            "families",
+            table(
+                ["Family", "Kinds"],
+                Family::ALL.iter().copied().map(family_row),
+            ),
+        )],
     ));
     pages.extend(FAULT_PAGES.iter().map(|page| fault_page(page, &services)));
     pages.extend([
@@ -63,28 +90,58 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
             "targets.md",
             "Selecting nodes and clients; events for `when` and `sometimes`",
             include_str!("pages/targets.md.in"),
-            &[("targets", tables::targets(&services)), ("events", tables::events(&services))],
+            &[
+                ("targets", tables::targets(&services)),
+                ("events", tables::events(&services)),
+            ],
         ),
         Page::new(
             "phases.md",
             "Runs in several parts; randomly generated faults",
             include_str!("pages/phases.md.in"),
-            &[("phase keys", nested_keys("###", Topic::Phases)), ("swarm keys", nested_keys("###", Topic::Swarm))],
+            &[
+                ("phase keys", nested_keys("###", Topic::Phases)),
+                ("swarm keys", nested_keys("###", Topic::Swarm)),
+            ],
         ),
         Page::new(
             "properties.md",
             "Time limits, expected failures and checker names",
             include_str!("pages/properties.md.in"),
-            &[("property keys", nested_keys("##", Topic::Properties)), ("checkers", tables::names("Checker", systems.checkers()))],
+            &[
+                ("property keys", nested_keys("##", Topic::Properties)),
+                ("checkers", tables::names("Checker", systems.checkers())),
+            ],
         ),
-        Page::new("bugs.md", "Defects that can be switched on", include_str!("pages/bugs.md.in"), &[("bugs", tables::bugs(&services))]),
+        Page::new(
+            "bugs.md",
+            "Defects that can be switched on",
+            include_str!("pages/bugs.md.in"),
+            &[("bugs", tables::bugs(&services))],
+        ),
     ]);
 
-    let contents =
-        table(["Topic", "Covers"], pages.iter().map(|page| [format!("[{}]({})", page.title(), page.file), page.summary.clone()]));
-    let top_level = squall_scenario::parts().into_iter().filter(|(path, _)| path.is_empty()).map(|(_, keys)| tables::keys(&keys));
-    let index = [("contents", contents), ("top-level keys", sections(top_level))];
-    pages.insert(0, Page::new("README.md", "", include_str!("pages/index.md.in"), &index));
+    let contents = table(
+        ["Topic", "Covers"],
+        pages.iter().map(|page| {
+            [
+                format!("[{}]({})", page.title(), page.file),
+                page.summary.clone(),
+            ]
+        }),
+    );
+    let top_level = squall_scenario::parts()
+        .into_iter()
+        .filter(|(path, _)| path.is_empty())
+        .map(|(_, keys)| tables::keys(&keys));
+    let index = [
+        ("contents", contents),
+        ("top-level keys", sections(top_level)),
+    ];
+    pages.insert(
+        0,
+        Page::new("README.md", "", include_str!("pages/index.md.in"), &index),
+    );
     pages
 }
 
@@ -105,7 +162,9 @@ fn nested_keys(heading: &str, topic: Topic) -> String {
         Some("swarm") => Topic::Swarm,
         _ => Topic::Properties,
     };
-    let parts = squall_scenario::parts().into_iter().filter(|(path, _)| !path.is_empty() && topic_of(path) == topic);
+    let parts = squall_scenario::parts()
+        .into_iter()
+        .filter(|(path, _)| !path.is_empty() && topic_of(path) == topic);
     sections(parts.map(|(path, keys)| format!("{heading} `{path}`\n\n{}", tables::keys(&keys))))
 }
 
@@ -114,15 +173,37 @@ fn workload_file(service: &Service) -> String {
 }
 
 fn workload_row(service: &Service) -> [String; 2] {
-    let kinds: Vec<String> = service.workloads.iter().map(|kind| format!("`{}`", kind.name)).collect();
-    [format!("[`{}`]({})", service.name, workload_file(service)), kinds.join(", ")]
+    let kinds: Vec<String> = service
+        .workloads
+        .iter()
+        .map(|kind| format!("`{}`", kind.name))
+        .collect();
+    [
+        format!("[`{}`]({})", service.name, workload_file(service)),
+        kinds.join(", "),
+    ]
 }
 
 fn workload_page(service: &Service) -> Page {
     let name = service.name;
-    let intro = format!("# Workloads of `{name}`\n\nA scenario with `system: {name}` can use these [workloads](workloads.md).");
-    let kinds = service.workloads.iter().map(|kind| tables::kind("##", kind.name, &kind.about(), &kind.arguments(), kind.example));
-    Page::new(&workload_file(service), "The keys of each workload", &(sections([intro].into_iter().chain(kinds)) + "\n"), &[])
+    let intro = format!(
+        "# Workloads of `{name}`\n\nA scenario with `system: {name}` can use these [workloads](workloads.md)."
+    );
+    let kinds = service.workloads.iter().map(|kind| {
+        tables::kind(
+            "##",
+            kind.name,
+            &kind.about(),
+            &kind.arguments(),
+            kind.example,
+        )
+    });
+    Page::new(
+        &workload_file(service),
+        "The keys of each workload",
+        &(sections([intro].into_iter().chain(kinds)) + "\n"),
+        &[],
+    )
 }
 
 /// A page that documents one or more families of faults.
@@ -133,12 +214,26 @@ struct FaultPage {
     summary: &'static str,
 }
 
-const NETWORK: FaultPage =
-    FaultPage { file: "faults-network.md", title: "Network faults", summary: "Partitions, degraded links, resets, HTTP/2 faults" };
-const PROCESS: FaultPage =
-    FaultPage { file: "faults-process.md", title: "Process faults", summary: "Kills, pauses, restarts, power loss, failpoints" };
-const DISK: FaultPage = FaultPage { file: "faults-disk.md", title: "Disk faults", summary: "Slow, full, failing and corrupted disks" };
-const CLOCK: FaultPage = FaultPage { file: "faults-clock.md", title: "Clock faults", summary: "Skew, jumps and drift" };
+const NETWORK: FaultPage = FaultPage {
+    file: "faults-network.md",
+    title: "Network faults",
+    summary: "Partitions, degraded links, resets, HTTP/2 faults",
+};
+const PROCESS: FaultPage = FaultPage {
+    file: "faults-process.md",
+    title: "Process faults",
+    summary: "Kills, pauses, restarts, power loss, failpoints",
+};
+const DISK: FaultPage = FaultPage {
+    file: "faults-disk.md",
+    title: "Disk faults",
+    summary: "Slow, full, failing and corrupted disks",
+};
+const CLOCK: FaultPage = FaultPage {
+    file: "faults-clock.md",
+    title: "Clock faults",
+    summary: "Skew, jumps and drift",
+};
 const OPERATIONS: FaultPage = FaultPage {
     file: "faults-operations.md",
     title: "Operational faults",
@@ -157,12 +252,23 @@ fn page_of(family: Family) -> FaultPage {
 }
 
 fn kinds_of(family: Family) -> impl Iterator<Item = &'static faults::FaultKind> {
-    faults::REGISTRY.iter().filter(move |kind| kind.family == family)
+    faults::REGISTRY
+        .iter()
+        .filter(move |kind| kind.family == family)
 }
 
 fn family_row(family: Family) -> [String; 2] {
-    let kinds: Vec<String> = kinds_of(family).map(|kind| format!("`{}`", kind.name)).collect();
-    [format!("[`{0}`]({1}#the-{0}-family)", family.name(), page_of(family).file), kinds.join(", ")]
+    let kinds: Vec<String> = kinds_of(family)
+        .map(|kind| format!("`{}`", kind.name))
+        .collect();
+    [
+        format!(
+            "[`{0}`]({1}#the-{0}-family)",
+            family.name(),
+            page_of(family).file
+        ),
+        kinds.join(", "),
+    ]
 }
 
 fn fault_page(page: &FaultPage, services: &[Arc<Service>]) -> Page {
@@ -171,12 +277,29 @@ fn fault_page(page: &FaultPage, services: &[Arc<Service>]) -> Page {
         "An entry of `faults` combines one of these kinds with a [trigger](faults.md#triggers). Most kinds take a [target](targets.md)."
             .to_string(),
     ];
-    for &family in Family::ALL.iter().filter(|family| page_of(**family) == *page) {
+    for &family in Family::ALL
+        .iter()
+        .filter(|family| page_of(**family) == *page)
+    {
         blocks.push(format!("## The `{}` family", family.name()));
-        blocks.extend(kinds_of(family).map(|kind| tables::kind("###", kind.name, &kind.about(), &kind.arguments(), kind.example)));
+        blocks.extend(kinds_of(family).map(|kind| {
+            tables::kind(
+                "###",
+                kind.name,
+                &kind.about(),
+                &kind.arguments(),
+                kind.example,
+            )
+        }));
         if family == Family::Failpoint {
-            let points = services.iter().flat_map(|service| service.failpoints).map(|point| (point.name, point.about));
-            blocks.push(format!("### Failpoint names\n\n{}", tables::names("Failpoint", points)));
+            let points = services
+                .iter()
+                .flat_map(|service| service.failpoints)
+                .map(|point| (point.name, point.about));
+            blocks.push(format!(
+                "### Failpoint names\n\n{}",
+                tables::names("Failpoint", points)
+            ));
         }
     }
     Page::new(page.file, page.summary, &(sections(blocks) + "\n"), &[])

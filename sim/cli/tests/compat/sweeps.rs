@@ -8,14 +8,20 @@ use tempfile::TempDir;
 /// Each scenario of a merged sweep, with its verdict counts.
 fn verdicts(sweep: &Value) -> Value {
     let scenarios = sweep["scenarios"].as_array().unwrap().iter();
-    scenarios.map(|one| (one["scenario"].as_str().unwrap(), one["verdicts"].clone())).collect()
+    scenarios
+        .map(|one| (one["scenario"].as_str().unwrap(), one["verdicts"].clone()))
+        .collect()
 }
 
 /// Returns the groups of failures with only the keys that the releases had.
 fn released_fingerprints(sweep: &Value) -> Value {
-    let released =
-        |g: &Value| json!({ "fingerprint": g["fingerprint"], "count": g["count"], "scenario": g["scenario"], "seed": g["seed"] });
-    sweep["fingerprints"].as_array().unwrap().iter().map(released).collect()
+    let released = |g: &Value| json!({ "fingerprint": g["fingerprint"], "count": g["count"], "scenario": g["scenario"], "seed": g["seed"] });
+    sweep["fingerprints"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(released)
+        .collect()
 }
 
 #[test]
@@ -26,16 +32,26 @@ fn sweeps_and_shards_of_6ceb66f_merge() {
         let merged = json(&dir, &format!("merge {parts}"), 1);
         let expected = json!({ "stored": { "valid": 2 }, "failing": { "valid": 1, "invalid": 1 }, "00-broken-store": { "invalid": 1 } });
         assert_eq!(verdicts(&merged), expected, "{parts}");
-        assert_eq!((&merged["records_digest"], &merged["cut_short"]), (&recorded["digest"], &Value::Null), "{parts}");
+        assert_eq!(
+            (&merged["records_digest"], &merged["cut_short"]),
+            (&recorded["digest"], &Value::Null),
+            "{parts}"
+        );
         assert_eq!(
             released_fingerprints(&merged),
             json!([{ "fingerprint": "tickets/no-order", "count": 1, "scenario": "failing", "seed": "1" }])
         );
         let saved = merged["failures"][0]["kept"].as_str().unwrap();
-        assert_eq!(read(&dir, &format!("{saved}/plan.yaml")), read(&dir, "sweep/failing/1/plan.yaml"));
+        assert_eq!(
+            read(&dir, &format!("{saved}/plan.yaml")),
+            read(&dir, "sweep/failing/1/plan.yaml")
+        );
     }
     let partial = json(&dir, "merge shard-1", 4);
-    assert!(partial["cut_short"].as_str().unwrap().contains("2/2"), "{partial}");
+    assert!(
+        partial["cut_short"].as_str().unwrap().contains("2/2"),
+        "{partial}"
+    );
 }
 
 #[test]
@@ -44,13 +60,25 @@ fn nights_of_6ceb66f_are_read_and_continued() {
     let before = read(&dir, "nights.jsonl");
     // The file has this sweep already, and marks its finding as known.
     let table = stdout(&dir, "night add sweep", 0);
-    assert!(["tickets/no-order", "TICKET-1", "night 2 of 2"].iter().all(|part| table.contains(part)), "{table}");
+    assert!(
+        ["tickets/no-order", "TICKET-1", "night 2 of 2"]
+            .iter()
+            .all(|part| table.contains(part)),
+        "{table}"
+    );
     assert_eq!(read(&dir, "nights.jsonl"), before);
     stdout(&dir, "night page", 0);
     assert!(read(&dir, "nights.html").contains("TICKET-1"));
 
-    stdout(&dir, "night add sweep --commit 6ceb66f --nights fresh.jsonl", 1);
-    let (added, recorded) = (&documents(&read(&dir, "fresh.jsonl"))[0]["night"], &documents(&before)[0]["night"]);
+    stdout(
+        &dir,
+        "night add sweep --commit 6ceb66f --nights fresh.jsonl",
+        1,
+    );
+    let (added, recorded) = (
+        &documents(&read(&dir, "fresh.jsonl"))[0]["night"],
+        &documents(&before)[0]["night"],
+    );
     for (key, value) in recorded.as_object().unwrap() {
         assert_eq!(&added[key], value, "{key}");
     }
@@ -63,49 +91,97 @@ fn a_sweep_of_1657bdb_merges_and_becomes_a_night() {
         let merged = json(&dir, &format!("merge {parts}"), 0);
         assert_eq!(verdicts(&merged), json!({ "stored": { "valid": 2 } }));
         let scenario = &merged["scenarios"][0];
-        assert_eq!(json!([scenario["ops"], scenario["faults"], merged["cut_short"]]), json!([131 + 93, { "partition": 2 }, null]));
+        assert_eq!(
+            json!([scenario["ops"], scenario["faults"], merged["cut_short"]]),
+            json!([131 + 93, { "partition": 2 }, null])
+        );
     }
     stdout(&dir, "night add sweep --commit 1657bdb", 0);
     stdout(&dir, "night add sweep reports/latest --commit 1657bdb", 0);
     let nights = documents(&read(&dir, "nights.jsonl"));
     assert_eq!(nights.len(), 1, "the same runs are added once");
-    assert_eq!(json!([nights[0]["night"]["scenarios"]["stored"]["runs"], nights[0]["night"]["found"]]), json!([2, []]));
+    assert_eq!(
+        json!([
+            nights[0]["night"]["scenarios"]["stored"]["runs"],
+            nights[0]["night"]["found"]
+        ]),
+        json!([2, []])
+    );
     assert!(nights[0]["night"]["at"].as_u64() > Some(0));
 }
 
 /// Writes one of two shards as release 1657bdb did, by varying the fixture. A run is its scenario, seed, verdict and `met`.
 fn write_old_shard(dir: &TempDir, shard: u64, runs: &[(&str, &str, &str, bool)]) {
-    let (mut header, template) =
-        (documents(&read(dir, "sweep/sweep.json")).remove(0), documents(&read(dir, "sweep/records.jsonl")).remove(0));
-    let files = ["scenarios/regressions/fixed.yaml", "s.yaml", "caught.yaml", "mute.yaml"];
-    (header["files"], header["shard"]) = (files.map(|file| json!([file, ""])).into_iter().collect(), json!([shard, 2]));
+    let (mut header, template) = (
+        documents(&read(dir, "sweep/sweep.json")).remove(0),
+        documents(&read(dir, "sweep/records.jsonl")).remove(0),
+    );
+    let files = [
+        "scenarios/regressions/fixed.yaml",
+        "s.yaml",
+        "caught.yaml",
+        "mute.yaml",
+    ];
+    (header["files"], header["shard"]) = (
+        files.map(|file| json!([file, ""])).into_iter().collect(),
+        json!([shard, 2]),
+    );
     let record = |(scenario, seed, verdict, met): &(&str, &str, &str, bool)| {
         let mut record = template.clone();
-        (record["scenario"], record["seed"], record["verdict"], record["met"]) = (json!(scenario), json!(seed), json!(verdict), json!(met));
+        (
+            record["scenario"],
+            record["seed"],
+            record["verdict"],
+            record["met"],
+        ) = (json!(scenario), json!(seed), json!(verdict), json!(met));
         record["fingerprint"] = json!((*verdict == "invalid").then_some("durable/lost"));
         format!("{record}\n")
     };
     let part = dir.path().join(format!("shard-{shard}"));
     fs::create_dir(&part).unwrap();
     fs::write(part.join("sweep.json"), header.to_string()).unwrap();
-    fs::write(part.join("records.jsonl"), runs.iter().map(record).collect::<String>()).unwrap();
+    fs::write(
+        part.join("records.jsonl"),
+        runs.iter().map(record).collect::<String>(),
+    )
+    .unwrap();
 }
 
 #[test]
 fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
     let dir = stored(OLD);
     // In that release `met` was true for a canary only in the run that caught it.
-    let first =
-        [("fixed", "1", "valid", true), ("stored", "1", "valid", true), ("caught", "0", "valid", false), ("caught", "1", "invalid", true)];
+    let first = [
+        ("fixed", "1", "valid", true),
+        ("stored", "1", "valid", true),
+        ("caught", "0", "valid", false),
+        ("caught", "1", "invalid", true),
+    ];
     write_old_shard(&dir, 1, &first);
-    write_old_shard(&dir, 2, &[("stored", "0", "invalid", false), ("mute", "0", "valid", false)]);
+    write_old_shard(
+        &dir,
+        2,
+        &[
+            ("stored", "0", "invalid", false),
+            ("mute", "0", "valid", false),
+        ],
+    );
 
     let partial = json(&dir, "merge shard-1", 4);
-    assert!(["stored 0", "mute 0", "2/2"].iter().all(|part| partial["cut_short"].as_str().unwrap().contains(part)), "{partial}");
+    assert!(
+        ["stored 0", "mute 0", "2/2"]
+            .iter()
+            .all(|part| partial["cut_short"].as_str().unwrap().contains(part)),
+        "{partial}"
+    );
     // The second pass reads what the first one wrote.
     for parts in ["shard-1 shard-2", "reports/latest"] {
         let merged = json(&dir, &format!("merge {parts}"), 1);
-        assert_eq!(json!([merged["runs"], merged["cut_short"], merged["mute_canaries"]]), json!([6, null, ["mute"]]), "{parts}");
+        assert_eq!(
+            json!([merged["runs"], merged["cut_short"], merged["mute_canaries"]]),
+            json!([6, null, ["mute"]]),
+            "{parts}"
+        );
         assert_eq!(
             released_fingerprints(&merged),
             json!([{ "fingerprint": "durable/lost", "count": 1, "scenario": "stored", "seed": "0" }])
@@ -113,5 +189,12 @@ fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
     }
     stdout(&dir, "night add shard-1", 0);
     let night = &documents(&read(&dir, "nights.jsonl"))[0]["night"];
-    assert_eq!(json!([night["scenarios"]["caught"]["caught"], night["scenarios"]["mute"], night["found"]]), json!([true, null, []]));
+    assert_eq!(
+        json!([
+            night["scenarios"]["caught"]["caught"],
+            night["scenarios"]["mute"],
+            night["found"]
+        ]),
+        json!([true, null, []])
+    );
 }

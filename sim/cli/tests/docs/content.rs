@@ -6,22 +6,43 @@ use super::{
 };
 use crate::support::{ends, scenarios, squall};
 
-const SIZE_LIMITS_KB: &[(&str, usize)] = &[("README.md", 7), ("CONTRIBUTING.md", 8), ("docs/architecture.md", 10)];
+const SIZE_LIMITS_KB: &[(&str, usize)] = &[
+    ("README.md", 7),
+    ("CONTRIBUTING.md", 8),
+    ("docs/architecture.md", 10),
+];
 
-const TEMPLATE_SOURCES: [&str; 2] = ["sim/init/template/harness/src/main.rs", "sim/init/template/service/src/lib.rs"];
+const TEMPLATE_SOURCES: [&str; 2] = [
+    "sim/init/template/harness/src/main.rs",
+    "sim/init/template/service/src/lib.rs",
+];
 
 /// Reports each Rust block of `page` that is not part of one of the `sources`, ignoring whitespace.
 fn foreign_excerpts(page: &Page, sources: &[String]) -> Vec<Problem> {
     let compact = |text: &str| text.split_whitespace().collect::<String>();
     let blocks = page.blocks.iter().filter(|block| block.language == "rust");
-    let foreign = blocks.filter(|block| !sources.iter().any(|source| compact(source).contains(&compact(&block.text))));
-    foreign.map(|block| Problem::new(&page.path, block.line, format!("not an excerpt of {}", TEMPLATE_SOURCES.join(" or ")))).collect()
+    let foreign = blocks.filter(|block| {
+        !sources
+            .iter()
+            .any(|source| compact(source).contains(&compact(&block.text)))
+    });
+    foreign
+        .map(|block| {
+            Problem::new(
+                &page.path,
+                block.line,
+                format!("not an excerpt of {}", TEMPLATE_SOURCES.join(" or ")),
+            )
+        })
+        .collect()
 }
 
 /// Whether `text` has the subcommand as `squall NAME` or at the start of a code span.
 fn documents(text: &str, subcommand: &str) -> bool {
     let is_whole_word = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '-');
-    [format!("squall {subcommand}"), format!("`{subcommand}")].iter().any(|start| text.split(start.as_str()).skip(1).any(is_whole_word))
+    [format!("squall {subcommand}"), format!("`{subcommand}")]
+        .iter()
+        .any(|start| text.split(start.as_str()).skip(1).any(is_whole_word))
 }
 
 #[test]
@@ -29,7 +50,13 @@ fn entry_pages_are_short() {
     let repository = Repository::checkout();
     let too_long = |(path, limit): &(&str, usize)| {
         let size = repository.read(path).len();
-        (size > limit * 1024).then(|| Problem::new(path, 1, format!("{size} bytes, but the limit is {}", limit * 1024)))
+        (size > limit * 1024).then(|| {
+            Problem::new(
+                path,
+                1,
+                format!("{size} bytes, but the limit is {}", limit * 1024),
+            )
+        })
     };
     assert_none(SIZE_LIMITS_KB.iter().filter_map(too_long).collect());
 }
@@ -38,32 +65,59 @@ fn entry_pages_are_short() {
 fn rust_in_the_service_guide_comes_from_the_template() {
     let repository = Repository::checkout();
     let page = repository.page("docs/your-service.md");
-    assert!(page.blocks.iter().any(|block| block.language == "rust"), "{} has no Rust blocks", page.path);
-    assert_none(foreign_excerpts(&page, &TEMPLATE_SOURCES.map(|path| repository.read(path))));
+    assert!(
+        page.blocks.iter().any(|block| block.language == "rust"),
+        "{} has no Rust blocks",
+        page.path
+    );
+    assert_none(foreign_excerpts(
+        &page,
+        &TEMPLATE_SOURCES.map(|path| repository.read(path)),
+    ));
 }
 
 #[test]
 fn every_subcommand_is_in_the_command_reference() {
     let help = ends(&squall(&scenarios(), &["--help"]), 0);
-    let section = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    let section = help
+        .lines()
+        .skip_while(|line| *line != "Commands:")
+        .skip(1)
+        .take_while(|line| !line.is_empty());
     // Wrapped descriptions are indented further than names.
     let names = section.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let names: Vec<&str> = names.filter(|name| !matches!(*name, "" | "help")).collect();
-    assert!(names.contains(&"run") && names.contains(&"completions"), "cannot find the subcommands in:\n{help}");
+    assert!(
+        names.contains(&"run") && names.contains(&"completions"),
+        "cannot find the subcommands in:\n{help}"
+    );
     let path = "docs/reference/commands.md";
     let text = Repository::checkout().read(path);
     let missing = names.iter().filter(|name| !documents(&text, name));
-    assert_none(missing.map(|name| Problem::new(path, 1, format!("`squall {name}` is not documented"))).collect());
+    assert_none(
+        missing
+            .map(|name| Problem::new(path, 1, format!("`squall {name}` is not documented")))
+            .collect(),
+    );
 }
 
 #[test]
 fn an_altered_excerpt_is_reported() {
-    let page = Page::parse("p.md", "```rust\nlet a =\n    1;\n```\n```rust\nlet a = 2;\n```\n");
-    assert_reported(&foreign_excerpts(&page, &["fn f() { let a = 1; }".to_string()]), &["p.md:5: not an excerpt"]);
+    let page = Page::parse(
+        "p.md",
+        "```rust\nlet a =\n    1;\n```\n```rust\nlet a = 2;\n```\n",
+    );
+    assert_reported(
+        &foreign_excerpts(&page, &["fn f() { let a = 1; }".to_string()]),
+        &["p.md:5: not an excerpt"],
+    );
 }
 
 #[test]
 fn a_subcommand_must_be_named_as_a_command() {
     assert!(documents("`squall run FILE`", "run") && documents("| `run` |", "run"));
-    assert!(!documents("Each run has a `runner`; see `squall run-all`.", "run"));
+    assert!(!documents(
+        "Each run has a `runner`; see `squall run-all`.",
+        "run"
+    ));
 }

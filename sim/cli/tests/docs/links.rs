@@ -12,7 +12,12 @@ const INDEX: &str = "docs/README.md";
 /// Returns the file that a link leads to, or `None` for a URL or a directory without a README.
 fn follow(repository: &Repository, from: &str, target: &str) -> Result<Option<String>, String> {
     let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
-    if path.starts_with("//") || path.split('/').next().is_some_and(|scheme| scheme.contains(':')) {
+    if path.starts_with("//")
+        || path
+            .split('/')
+            .next()
+            .is_some_and(|scheme| scheme.contains(':'))
+    {
         return Ok(None);
     }
     let path = match path.split('?').next().unwrap_or_default() {
@@ -23,11 +28,20 @@ fn follow(repository: &Repository, from: &str, target: &str) -> Result<Option<St
     let file = if repository.has_file(&path) {
         Some(path)
     } else if repository.has_directory(&path) {
-        Some(format!("{path}/README.md").trim_start_matches('/').to_string()).filter(|readme| repository.has_file(readme))
+        Some(
+            format!("{path}/README.md")
+                .trim_start_matches('/')
+                .to_string(),
+        )
+        .filter(|readme| repository.has_file(readme))
     } else {
         return Err(format!("{path} does not exist"));
     };
-    if !anchor.is_empty() && !file.as_ref().is_some_and(|file| has_anchor(repository, file, anchor)) {
+    if !anchor.is_empty()
+        && !file
+            .as_ref()
+            .is_some_and(|file| has_anchor(repository, file, anchor))
+    {
         return Err(format!("there is no anchor #{anchor}"));
     }
     Ok(file)
@@ -39,7 +53,11 @@ pub fn has_anchor(repository: &Repository, file: &str, anchor: &str) -> bool {
         return repository.page(file).anchors.contains(anchor);
     }
     let text = repository.read(file);
-    let is_line = |part: &str| part.strip_prefix('L').and_then(|n| n.parse().ok()).is_some_and(|n| (1..=text.lines().count()).contains(&n));
+    let is_line = |part: &str| {
+        part.strip_prefix('L')
+            .and_then(|n| n.parse().ok())
+            .is_some_and(|n| (1..=text.lines().count()).contains(&n))
+    };
     anchor.split('-').all(is_line) || text.contains(&format!(" id=\"{anchor}\""))
 }
 
@@ -48,11 +66,19 @@ fn broken_links(repository: &Repository) -> Vec<Problem> {
     for page in repository.pages() {
         for link in &page.links {
             if let Err(reason) = follow(repository, &page.path, &link.target) {
-                problems.push(Problem::new(&page.path, link.line, format!("broken link {}: {reason}", link.target)));
+                problems.push(Problem::new(
+                    &page.path,
+                    link.line,
+                    format!("broken link {}: {reason}", link.target),
+                ));
             }
         }
         for link in &page.undefined {
-            problems.push(Problem::new(&page.path, link.line, format!("the link label [{}] is not defined", link.target)));
+            problems.push(Problem::new(
+                &page.path,
+                link.line,
+                format!("the link label [{}] is not defined", link.target),
+            ));
         }
     }
     problems
@@ -64,11 +90,25 @@ fn unreachable_pages(repository: &Repository) -> Vec<Problem> {
     while let Some(path) = pending.pop() {
         if is_in_manual(&path) && reached.insert(path.clone()) {
             let Page { links, .. } = repository.page(&path);
-            pending.extend(links.iter().filter_map(|link| follow(repository, &path, &link.target).ok().flatten()));
+            pending.extend(
+                links
+                    .iter()
+                    .filter_map(|link| follow(repository, &path, &link.target).ok().flatten()),
+            );
         }
     }
-    let unreachable = repository.files().filter(|path| is_in_manual(path) && !reached.contains(*path));
-    unreachable.map(|path| Problem::new(path, 1, format!("no chain of links leads here from {INDEX}"))).collect()
+    let unreachable = repository
+        .files()
+        .filter(|path| is_in_manual(path) && !reached.contains(*path));
+    unreachable
+        .map(|path| {
+            Problem::new(
+                path,
+                1,
+                format!("no chain of links leads here from {INDEX}"),
+            )
+        })
+        .collect()
 }
 
 #[test]
@@ -97,8 +137,13 @@ fn broken_links_images_and_anchors_are_reported() {
     let bad = "[a](missing.md)\n![b](missing.png)\n[c](good.md#twice-2)\n[d](#nothing)\n[e](../../outside.md)\n\
                <img src=\"missing.svg\"> and\n[f](../src/a.rs#L3)\n[g][label]\n";
     let dir = tempfile::tempdir().unwrap();
-    let files =
-        [("README.md", "# Top\n"), ("docs/good.md", good), ("docs/bad.md", bad), ("src/a.rs", "1\n2\n"), (".ci/fixtures/old.md", bad)];
+    let files = [
+        ("README.md", "# Top\n"),
+        ("docs/good.md", good),
+        ("docs/bad.md", bad),
+        ("src/a.rs", "1\n2\n"),
+        (".ci/fixtures/old.md", bad),
+    ];
     assert_reported(
         &broken_links(&Repository::create(dir.path(), &files)),
         &[
@@ -117,6 +162,14 @@ fn broken_links_images_and_anchors_are_reported() {
 #[test]
 fn an_unreachable_page_is_reported() {
     let dir = tempfile::tempdir().unwrap();
-    let files = [(INDEX, "[a](a)"), ("docs/a/README.md", "[b](b.md)"), ("docs/a/b.md", "[up](..)"), ("docs/orphan.md", "[a](a/b.md)")];
-    assert_reported(&unreachable_pages(&Repository::create(dir.path(), &files)), &["docs/orphan.md:1: no chain of links"]);
+    let files = [
+        (INDEX, "[a](a)"),
+        ("docs/a/README.md", "[b](b.md)"),
+        ("docs/a/b.md", "[up](..)"),
+        ("docs/orphan.md", "[a](a/b.md)"),
+    ];
+    assert_reported(
+        &unreachable_pages(&Repository::create(dir.path(), &files)),
+        &["docs/orphan.md:1: no chain of links"],
+    );
 }

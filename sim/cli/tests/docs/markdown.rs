@@ -37,43 +37,77 @@ pub struct Page {
 impl Page {
     pub fn parse(path: &str, source: &str) -> Page {
         let line_at = |offset: usize| source[..offset].matches('\n').count() + 1;
-        let mut page = Page { path: path.to_string(), ..Page::default() };
+        let mut page = Page {
+            path: path.to_string(),
+            ..Page::default()
+        };
         let mut undefined = Vec::new();
         let on_undefined = |link: BrokenLink<'_>| {
             // A lone `[word]` is ordinary text.
             if link.link_type != LinkType::Shortcut {
-                undefined.push(Link { line: line_at(link.span.start), target: link.reference.to_string() });
+                undefined.push(Link {
+                    line: line_at(link.span.start),
+                    target: link.reference.to_string(),
+                });
             }
             None
         };
         // The text of the heading or code block that is being read.
         let mut text = String::new();
         let options = Options::ENABLE_TABLES | Options::ENABLE_FOOTNOTES;
-        for (event, range) in Parser::new_with_broken_link_callback(source, options, Some(on_undefined)).into_offset_iter() {
+        for (event, range) in
+            Parser::new_with_broken_link_callback(source, options, Some(on_undefined))
+                .into_offset_iter()
+        {
             match event {
                 Event::Start(Tag::Heading { .. }) => text.clear(),
                 Event::End(TagEnd::Heading(_)) => page.add_heading(&text),
                 Event::Start(Tag::CodeBlock(kind)) => {
                     text.clear();
-                    let info = if let CodeBlockKind::Fenced(info) = &kind { &**info } else { "" };
+                    let info = if let CodeBlockKind::Fenced(info) = &kind {
+                        &**info
+                    } else {
+                        ""
+                    };
                     page.blocks.push(Block {
                         line: line_at(range.start),
-                        language: info.split([' ', ',']).next().unwrap_or_default().to_string(),
+                        language: info
+                            .split([' ', ','])
+                            .next()
+                            .unwrap_or_default()
+                            .to_string(),
                         title: attribute(info, "title").into_iter().next(),
                         run_by: run_by(&source[..range.start]),
                         text: String::new(),
                     });
                 }
-                Event::End(TagEnd::CodeBlock) => page.blocks.last_mut().unwrap().text = text.clone(),
+                Event::End(TagEnd::CodeBlock) => {
+                    page.blocks.last_mut().unwrap().text = text.clone()
+                }
                 Event::Text(part) | Event::Code(part) => text.push_str(&part),
-                Event::Start(Tag::Link { link_type: LinkType::Email, .. }) => {}
+                Event::Start(Tag::Link {
+                    link_type: LinkType::Email,
+                    ..
+                }) => {}
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
-                    page.links.push(Link { line: line_at(range.start), target: dest_url.to_string() });
+                    page.links.push(Link {
+                        line: line_at(range.start),
+                        target: dest_url.to_string(),
+                    });
                 }
                 Event::Html(html) | Event::InlineHtml(html) => {
-                    let targets = ["href", "src", "srcset"].into_iter().flat_map(|name| attribute(&html, name));
-                    page.links.extend(targets.map(|target| Link { line: line_at(range.start), target }));
-                    page.anchors.extend(["id", "name"].into_iter().flat_map(|name| attribute(&html, name)));
+                    let targets = ["href", "src", "srcset"]
+                        .into_iter()
+                        .flat_map(|name| attribute(&html, name));
+                    page.links.extend(targets.map(|target| Link {
+                        line: line_at(range.start),
+                        target,
+                    }));
+                    page.anchors.extend(
+                        ["id", "name"]
+                            .into_iter()
+                            .flat_map(|name| attribute(&html, name)),
+                    );
                 }
                 _ => {}
             }
@@ -85,7 +119,12 @@ impl Page {
     /// Adds the anchor that GitHub gives a heading. Repeated headings are numbered from 1.
     fn add_heading(&mut self, heading: &str) {
         let allowed = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
-        let slug = heading.to_lowercase().chars().filter(allowed).collect::<String>().replace(' ', "-");
+        let slug = heading
+            .to_lowercase()
+            .chars()
+            .filter(allowed)
+            .collect::<String>()
+            .replace(' ', "-");
         let (mut anchor, mut repeats) = (slug.clone(), 0);
         while !self.anchors.insert(anchor) {
             repeats += 1;
@@ -96,11 +135,19 @@ impl Page {
 
 /// Returns the value of every ` name="value"` in `text`.
 fn attribute(text: &str, name: &str) -> Vec<String> {
-    text.split(&format!(" {name}=\"")).skip(1).filter_map(|rest| Some(rest.split_once('"')?.0.to_string())).collect()
+    text.split(&format!(" {name}=\""))
+        .skip(1)
+        .filter_map(|rest| Some(rest.split_once('"')?.0.to_string()))
+        .collect()
 }
 
 /// Returns the script in a `run by` comment on the last non-blank line of `before`.
 fn run_by(before: &str) -> Option<String> {
     let line = before.trim_end().lines().next_back()?.trim();
-    Some(line.strip_prefix("<!-- run by:")?.strip_suffix("-->")?.trim().to_string())
+    Some(
+        line.strip_prefix("<!-- run by:")?
+            .strip_suffix("-->")?
+            .trim()
+            .to_string(),
+    )
 }

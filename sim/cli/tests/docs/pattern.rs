@@ -12,8 +12,16 @@ pub fn first_mismatch(expected: &[String], output: &str) -> Option<usize> {
         consumed = if pattern.trim() == WILDCARD {
             (consumed[0]..=lines.len()).collect()
         } else {
-            let matches = |at: &usize| lines.get(*at).is_some_and(|line| line_matches(pattern.trim_end(), line));
-            consumed.into_iter().filter(matches).map(|at| at + 1).collect()
+            let matches = |at: &usize| {
+                lines
+                    .get(*at)
+                    .is_some_and(|line| line_matches(pattern.trim_end(), line))
+            };
+            consumed
+                .into_iter()
+                .filter(matches)
+                .map(|at| at + 1)
+                .collect()
         };
         if consumed.is_empty() {
             return Some(index);
@@ -23,10 +31,20 @@ pub fn first_mismatch(expected: &[String], output: &str) -> Option<usize> {
 }
 
 fn line_matches(pattern: &str, line: &str) -> bool {
-    let Some((head, rest)) = pattern.split_once(WILDCARD) else { return pattern == line };
+    let Some((head, rest)) = pattern.split_once(WILDCARD) else {
+        return pattern == line;
+    };
     let (middle, tail) = rest.rsplit_once(WILDCARD).unwrap_or(("", rest));
-    let inner = line.strip_prefix(head).and_then(|line| line.strip_suffix(tail));
-    inner.and_then(|inner| middle.split(WILDCARD).try_fold(inner, |left, part| Some(&left[left.find(part)? + part.len()..]))).is_some()
+    let inner = line
+        .strip_prefix(head)
+        .and_then(|line| line.strip_suffix(tail));
+    inner
+        .and_then(|inner| {
+            middle.split(WILDCARD).try_fold(inner, |left, part| {
+                Some(&left[left.find(part)? + part.len()..])
+            })
+        })
+        .is_some()
 }
 
 #[test]
@@ -48,6 +66,10 @@ fn wildcards_match_text_and_lines_and_nothing_else_is_skipped() {
         ("ab...bc", "abc", Some(0)),
     ] {
         let lines: Vec<String> = expected.lines().map(str::to_string).collect();
-        assert_eq!(first_mismatch(&lines, output), mismatch, "{expected:?} against {output:?}");
+        assert_eq!(
+            first_mismatch(&lines, output),
+            mismatch,
+            "{expected:?} against {output:?}"
+        );
     }
 }

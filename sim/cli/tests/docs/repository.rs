@@ -21,7 +21,11 @@ pub struct Problem {
 
 impl Problem {
     pub fn new(path: &str, line: usize, message: impl Into<String>) -> Problem {
-        Problem { path: path.to_string(), line, message: message.into() }
+        Problem {
+            path: path.to_string(),
+            line,
+            message: message.into(),
+        }
     }
 }
 
@@ -36,14 +40,23 @@ impl fmt::Display for Problem {
 pub fn assert_none(mut problems: Vec<Problem>) {
     problems.sort();
     let report: Vec<String> = problems.iter().map(Problem::to_string).collect();
-    assert!(problems.is_empty(), "{} problem(s):\n\n{}\n", problems.len(), report.join("\n"));
+    assert!(
+        problems.is_empty(),
+        "{} problem(s):\n\n{}\n",
+        problems.len(),
+        report.join("\n")
+    );
 }
 
 /// Asserts that there is exactly one problem for each prefix, in order.
 #[track_caller]
 pub fn assert_reported(problems: &[Problem], prefixes: &[&str]) {
     let found: Vec<String> = problems.iter().map(Problem::to_string).collect();
-    let equal = found.len() == prefixes.len() && found.iter().zip(prefixes).all(|(problem, prefix)| problem.starts_with(prefix));
+    let equal = found.len() == prefixes.len()
+        && found
+            .iter()
+            .zip(prefixes)
+            .all(|(problem, prefix)| problem.starts_with(prefix));
     assert!(equal, "expected {prefixes:#?}\nfound {found:#?}");
 }
 
@@ -56,14 +69,37 @@ pub struct Repository {
 impl Repository {
     /// Lists this checkout. Files that git ignores are left out, because a fresh clone does not have them.
     pub fn checkout() -> Repository {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap();
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../..")
+            .canonicalize()
+            .unwrap();
         if !root.join(".git").exists() {
             // An unpacked source archive.
-            return Repository { files: walk(&root), root };
+            return Repository {
+                files: walk(&root),
+                root,
+            };
         }
-        let args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
-        let listed = crate::support::ends(&Command::new("git").args(args).current_dir(&root).output().expect("git is installed"), 0);
-        let files = listed.split('\0').filter(|path| root.join(path).is_file()).map(str::to_string).collect();
+        let args = [
+            "ls-files",
+            "-z",
+            "--cached",
+            "--others",
+            "--exclude-standard",
+        ];
+        let listed = crate::support::ends(
+            &Command::new("git")
+                .args(args)
+                .current_dir(&root)
+                .output()
+                .expect("git is installed"),
+            0,
+        );
+        let files = listed
+            .split('\0')
+            .filter(|path| root.join(path).is_file())
+            .map(str::to_string)
+            .collect();
         Repository { root, files }
     }
 
@@ -74,12 +110,18 @@ impl Repository {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, content).unwrap();
         }
-        Repository { root: root.to_path_buf(), files: walk(root) }
+        Repository {
+            root: root.to_path_buf(),
+            files: walk(root),
+        }
     }
 
     /// Returns every file except the frozen fixtures.
     pub fn files(&self) -> impl Iterator<Item = &str> {
-        self.files.iter().map(String::as_str).filter(|path| !path.starts_with(FIXTURES))
+        self.files
+            .iter()
+            .map(String::as_str)
+            .filter(|path| !path.starts_with(FIXTURES))
     }
 
     pub fn has_file(&self, path: &str) -> bool {
@@ -93,7 +135,8 @@ impl Repository {
 
     /// Reads a file, replacing invalid UTF-8. Panics if it is missing.
     pub fn read(&self, path: &str) -> String {
-        let bytes = fs::read(self.root.join(path)).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
+        let bytes =
+            fs::read(self.root.join(path)).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
@@ -103,19 +146,29 @@ impl Repository {
 
     /// Returns every Markdown file.
     pub fn pages(&self) -> Vec<Page> {
-        self.files().filter(|path| path.ends_with(".md")).map(|path| self.page(path)).collect()
+        self.files()
+            .filter(|path| path.ends_with(".md"))
+            .map(|path| self.page(path))
+            .collect()
     }
 
     /// Returns the pages whose commands are tested.
     pub fn manual(&self) -> Vec<Page> {
-        let is_tested = |page: &Page| matches!(page.path.as_str(), "README.md" | "CONTRIBUTING.md") || page.path.starts_with("docs/");
+        let is_tested = |page: &Page| {
+            matches!(page.path.as_str(), "README.md" | "CONTRIBUTING.md")
+                || page.path.starts_with("docs/")
+        };
         self.pages().into_iter().filter(is_tested).collect()
     }
 }
 
 /// Resolves `target` against the directory of the file `from`. Returns `None` if the result is outside the repository.
 pub fn resolve(from: &str, target: &str) -> Option<String> {
-    let mut parts: Vec<&str> = if target.starts_with('/') { Vec::new() } else { from.split('/').collect() };
+    let mut parts: Vec<&str> = if target.starts_with('/') {
+        Vec::new()
+    } else {
+        from.split('/').collect()
+    };
     parts.pop();
     for part in target.split('/') {
         match part {

@@ -23,37 +23,74 @@ fn run_page(page: &Page, mut shell: Shell, timeout: Duration) -> Vec<Problem> {
         let (line, action, exit_code, expected) = match step {
             Step::Write { line, path, .. } => (*line, format!("write {path}"), 0, Vec::new()),
             Step::Run(run) => {
-                let expected = run.output.iter().map(|line| shell.ports.replace(line)).collect();
-                (run.line, format!("$ {}", run.source), run.exit_code, expected)
+                let expected = run
+                    .output
+                    .iter()
+                    .map(|line| shell.ports.replace(line))
+                    .collect();
+                (
+                    run.line,
+                    format!("$ {}", run.source),
+                    run.exit_code,
+                    expected,
+                )
             }
         };
         if let Some(difference) = difference(exit_code, &expected, &outcome, timeout) {
-            let streams = [("expected output", &expected.join("\n")), ("actual output", &outcome.stdout), ("stderr", &outcome.stderr)];
-            let details: String = streams.iter().map(|(name, text)| section(name, text)).collect();
-            problems.push(Problem::new(&page.path, line, format!("{difference}\n  {action}\n{details}")));
+            let streams = [
+                ("expected output", &expected.join("\n")),
+                ("actual output", &outcome.stdout),
+                ("stderr", &outcome.stderr),
+            ];
+            let details: String = streams
+                .iter()
+                .map(|(name, text)| section(name, text))
+                .collect();
+            problems.push(Problem::new(
+                &page.path,
+                line,
+                format!("{difference}\n  {action}\n{details}"),
+            ));
         }
     }
     problems
 }
 
 /// Describes how `outcome` differs from what the page shows.
-fn difference(exit_code: i32, expected: &[String], outcome: &Outcome, timeout: Duration) -> Option<String> {
+fn difference(
+    exit_code: i32,
+    expected: &[String],
+    outcome: &Outcome,
+    timeout: Duration,
+) -> Option<String> {
     match outcome.exit_code {
-        None => Some(format!("did not finish: the shell exited, or the page ran for more than {timeout:?}")),
-        Some(actual) if actual != exit_code => Some(format!("exit code {actual}, expected {exit_code}")),
+        None => Some(format!(
+            "did not finish: the shell exited, or the page ran for more than {timeout:?}"
+        )),
+        Some(actual) if actual != exit_code => {
+            Some(format!("exit code {actual}, expected {exit_code}"))
+        }
         Some(_) if expected.is_empty() => None,
-        Some(_) => first_mismatch(expected, &outcome.stdout).map(|index| match expected.get(index) {
-            Some(line) => format!("output does not match at {line:?}"),
-            None => "output has more lines than expected".to_string(),
-        }),
+        Some(_) => {
+            first_mismatch(expected, &outcome.stdout).map(|index| match expected.get(index) {
+                Some(line) => format!("output does not match at {line:?}"),
+                None => "output has more lines than expected".to_string(),
+            })
+        }
     }
 }
 
 fn section(name: &str, text: &str) -> String {
-    let shown: String = text.lines().take(LINES_SHOWN).map(|line| format!("    |{line}\n")).collect();
+    let shown: String = text
+        .lines()
+        .take(LINES_SHOWN)
+        .map(|line| format!("    |{line}\n"))
+        .collect();
     match text.lines().count() {
         0 => String::new(),
-        count if count > LINES_SHOWN => format!("  {name} (first {LINES_SHOWN} of {count} lines):\n{shown}"),
+        count if count > LINES_SHOWN => {
+            format!("  {name} (first {LINES_SHOWN} of {count} lines):\n{shown}")
+        }
         _ => format!("  {name}:\n{shown}"),
     }
 }
@@ -61,7 +98,10 @@ fn section(name: &str, text: &str) -> String {
 /// Runs a sample of the pages, or those that `SQUALL_DOCS` selects.
 #[test]
 fn commands_behave_as_documented() {
-    run_pages(&std::env::var("SQUALL_DOCS").unwrap_or_else(|_| "docs/install.md,docs/your-service.md,docs/reference/".to_string()));
+    run_pages(
+        &std::env::var("SQUALL_DOCS")
+            .unwrap_or_else(|_| "docs/install.md,docs/your-service.md,docs/reference/".to_string()),
+    );
 }
 
 #[test]
@@ -76,11 +116,16 @@ fn run_pages(filter: &str) {
     pages.retain(|page| !steps(page).is_empty());
     let parts: Vec<&str> = filter.split(',').collect();
     for part in &parts {
-        assert!(pages.iter().any(|page| page.path.contains(part)), "no page with commands matches SQUALL_DOCS={part}");
+        assert!(
+            pages.iter().any(|page| page.path.contains(part)),
+            "no page with commands matches SQUALL_DOCS={part}"
+        );
     }
     pages.retain(|page| parts.iter().any(|part| page.path.contains(part)));
 
-    let problems = in_parallel(&pages, |page| run_page(page, Shell::with_squall(), PAGE_TIMEOUT));
+    let problems = in_parallel(&pages, |page| {
+        run_page(page, Shell::with_squall(), PAGE_TIMEOUT)
+    });
     assert_none(problems.into_iter().flatten().collect());
 }
 
@@ -120,14 +165,25 @@ $ grep -c :2379 conf/a.yaml  # exits 1
 
 #[test]
 fn wrong_output_is_reported_with_both_versions() {
-    let problems = run_source("```console\n$ echo actual\nexpected\n$ echo only-stderr >&2\nonly-stderr\n$ seq 2\n1\n```\n");
+    let problems = run_source(
+        "```console\n$ echo actual\nexpected\n$ echo only-stderr >&2\nonly-stderr\n$ seq 2\n1\n```\n",
+    );
     let first = "p.md:2: output does not match at \"expected\"\n  $ echo actual\n  expected output:\n    |expected\n  actual output:\n    |actual\n";
-    assert_reported(&problems, &[first, "p.md:4: output does not match", "p.md:6: output has more lines"]);
+    assert_reported(
+        &problems,
+        &[
+            first,
+            "p.md:4: output does not match",
+            "p.md:6: output has more lines",
+        ],
+    );
 }
 
 #[test]
 fn wrong_exit_codes_are_reported() {
-    let problems = run_source("```console\n$ false\n$ true # exits 1\n$ (exit 2) # exits 1\n$ echo 'unclosed\n$ exit 0\n$ true\n```\n");
+    let problems = run_source(
+        "```console\n$ false\n$ true # exits 1\n$ (exit 2) # exits 1\n$ echo 'unclosed\n$ exit 0\n$ true\n```\n",
+    );
     assert_reported(
         &problems,
         &[
@@ -143,15 +199,27 @@ fn wrong_exit_codes_are_reported() {
 #[test]
 fn a_page_that_hangs_is_stopped() {
     let page = Page::parse("p.md", "```console\n$ sleep 600\n$ true\n```\n");
-    assert_reported(&run_page(&page, Shell::bare(), Duration::from_millis(200)), &["p.md:2: did not finish"]);
+    assert_reported(
+        &run_page(&page, Shell::bare(), Duration::from_millis(200)),
+        &["p.md:2: did not finish"],
+    );
 }
 
 #[test]
 fn background_jobs_are_stopped_at_the_end_of_the_page() {
     let dir = tempfile::tempdir().unwrap();
     let fifo = dir.path().join("fifo");
-    assert!(Command::new("mkfifo").arg(&fifo).status().unwrap().success());
-    let source = format!("```console\n$ trap - EXIT; exec 3>'{}'\n$ (sleep 120; echo survived >&3) &\n```\n", fifo.display());
+    assert!(
+        Command::new("mkfifo")
+            .arg(&fifo)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let source = format!(
+        "```console\n$ trap - EXIT; exec 3>'{}'\n$ (sleep 120; echo survived >&3) &\n```\n",
+        fifo.display()
+    );
     // Reading ends when the last process that has the pipe open is gone.
     let reader = thread::spawn(move || fs::read_to_string(fifo).unwrap());
     assert_none(run_source(&source));

@@ -61,7 +61,10 @@ impl Shell {
         for name in ["work", "bin", "home", "steps"] {
             fs::create_dir(dir.path().join(name)).unwrap();
         }
-        Shell { dir, ports: Ports::default() }
+        Shell {
+            dir,
+            ports: Ports::default(),
+        }
     }
 
     /// Creates the environment that the manual assumes: the programs are installed and `squall examples` has run.
@@ -91,25 +94,49 @@ impl Shell {
                 Step::Write { path, content, .. } => {
                     fs::write(file(index, "content"), self.ports.replace(content)).unwrap();
                     let path = format!("'./{}'", path.replace('\'', r"'\''"));
-                    format!(r#"mkdir -p "$(dirname {path})" && cat "$docs_dir/{index}.content" >{path}"#)
+                    format!(
+                        r#"mkdir -p "$(dirname {path})" && cat "$docs_dir/{index}.content" >{path}"#
+                    )
                 }
             };
             fs::write(file(index, "sh"), source + "\n").unwrap();
         }
 
         let mut bash = Command::new("bash");
-        bash.args(["-c", DRIVER, "bash"]).arg(&dir).arg(steps.len().to_string()).current_dir(self.path("work"));
+        bash.args(["-c", DRIVER, "bash"])
+            .arg(&dir)
+            .arg(steps.len().to_string())
+            .current_dir(self.path("work"));
         // Variables of the developer's shell or of a CI service must not change the output.
-        bash.env_clear().env("HOME", self.path("home")).env("TMPDIR", self.path("home")).env("LC_ALL", "C.UTF-8");
-        bash.env("PATH", format!("{}:{}", self.path("bin").display(), std::env::var("PATH").unwrap()));
+        bash.env_clear()
+            .env("HOME", self.path("home"))
+            .env("TMPDIR", self.path("home"))
+            .env("LC_ALL", "C.UTF-8");
+        bash.env(
+            "PATH",
+            format!(
+                "{}:{}",
+                self.path("bin").display(),
+                std::env::var("PATH").unwrap()
+            ),
+        );
         run_process_group(bash, timeout);
 
-        let read = |index, extension| fs::read(file(index, extension)).ok().map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let read = |index, extension| {
+            fs::read(file(index, extension))
+                .ok()
+                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        };
         let mut outcomes: Vec<Outcome> = Vec::new();
         for index in 0..steps.len() {
             let exit_code = read(index, "code").and_then(|code| code.trim().parse().ok());
-            let [stdout, stderr] = ["out", "err"].map(|extension| read(index, extension).unwrap_or_default());
-            outcomes.push(Outcome { exit_code, stdout, stderr });
+            let [stdout, stderr] =
+                ["out", "err"].map(|extension| read(index, extension).unwrap_or_default());
+            outcomes.push(Outcome {
+                exit_code,
+                stdout,
+                stderr,
+            });
             if exit_code.is_none() {
                 break;
             }
@@ -120,13 +147,25 @@ impl Shell {
 
 /// Runs `command` as the leader of a new process group, and kills the group when the leader exits or the time is up.
 fn run_process_group(mut command: Command, timeout: Duration) {
-    command.process_group(0).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+        .process_group(0)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
     let mut leader = command.spawn().expect("bash is installed");
     let pid = Pid::from_child(&leader);
     let (exited, on_exit) = mpsc::channel();
     thread::scope(|scope| {
         // NOWAIT leaves the leader unreaped, so its id cannot belong to another group when the signal is sent.
-        scope.spawn(move || exited.send(waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT).is_ok()));
+        scope.spawn(move || {
+            exited.send(
+                waitid(
+                    WaitId::Pid(pid),
+                    WaitIdOptions::EXITED | WaitIdOptions::NOWAIT,
+                )
+                .is_ok(),
+            )
+        });
         _ = on_exit.recv_timeout(timeout);
         _ = kill_process_group(pid, Signal::KILL);
     });
@@ -136,6 +175,10 @@ fn run_process_group(mut command: Command, timeout: Duration) {
 /// Returns the path of a program that Cargo builds into the same directory as `squall`.
 fn built(name: &str) -> PathBuf {
     let path = binary().parent().unwrap_or(Path::new(".")).join(name);
-    assert!(path.is_file(), "{} is missing: the docs test needs the programs that `cargo test --workspace` builds", path.display());
+    assert!(
+        path.is_file(),
+        "{} is missing: the docs test needs the programs that `cargo test --workspace` builds",
+        path.display()
+    );
     path
 }

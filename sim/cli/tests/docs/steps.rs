@@ -12,10 +12,29 @@ use super::{
     repository::{Problem, Repository, assert_none, assert_reported},
 };
 
-const SHELL_LANGUAGES: &[&str] = &["sh", "bash", "zsh", "fish", "shell", "shell-session", "shellsession", "terminal"];
+const SHELL_LANGUAGES: &[&str] = &[
+    "sh",
+    "bash",
+    "zsh",
+    "fish",
+    "shell",
+    "shell-session",
+    "shellsession",
+    "terminal",
+];
 
 /// A plain-text block that starts with one of these words is taken for a command.
-const PROGRAMS: &[&str] = &["squall", "squall-node", "squall-ctl", "cargo", "git", "etcdctl", "cd", "curl", ".ci/run"];
+const PROGRAMS: &[&str] = &[
+    "squall",
+    "squall-node",
+    "squall-ctl",
+    "cargo",
+    "git",
+    "etcdctl",
+    "cd",
+    "curl",
+    ".ci/run",
+];
 
 /// A command of a `console` block.
 pub struct Invocation {
@@ -27,7 +46,11 @@ pub struct Invocation {
 }
 
 pub enum Step {
-    Write { line: usize, path: String, content: String },
+    Write {
+        line: usize,
+        path: String,
+        content: String,
+    },
     Run(Invocation),
 }
 
@@ -35,8 +58,16 @@ pub enum Step {
 pub fn steps(page: &Page) -> Vec<Step> {
     let mut steps = Vec::new();
     for block in &page.blocks {
-        if let Some(path) = block.title.clone().filter(|path| is_below_current_directory(path)) {
-            steps.push(Step::Write { line: block.line, path, content: block.text.clone() });
+        if let Some(path) = block
+            .title
+            .clone()
+            .filter(|path| is_below_current_directory(path))
+        {
+            steps.push(Step::Write {
+                line: block.line,
+                path,
+                content: block.text.clone(),
+            });
         }
         if block.language == "console" && block.run_by.is_none() {
             steps.extend(invocations(block).into_iter().map(Step::Run));
@@ -53,14 +84,25 @@ fn invocations(block: &Block) -> Vec<Invocation> {
     let mut all: Vec<Invocation> = Vec::new();
     for (text, line) in block.text.lines().zip(block.line + 1..) {
         match (all.last_mut(), text.strip_prefix("$ ")) {
-            (Some(last), _) if last.source.ends_with('\\') => last.source = format!("{}\n{text}", last.source),
-            (_, Some(source)) => all.push(Invocation { line, source: source.to_string(), exit_code: 0, output: Vec::new() }),
+            (Some(last), _) if last.source.ends_with('\\') => {
+                last.source = format!("{}\n{text}", last.source)
+            }
+            (_, Some(source)) => all.push(Invocation {
+                line,
+                source: source.to_string(),
+                exit_code: 0,
+                output: Vec::new(),
+            }),
             (Some(last), None) => last.output.push(text.to_string()),
             (None, None) => {}
         }
     }
     for invocation in &mut all {
-        while invocation.output.pop_if(|line| line.trim().is_empty()).is_some() {}
+        while invocation
+            .output
+            .pop_if(|line| line.trim().is_empty())
+            .is_some()
+        {}
         if let Some((source, code)) = invocation.source.rsplit_once(" # exits ")
             && let Ok(code) = code.trim().parse()
         {
@@ -76,32 +118,57 @@ fn check_blocks(page: &Page) -> Vec<Problem> {
         let first_word = block.text.split_whitespace().next().unwrap_or_default();
         let language = block.language.as_str();
         let has_commands = SHELL_LANGUAGES.contains(&language)
-            || block.text.lines().any(|line| line.trim_start().starts_with("$ "))
+            || block
+                .text
+                .lines()
+                .any(|line| line.trim_start().starts_with("$ "))
             || matches!(language, "" | "text" | "txt" | "plain") && PROGRAMS.contains(&first_word);
         match &block.title {
-            Some(path) if !is_below_current_directory(path) => Some("the title must be a relative path without `..`"),
-            _ if language == "console" => (!block.text.starts_with("$ ")).then_some("a console block must start with `$ COMMAND`"),
+            Some(path) if !is_below_current_directory(path) => {
+                Some("the title must be a relative path without `..`")
+            }
+            _ if language == "console" => (!block.text.starts_with("$ "))
+                .then_some("a console block must start with `$ COMMAND`"),
             _ if block.run_by.is_some() => Some("`run by` applies to console blocks only"),
-            None if has_commands => Some("shell commands must be in a console block, so that they are tested"),
+            None if has_commands => {
+                Some("shell commands must be in a console block, so that they are tested")
+            }
             _ => None,
         }
     };
-    page.blocks.iter().filter_map(|block| Some(Problem::new(&page.path, block.line, problem(block)?))).collect()
+    page.blocks
+        .iter()
+        .filter_map(|block| Some(Problem::new(&page.path, block.line, problem(block)?)))
+        .collect()
 }
 
 /// Reports each command of a `run by` block that its script does not contain.
 fn check_delegated(repository: &Repository, page: &Page) -> Vec<Problem> {
     let mut problems = Vec::new();
     for block in &page.blocks {
-        let Some(script) = &block.run_by else { continue };
+        let Some(script) = &block.run_by else {
+            continue;
+        };
         let is_stage = script.starts_with(".ci/stages/") && repository.has_file(script);
-        let code = if is_stage { normalize(&repository.read(script)) } else { String::new() };
+        let code = if is_stage {
+            normalize(&repository.read(script))
+        } else {
+            String::new()
+        };
         for invocation in invocations(block) {
             let command = normalize(&invocation.source);
             if !is_stage {
-                problems.push(Problem::new(&page.path, invocation.line, format!("run by: {script} is not a CI stage: {command}")));
+                problems.push(Problem::new(
+                    &page.path,
+                    invocation.line,
+                    format!("run by: {script} is not a CI stage: {command}"),
+                ));
             } else if !code.contains(&command) {
-                problems.push(Problem::new(&page.path, invocation.line, format!("run by: {script} does not contain: {command}")));
+                problems.push(Problem::new(
+                    &page.path,
+                    invocation.line,
+                    format!("run by: {script} does not contain: {command}"),
+                ));
             }
         }
     }
@@ -110,19 +177,41 @@ fn check_delegated(repository: &Repository, page: &Page) -> Vec<Problem> {
 
 /// Joins continued lines, drops comments, and collapses spaces.
 fn normalize(source: &str) -> String {
-    let without_comment = |line: &str| line.split_whitespace().take_while(|word| !word.starts_with('#')).collect::<Vec<_>>().join(" ");
-    source.replace("\\\n", " ").lines().map(without_comment).collect::<Vec<_>>().join("\n")
+    let without_comment = |line: &str| {
+        line.split_whitespace()
+            .take_while(|word| !word.starts_with('#'))
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    source
+        .replace("\\\n", " ")
+        .lines()
+        .map(without_comment)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 #[test]
 fn commands_are_in_console_blocks() {
-    assert_none(Repository::checkout().manual().iter().flat_map(check_blocks).collect());
+    assert_none(
+        Repository::checkout()
+            .manual()
+            .iter()
+            .flat_map(check_blocks)
+            .collect(),
+    );
 }
 
 #[test]
 fn delegated_commands_are_in_their_ci_stage() {
     let repository = Repository::checkout();
-    assert_none(repository.manual().iter().flat_map(|page| check_delegated(&repository, page)).collect());
+    assert_none(
+        repository
+            .manual()
+            .iter()
+            .flat_map(|page| check_delegated(&repository, page))
+            .collect(),
+    );
 }
 
 #[test]
@@ -130,15 +219,30 @@ fn untested_commands_and_malformed_blocks_are_reported() {
     for (source, message) in [
         ("```sh\nls\n```\n", "p.md:1: shell commands"),
         ("```yaml\na: 1\n$ ls\n```\n", "p.md:1: shell commands"),
-        ("```text\nsquall run a.yaml\n```\n", "p.md:1: shell commands"),
+        (
+            "```text\nsquall run a.yaml\n```\n",
+            "p.md:1: shell commands",
+        ),
         ("Run:\n\n    cargo test\n", "p.md:3: shell commands"),
-        ("```console\nls\n```\n", "p.md:1: a console block must start"),
-        ("```yaml title=\"../a.yaml\"\na: 1\n```\n", "p.md:1: the title must"),
-        ("<!-- run by: .ci/stages/a.sh -->\n```yaml\na: 1\n```\n", "p.md:2: `run by` applies"),
+        (
+            "```console\nls\n```\n",
+            "p.md:1: a console block must start",
+        ),
+        (
+            "```yaml title=\"../a.yaml\"\na: 1\n```\n",
+            "p.md:1: the title must",
+        ),
+        (
+            "<!-- run by: .ci/stages/a.sh -->\n```yaml\na: 1\n```\n",
+            "p.md:2: `run by` applies",
+        ),
     ] {
         assert_reported(&check_blocks(&Page::parse("p.md", source)), &[message]);
     }
-    assert_none(check_blocks(&Page::parse("p.md", "```sh title=\"job.sh\"\nls\n```\n```text\nVALID\n```\n```console\n$ ls\n```\n")));
+    assert_none(check_blocks(&Page::parse(
+        "p.md",
+        "```sh title=\"job.sh\"\nls\n```\n```text\nVALID\n```\n```console\n$ ls\n```\n",
+    )));
 }
 
 #[test]
@@ -146,11 +250,20 @@ fn a_delegated_command_that_its_stage_does_not_run_is_reported() {
     let page = "<!-- run by: .ci/stages/a.sh -->\n```console\n$ cargo test \\\n    --locked  # exits 1\n$ cargo doc\n```\n\n\
                 <!-- run by: .ci/stages/b.sh -->\n```console\n$ cargo test\n```\n";
     let dir = tempfile::tempdir().unwrap();
-    let repository = Repository::create(dir.path(), &[("p.md", page), (".ci/stages/a.sh", "cargo test --locked\n# cargo doc\n")]);
+    let repository = Repository::create(
+        dir.path(),
+        &[
+            ("p.md", page),
+            (".ci/stages/a.sh", "cargo test --locked\n# cargo doc\n"),
+        ],
+    );
     let page = repository.page("p.md");
     assert!(steps(&page).is_empty());
     assert_reported(
         &check_delegated(&repository, &page),
-        &["p.md:5: run by: .ci/stages/a.sh does not contain: cargo doc", "p.md:10: run by: .ci/stages/b.sh is not a CI stage"],
+        &[
+            "p.md:5: run by: .ci/stages/a.sh does not contain: cargo doc",
+            "p.md:10: run by: .ci/stages/b.sh is not a CI stage",
+        ],
     );
 }

@@ -30,7 +30,11 @@ fn evaluate(expression: &str, context: &Context) -> String {
     for (operator, stops_at) in [("||", true), ("&&", false)] {
         if let Some((left, right)) = expression.split_once(operator) {
             let left = evaluate(left, context);
-            return if is_true(&left) == stops_at { left } else { evaluate(right, context) };
+            return if is_true(&left) == stops_at {
+                left
+            } else {
+                evaluate(right, context)
+            };
         }
     }
     for (operator, is_equal) in [("==", true), ("!=", false)] {
@@ -40,9 +44,14 @@ fn evaluate(expression: &str, context: &Context) -> String {
     }
     match expression {
         "always()" | "!cancelled()" => "true".to_string(),
-        _ if expression.starts_with('\'') || expression.parse::<u64>().is_ok() => expression.trim_matches('\'').to_string(),
+        _ if expression.starts_with('\'') || expression.parse::<u64>().is_ok() => {
+            expression.trim_matches('\'').to_string()
+        }
         _ if expression.starts_with("inputs.") => String::new(),
-        _ => context.get(expression).unwrap_or_else(|| panic!("unknown expression {expression}")).clone(),
+        _ => context
+            .get(expression)
+            .unwrap_or_else(|| panic!("unknown expression {expression}"))
+            .clone(),
     }
 }
 
@@ -50,61 +59,127 @@ fn interpolate(value: &Value, context: &Context) -> String {
     let text = scalar(value);
     let mut pieces = text.split("${{");
     let first = pieces.next().unwrap().to_string();
-    pieces.map(|piece| piece.split_once("}}").unwrap()).fold(first, |out, (expression, rest)| out + &evaluate(expression, context) + rest)
+    pieces
+        .map(|piece| piece.split_once("}}").unwrap())
+        .fold(first, |out, (expression, rest)| {
+            out + &evaluate(expression, context) + rest
+        })
 }
 
 /// Evaluates an `if`. Without a status function, it also requires that nothing has failed.
 fn should_run(condition: &Value, has_succeeded: bool, context: &Context) -> bool {
-    let Some(condition) = condition.as_str() else { return has_succeeded };
+    let Some(condition) = condition.as_str() else {
+        return has_succeeded;
+    };
     let condition = condition.trim_start_matches("${{").trim_end_matches("}}");
     (has_succeeded || condition.contains("()")) && is_true(&evaluate(condition, context))
 }
 
 impl<'s> GitHub<'s> {
     pub fn new(site: &'s Site, workflow: &'static str, reports: &'static str) -> GitHub<'s> {
-        GitHub { site, workflow, reports, variables: Context::new(), caches: vec![], artifacts: BTreeMap::new(), lost_shard: None }
+        GitHub {
+            site,
+            workflow,
+            reports,
+            variables: Context::new(),
+            caches: vec![],
+            artifacts: BTreeMap::new(),
+            lost_shard: None,
+        }
     }
 
     pub fn set_variable(&mut self, name: &str, value: &str) {
-        self.variables.insert(format!("vars.{name}"), value.to_string());
+        self.variables
+            .insert(format!("vars.{name}"), value.to_string());
     }
 
     /// Runs the workflow. The outcome has the exit code of the last job's first failing step.
     pub fn run(&mut self, run_id: u64) -> Outcome {
-        let workflow = self.site.documents(&format!(".github/workflows/{}", self.workflow)).remove(0);
-        assert!(workflow["on"]["schedule"][0]["cron"].is_string(), "the workflow has no schedule");
+        let workflow = self
+            .site
+            .documents(&format!(".github/workflows/{}", self.workflow))
+            .remove(0);
+        assert!(
+            workflow["on"]["schedule"][0]["cron"].is_string(),
+            "the workflow has no schedule"
+        );
         self.artifacts.clear();
         let mut context = self.variables.clone();
-        for (name, value) in [("run_id", run_id.to_string().as_str()), ("run_attempt", "1"), ("event_name", "schedule")] {
+        for (name, value) in [
+            ("run_id", run_id.to_string().as_str()),
+            ("run_attempt", "1"),
+            ("event_name", "schedule"),
+        ] {
             context.insert(format!("github.{name}"), value.to_string());
         }
-        let mut waiting: Vec<(&String, &Value)> = workflow["jobs"].as_object().unwrap().iter().collect();
+        let mut waiting: Vec<(&String, &Value)> =
+            workflow["jobs"].as_object().unwrap().iter().collect();
         let mut exit = 0;
         while !waiting.is_empty() {
             let results = |job: &Value| -> Option<Vec<String>> {
-                list(&job["needs"]).iter().map(|need| context.get(&format!("needs.{}.result", scalar(need))).cloned()).collect()
+                list(&job["needs"])
+                    .iter()
+                    .map(|need| {
+                        context
+                            .get(&format!("needs.{}.result", scalar(need)))
+                            .cloned()
+                    })
+                    .collect()
             };
-            let (name, job) = waiting.remove(waiting.iter().position(|(_, job)| results(job).is_some()).expect("a job can start"));
-            assert!(job["timeout-minutes"].as_u64().unwrap() <= 360, "{name} exceeds the limit of hosted runners");
+            let (name, job) = waiting.remove(
+                waiting
+                    .iter()
+                    .position(|(_, job)| results(job).is_some())
+                    .expect("a job can start"),
+            );
+            assert!(
+                job["timeout-minutes"].as_u64().unwrap() <= 360,
+                "{name} exceeds the limit of hosted runners"
+            );
             let mut result = "skipped";
-            if should_run(&job["if"], results(job).unwrap().iter().all(|result| result == "success"), &context) {
+            if should_run(
+                &job["if"],
+                results(job)
+                    .unwrap()
+                    .iter()
+                    .all(|result| result == "success"),
+                &context,
+            ) {
                 let shards = list(&job["strategy"]["matrix"]["shard"]);
-                assert!(shards.is_empty() || job["strategy"]["fail-fast"] == false, "a failing shard would cancel the others");
+                assert!(
+                    shards.is_empty() || job["strategy"]["fail-fast"] == false,
+                    "a failing shard would cancel the others"
+                );
                 exit = 0;
                 for shard in (0..shards.len().max(1)).map(|i| shards.get(i).map(scalar)) {
                     let mut context = context.clone();
                     context.insert("strategy.job-total".to_string(), shards.len().to_string());
-                    context.extend(shard.clone().map(|shard| ("matrix.shard".to_string(), shard)));
+                    context.extend(
+                        shard
+                            .clone()
+                            .map(|shard| ("matrix.shard".to_string(), shard)),
+                    );
                     let is_lost = shard.is_some() && shard.as_deref() == self.lost_shard;
-                    exit = exit.max(if is_lost { 1 } else { self.job(name, job, context) });
+                    exit = exit.max(if is_lost {
+                        1
+                    } else {
+                        self.job(name, job, context)
+                    });
                 }
                 result = if exit == 0 { "success" } else { "failure" };
             }
             context.insert(format!("needs.{name}.result"), result.to_string());
         }
         let download = self.site.fresh_directory();
-        unpack(self.artifacts.get(self.reports).unwrap_or(&Files::new()), &download);
-        Outcome { exit, junit: download.join("junit.xml"), history: download }
+        unpack(
+            self.artifacts.get(self.reports).unwrap_or(&Files::new()),
+            &download,
+        );
+        Outcome {
+            exit,
+            junit: download.join("junit.xml"),
+            history: download,
+        }
     }
 
     fn job(&mut self, name: &str, job: &Value, mut context: Context) -> i32 {
@@ -114,21 +189,42 @@ impl<'s> GitHub<'s> {
             if should_run(&step["if"], exit == 0, &context) {
                 let code = match step["uses"].as_str() {
                     Some(action) => {
-                        let with = step["with"].as_object().unwrap().iter().map(|(key, value)| (key.clone(), interpolate(value, &context)));
-                        i32::from(!self.action(action.split_once('@').unwrap().0, &with.collect(), &dir))
+                        let with = step["with"]
+                            .as_object()
+                            .unwrap()
+                            .iter()
+                            .map(|(key, value)| (key.clone(), interpolate(value, &context)));
+                        i32::from(!self.action(
+                            action.split_once('@').unwrap().0,
+                            &with.collect(),
+                            &dir,
+                        ))
                     }
                     None => {
                         let mut shell = self.site.command("bash", &dir);
-                        shell.args(["-e", "-c", &interpolate(&step["run"], &context)]).env("PATH", self.site.rust_path());
-                        shell.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", dir.with_extension("summary"));
-                        shell.envs(job["env"].as_object().into_iter().flatten().map(|(key, value)| (key, interpolate(value, &context))));
+                        shell
+                            .args(["-e", "-c", &interpolate(&step["run"], &context)])
+                            .env("PATH", self.site.rust_path());
+                        shell
+                            .env("GITHUB_ACTIONS", "true")
+                            .env("GITHUB_STEP_SUMMARY", dir.with_extension("summary"));
+                        shell.envs(
+                            job["env"]
+                                .as_object()
+                                .into_iter()
+                                .flatten()
+                                .map(|(key, value)| (key, interpolate(value, &context))),
+                        );
                         self.site.execute(name, &mut shell)
                     }
                 };
                 outcome = if code == 0 { "success" } else { "failure" };
                 exit = if exit == 0 { code } else { exit };
             }
-            context.insert(format!("steps.{}.outcome", scalar(&step["id"])), outcome.to_string());
+            context.insert(
+                format!("steps.{}.outcome", scalar(&step["id"])),
+                outcome.to_string(),
+            );
         }
         exit
     }
@@ -145,32 +241,65 @@ impl<'s> GitHub<'s> {
                     [only] => Path::new(only).parent().unwrap().to_path_buf(),
                     _ => Default::default(),
                 };
-                let is_visible = |name: &Path| name.iter().all(|part| !part.as_encoded_bytes().starts_with(b"."));
-                let files = collect(dir, &paths()).into_iter().filter(|(name, _)| is_visible(name));
-                let files: Files = files.map(|(name, bytes)| (name.strip_prefix(&root).unwrap().to_path_buf(), bytes)).collect();
+                let is_visible = |name: &Path| {
+                    name.iter()
+                        .all(|part| !part.as_encoded_bytes().starts_with(b"."))
+                };
+                let files = collect(dir, &paths())
+                    .into_iter()
+                    .filter(|(name, _)| is_visible(name));
+                let files: Files = files
+                    .map(|(name, bytes)| (name.strip_prefix(&root).unwrap().to_path_buf(), bytes))
+                    .collect();
                 if files.is_empty() {
-                    return with.get("if-no-files-found").is_none_or(|policy| policy != "error");
+                    return with
+                        .get("if-no-files-found")
+                        .is_none_or(|policy| policy != "error");
                 }
-                assert!(self.artifacts.insert(with["name"].clone(), files).is_none(), "two jobs upload {}", with["name"]);
+                assert!(
+                    self.artifacts.insert(with["name"].clone(), files).is_none(),
+                    "two jobs upload {}",
+                    with["name"]
+                );
             }
             "actions/download-artifact" => {
-                let wanted =
-                    |name: &str| with.get("pattern").map_or_else(|| name == with["name"], |p| name.starts_with(p.trim_end_matches('*')));
-                let found: Vec<_> = self.artifacts.iter().filter(|(name, _)| wanted(name)).collect();
+                let wanted = |name: &str| {
+                    with.get("pattern").map_or_else(
+                        || name == with["name"],
+                        |p| name.starts_with(p.trim_end_matches('*')),
+                    )
+                };
+                let found: Vec<_> = self
+                    .artifacts
+                    .iter()
+                    .filter(|(name, _)| wanted(name))
+                    .collect();
                 for (name, files) in &found {
-                    unpack(files, &dir.join(&with["path"]).join(if found.len() == 1 { "" } else { name.as_str() }));
+                    unpack(
+                        files,
+                        &dir.join(&with["path"]).join(if found.len() == 1 {
+                            ""
+                        } else {
+                            name.as_str()
+                        }),
+                    );
                 }
                 return !found.is_empty() || with.contains_key("pattern");
             }
             "actions/cache/restore" => {
-                let newest = |prefix: &String| self.caches.iter().rfind(|(key, _)| key.starts_with(prefix));
-                if let Some((_, files)) = newest(&with["key"]).or_else(|| newest(&with["restore-keys"])) {
+                let newest =
+                    |prefix: &String| self.caches.iter().rfind(|(key, _)| key.starts_with(prefix));
+                if let Some((_, files)) =
+                    newest(&with["key"]).or_else(|| newest(&with["restore-keys"]))
+                {
                     unpack(files, dir);
                 }
             }
             // An entry cannot be changed once it is saved.
             "actions/cache/save" if self.caches.iter().any(|(key, _)| *key == with["key"]) => {}
-            "actions/cache/save" => self.caches.push((with["key"].clone(), collect(dir, &paths()))),
+            "actions/cache/save" => self
+                .caches
+                .push((with["key"].clone(), collect(dir, &paths()))),
             _ => panic!("unknown action {action}"),
         }
         true

@@ -14,15 +14,41 @@ fn site(program: Program) -> Site {
 }
 
 fn init(site: &Site, args: &str) -> std::process::Output {
-    site.squall(&["night", "init"].into_iter().chain(args.split(' ')).collect::<Vec<_>>())
+    site.squall(
+        &["night", "init"]
+            .into_iter()
+            .chain(args.split(' '))
+            .collect::<Vec<_>>(),
+    )
 }
 
 #[test]
 fn the_committed_workflow_is_up_to_date() {
-    let (root, out) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."), tempfile::tempdir().unwrap());
-    ends(&squall(&root, &["night", "init", "--engine", "github", "--out", out.path().to_str().unwrap()]), 0);
-    let read = |dir: &Path| fs::read_to_string(dir.join(".github/workflows/squall-night.yml")).unwrap();
-    assert_eq!(read(&root), read(out.path()), "run `squall night init --engine github --force`");
+    let (root, out) = (
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."),
+        tempfile::tempdir().unwrap(),
+    );
+    ends(
+        &squall(
+            &root,
+            &[
+                "night",
+                "init",
+                "--engine",
+                "github",
+                "--out",
+                out.path().to_str().unwrap(),
+            ],
+        ),
+        0,
+    );
+    let read =
+        |dir: &Path| fs::read_to_string(dir.join(".github/workflows/squall-night.yml")).unwrap();
+    assert_eq!(
+        read(&root),
+        read(out.path()),
+        "run `squall night init --engine github --force`"
+    );
 }
 
 #[test]
@@ -37,12 +63,26 @@ fn an_installed_binary_is_installed_from_its_own_origin() {
     ends(&output, 0);
     let workflow = site.read(".github/workflows/squall-night.yml");
     assert!(
-        workflow.contains(url) && workflow.contains(&format!("--rev {commit} squall")) && !workflow.contains("cargo build"),
+        workflow.contains(url)
+            && workflow.contains(&format!("--rev {commit} squall"))
+            && !workflow.contains("cargo build"),
         "{workflow}"
     );
-    assert_eq!(text(&output.stderr).contains("exists only on this machine"), url.starts_with("file://"));
-    ends(&init(&site, "--engine github --force --git https://user:secret@example.org/squall"), 0);
-    assert!(site.read(".github/workflows/squall-night.yml").contains("--git https://example.org/squall "));
+    assert_eq!(
+        text(&output.stderr).contains("exists only on this machine"),
+        url.starts_with("file://")
+    );
+    ends(
+        &init(
+            &site,
+            "--engine github --force --git https://user:secret@example.org/squall",
+        ),
+        0,
+    );
+    assert!(
+        site.read(".github/workflows/squall-night.yml")
+            .contains("--git https://example.org/squall ")
+    );
 }
 
 #[test]
@@ -52,7 +92,10 @@ fn gitlab_jobs_ignore_pushes_and_stay_within_its_limits() {
     assert!(gitlab::pipeline(&site, 1, "push").is_none());
     let jobs = gitlab::jobs(&site);
     assert_eq!(jobs[1].1["parallel"], 200);
-    assert!(jobs[2].1["needs"].is_null(), "`needs` is limited to 50 jobs");
+    assert!(
+        jobs[2].1["needs"].is_null(),
+        "`needs` is limited to 50 jobs"
+    );
 }
 
 #[test]
@@ -68,14 +111,22 @@ fn a_job_that_could_not_run_is_not_written() {
         ("--engine cron --tasks 3", 2, "remove --tasks"),
         ("--engine cron --out /elsewhere", 2, "below this directory"),
         ("--engine cron --image rust", 2, "--image applies only"),
-        ("--engine cron --binary x --git y", 2, "--git and --rev install Squall"),
+        (
+            "--engine cron --binary x --git y",
+            2,
+            "--git and --rev install Squall",
+        ),
         ("--engine gitlab --tasks 201", 2, "at most 200"),
         ("--engine github --time-budget 6h", 2, "at most 315m"),
         ("--engine github ${{x}}", 2, "job files cannot hold"),
     ] {
         let output = init(&site, args);
         ends(&output, code);
-        assert!(text(&output.stderr).contains(expected), "{args}: {}", text(&output.stderr));
+        assert!(
+            text(&output.stderr).contains(expected),
+            "{args}: {}",
+            text(&output.stderr)
+        );
     }
     assert!(!site.project.join("squall-night.sh").exists());
     site.write("squall-night.sh", "edited");
@@ -86,9 +137,38 @@ fn a_job_that_could_not_run_is_not_written() {
 #[test]
 fn the_printed_crontab_line_runs_a_script_in_a_subdirectory() {
     let site = site(Program::Installed);
-    let printed = ends(&site.squall(&["night", "init", "--engine", "cron", "--count", "1", "--out", "ci/100% jobs"]), 0);
-    let command = printed.lines().last().unwrap().splitn(6, ' ').last().unwrap();
-    assert!(!command.replace("\\%", "").contains('%'), "cron would cut {command}");
-    let exit = site.execute("cron", site.command("sh", &site.path("home")).args(["-c", &command.replace("\\%", "%")]));
-    assert!(exit == 0 && site.project.join("nights.html").exists(), "{}", site.take_log());
+    let printed = ends(
+        &site.squall(&[
+            "night",
+            "init",
+            "--engine",
+            "cron",
+            "--count",
+            "1",
+            "--out",
+            "ci/100% jobs",
+        ]),
+        0,
+    );
+    let command = printed
+        .lines()
+        .last()
+        .unwrap()
+        .splitn(6, ' ')
+        .last()
+        .unwrap();
+    assert!(
+        !command.replace("\\%", "").contains('%'),
+        "cron would cut {command}"
+    );
+    let exit = site.execute(
+        "cron",
+        site.command("sh", &site.path("home"))
+            .args(["-c", &command.replace("\\%", "%")]),
+    );
+    assert!(
+        exit == 0 && site.project.join("nights.html").exists(),
+        "{}",
+        site.take_log()
+    );
 }

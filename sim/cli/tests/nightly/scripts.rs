@@ -24,19 +24,42 @@ echo "7;cluster"
 "#;
 
 pub fn cron(site: &Site) -> Outcome {
-    let exit = site.execute("cron", site.command("bash", &site.path("home")).arg(site.project.join("squall-night.sh")));
-    Outcome { exit, junit: site.project.join("reports/junit.xml"), history: site.project.clone() }
+    let exit = site.execute(
+        "cron",
+        site.command("bash", &site.path("home"))
+            .arg(site.project.join("squall-night.sh")),
+    );
+    Outcome {
+        exit,
+        junit: site.project.join("reports/junit.xml"),
+        history: site.project.clone(),
+    }
 }
 
 pub fn slurm(site: &Site) -> Outcome {
     site.install("slurm/sbatch", SBATCH);
     let runs = || -> BTreeSet<PathBuf> {
-        fs::read_dir(site.project.join("squall-night")).into_iter().flatten().map(|entry| entry.unwrap().path()).collect()
+        fs::read_dir(site.project.join("squall-night"))
+            .into_iter()
+            .flatten()
+            .map(|entry| entry.unwrap().path())
+            .collect()
     };
     let before = runs();
     let mut command = site.command("bash", &site.path("home"));
-    command.arg(site.project.join("squall-night-slurm.sh")).env("PATH", format!("{}:{MINIMAL_PATH}", site.path("slurm").display()));
+    command.arg(site.project.join("squall-night-slurm.sh")).env(
+        "PATH",
+        format!("{}:{MINIMAL_PATH}", site.path("slurm").display()),
+    );
     let exit = site.execute("slurm", &mut command);
-    let run = runs().difference(&before).next().cloned().unwrap_or_default();
-    Outcome { exit, junit: run.join("junit.xml"), history: site.project.clone() }
+    let run = runs()
+        .difference(&before)
+        .next()
+        .cloned()
+        .unwrap_or_default();
+    Outcome {
+        exit,
+        junit: run.join("junit.xml"),
+        history: site.project.clone(),
+    }
 }

@@ -66,16 +66,30 @@ pub struct Site {
 impl Site {
     pub fn new(program: Program) -> Site {
         let root = tempfile::tempdir().unwrap();
-        let site = Site { project: root.path().join("it's my project"), root, program, log: Mutex::default() };
+        let site = Site {
+            project: root.path().join("it's my project"),
+            root,
+            program,
+            log: Mutex::default(),
+        };
         fs::create_dir(&site.project).unwrap();
         site.install("home/.cargo/bin/cargo", CARGO);
-        site.install("home/built", &format!("#!/bin/bash\nexec -a squall {} \"$@\"\n", CommandLine::quote(binary())));
+        site.install(
+            "home/built",
+            &format!(
+                "#!/bin/bash\nexec -a squall {} \"$@\"\n",
+                CommandLine::quote(binary())
+            ),
+        );
         match program {
             Program::Installed => {}
             Program::Checkout => site.write("sim/cli/Cargo.toml", ""),
             Program::Harness => {
                 let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-                ends(&site.squall(&["init", ".", "--path", checkout.to_str().unwrap()]), 0);
+                ends(
+                    &site.squall(&["init", ".", "--path", checkout.to_str().unwrap()]),
+                    0,
+                );
                 // The stand-in harness is Squall, which does not know the example service.
                 fs::remove_dir_all(site.project.join("scenarios")).unwrap();
             }
@@ -108,7 +122,12 @@ impl Site {
     /// Returns a command whose only environment variables are `HOME` and a minimal `PATH`.
     pub fn command(&self, program: impl AsRef<std::ffi::OsStr>, dir: &Path) -> Command {
         let mut command = Command::new(program);
-        command.env_clear().env("HOME", self.path("home")).env("PATH", MINIMAL_PATH).current_dir(dir).stdin(Stdio::null());
+        command
+            .env_clear()
+            .env("HOME", self.path("home"))
+            .env("PATH", MINIMAL_PATH)
+            .current_dir(dir)
+            .stdin(Stdio::null());
         command
     }
 
@@ -120,7 +139,12 @@ impl Site {
     /// Runs a command, logs its output and returns its exit code.
     pub fn execute(&self, what: &str, command: &mut Command) -> i32 {
         let output = command.output().unwrap();
-        *self.log.lock().unwrap() += &format!("--- {what}: {}\n{}{}", output.status, text(&output.stdout), text(&output.stderr));
+        *self.log.lock().unwrap() += &format!(
+            "--- {what}: {}\n{}{}",
+            output.status,
+            text(&output.stdout),
+            text(&output.stderr)
+        );
         output.status.code().unwrap_or(-1)
     }
 
@@ -130,7 +154,12 @@ impl Site {
 
     fn git(&self, args: &[&str]) {
         ends(
-            &self.command("git", &self.project).args(["-c", "user.name=x", "-c", "user.email=x@example.org"]).args(args).output().unwrap(),
+            &self
+                .command("git", &self.project)
+                .args(["-c", "user.name=x", "-c", "user.email=x@example.org"])
+                .args(args)
+                .output()
+                .unwrap(),
             0,
         );
     }
@@ -138,7 +167,13 @@ impl Site {
     /// Commits the project, without the output of jobs that ran in it.
     pub fn commit(&self) {
         self.git(&["add", "."]);
-        self.git(&["commit", "--quiet", "--allow-empty", "--message", "Change the scenarios"]);
+        self.git(&[
+            "commit",
+            "--quiet",
+            "--allow-empty",
+            "--message",
+            "Change the scenarios",
+        ]);
     }
 
     /// Clones the project into `dir`, which must be empty.
@@ -152,18 +187,28 @@ impl Site {
     }
 
     pub fn squall(&self, args: &[&str]) -> Output {
-        self.command(binary(), &self.project).args(args).output().unwrap()
+        self.command(binary(), &self.project)
+            .args(args)
+            .output()
+            .unwrap()
     }
 
     /// Generates a short nightly job with two shards.
     pub fn generate(&self, engine: &str) {
         let count = super::SEEDS.to_string();
-        let mut args = vec!["night", "init", "--engine", engine, "--count", &count, "--force"];
+        let mut args = vec![
+            "night", "init", "--engine", engine, "--count", &count, "--force",
+        ];
         if engine != "cron" {
             args.extend(["--tasks", "2"]);
         }
         if self.program == Program::Installed && !["cron", "slurm"].contains(&engine) {
-            args.extend(["--git", "https://example.org/squall.git", "--rev", "0123abc"]);
+            args.extend([
+                "--git",
+                "https://example.org/squall.git",
+                "--rev",
+                "0123abc",
+            ]);
         }
         ends(&self.squall(&args), 0);
     }
@@ -171,25 +216,51 @@ impl Site {
     /// Parses the YAML documents of a file in the project.
     pub fn documents(&self, name: &str) -> Vec<Value> {
         let text = self.read(name);
-        serde_yaml::Deserializer::from_str(&text).map(|document| serde::Deserialize::deserialize(document).unwrap()).collect()
+        serde_yaml::Deserializer::from_str(&text)
+            .map(|document| serde::Deserialize::deserialize(document).unwrap())
+            .collect()
     }
 }
 
 /// Returns a scalar as text.
 pub fn scalar(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_string)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_string)
 }
 
 /// Returns the items of a list, of a single scalar, or of a missing value.
 pub fn list(value: &Value) -> Vec<Value> {
-    value.as_array().cloned().unwrap_or_else(|| if value.is_null() { vec![] } else { vec![value.clone()] })
+    value.as_array().cloned().unwrap_or_else(|| {
+        if value.is_null() {
+            vec![]
+        } else {
+            vec![value.clone()]
+        }
+    })
 }
 
 /// Reads the files at or below `paths`, which are relative to `dir`.
 pub fn collect(dir: &Path, paths: &[String]) -> Files {
-    let existing = paths.iter().map(|path| dir.join(path)).filter(|path| path.exists());
-    let files = existing.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] });
-    files.map(|file| (file.strip_prefix(dir).unwrap().to_path_buf(), fs::read(&file).unwrap())).collect()
+    let existing = paths
+        .iter()
+        .map(|path| dir.join(path))
+        .filter(|path| path.exists());
+    let files = existing.flat_map(|path| {
+        if path.is_dir() {
+            files_below(&path)
+        } else {
+            vec![path]
+        }
+    });
+    files
+        .map(|file| {
+            (
+                file.strip_prefix(dir).unwrap().to_path_buf(),
+                fs::read(&file).unwrap(),
+            )
+        })
+        .collect()
 }
 
 /// Writes files below `dir`, without permission to execute them.

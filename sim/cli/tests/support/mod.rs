@@ -45,20 +45,43 @@ pub fn files_below(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Applies `work` to every item, on all cores. The results are in no particular order.
-pub fn in_parallel<T: Send, R: Send>(items: impl IntoIterator<Item = T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {
+pub fn in_parallel<T: Send, R: Send>(
+    items: impl IntoIterator<Item = T>,
+    work: impl Fn(T) -> R + Sync,
+) -> Vec<R> {
     let queue = Mutex::new(items.into_iter().collect::<Vec<_>>());
-    let worker = || std::iter::from_fn(|| queue.lock().unwrap().pop()).map(&work).collect::<Vec<R>>();
+    let worker = || {
+        std::iter::from_fn(|| queue.lock().unwrap().pop())
+            .map(&work)
+            .collect::<Vec<R>>()
+    };
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..cores).map(|_| scope.spawn(worker)).collect();
-        workers.into_iter().flat_map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+        workers
+            .into_iter()
+            .flat_map(|worker| {
+                worker
+                    .join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            })
+            .collect()
     })
 }
 
 /// Reads a scenario of the systems that we ship.
 pub fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
-    let (etcd, tickets) = (service(&squall_etcd::Etcd), service(&squall_primary_backup::PrimaryBackup));
-    squall_scenario::parse(name, text, &Vocabulary { services: vec![Arc::new(etcd), Arc::new(tickets)] })
+    let (etcd, tickets) = (
+        service(&squall_etcd::Etcd),
+        service(&squall_primary_backup::PrimaryBackup),
+    );
+    squall_scenario::parse(
+        name,
+        text,
+        &Vocabulary {
+            services: vec![Arc::new(etcd), Arc::new(tickets)],
+        },
+    )
 }
 
 pub fn binary() -> &'static Path {
@@ -71,14 +94,19 @@ pub fn misbehaving() -> PathBuf {
     if !built.exists() {
         let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
         let mut building = Command::new(cargo);
-        building.args(["build", "--locked", "--example", "misbehaving"]).current_dir(env!("CARGO_MANIFEST_DIR"));
+        building
+            .args(["build", "--locked", "--example", "misbehaving"])
+            .current_dir(env!("CARGO_MANIFEST_DIR"));
         assert!(building.status().unwrap().success());
     }
     built
 }
 
 pub fn scenarios() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios").canonicalize().unwrap()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../scenarios")
+        .canonicalize()
+        .unwrap()
 }
 
 /// The path of a scenario of the repository.
@@ -97,7 +125,9 @@ pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
         std::os::unix::process::CommandExt::arg0(&mut command, "squall");
     }
     // On a CI server these would have a say.
-    ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"].iter().for_each(|name| _ = command.env_remove(name));
+    ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"]
+        .iter()
+        .for_each(|name| _ = command.env_remove(name));
     command.args(args).current_dir(dir).output().unwrap()
 }
 

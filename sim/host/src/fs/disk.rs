@@ -30,7 +30,10 @@ pub(super) fn disk() -> io::Result<SimDisk> {
 pub(super) fn name(path: impl AsRef<Path>) -> io::Result<String> {
     let path = path.as_ref();
     if path.as_os_str().is_empty() {
-        return Err(io::Error::new(io::ErrorKind::NotFound, "the path is empty; the current directory is \".\""));
+        return Err(io::Error::new(
+            io::ErrorKind::NotFound,
+            "the path is empty; the current directory is \".\"",
+        ));
     }
     let mut parts: Vec<String> = vec![];
     for part in path.components() {
@@ -45,9 +48,14 @@ pub(super) fn name(path: impl AsRef<Path>) -> io::Result<String> {
     }
     let name = parts.join("/");
     if path.as_os_str().as_encoded_bytes().ends_with(b"/")
-        && disk()?.open_dir(&name).is_err_and(|e| e.kind() == io::ErrorKind::NotADirectory)
+        && disk()?
+            .open_dir(&name)
+            .is_err_and(|e| e.kind() == io::ErrorKind::NotADirectory)
     {
-        return Err(io::Error::new(io::ErrorKind::NotADirectory, format!("{name} is not a directory")));
+        return Err(io::Error::new(
+            io::ErrorKind::NotADirectory,
+            format!("{name} is not a directory"),
+        ));
     }
     Ok(name)
 }

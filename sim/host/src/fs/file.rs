@@ -90,7 +90,14 @@ impl OpenOptions {
     /// # Errors
     /// `NotFound`, `AlreadyExists`, `IsADirectory`, or `InvalidInput` for a combination of options that std rejects.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let Wanted { read, write, append, truncate, create, create_new } = self.wanted;
+        let Wanted {
+            read,
+            write,
+            append,
+            truncate,
+            create,
+            create_new,
+        } = self.wanted;
         let writes = write || append;
         let invalid = |message| Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         if !writes && (truncate || create || create_new) {
@@ -118,7 +125,13 @@ impl OpenOptions {
                 What::File(file)
             }
         };
-        Ok(File(Arc::new(Description { what, reads: read, writes, appends: append, position: AtomicU64::new(0) })))
+        Ok(File(Arc::new(Description {
+            what,
+            reads: read,
+            writes,
+            appends: append,
+            position: AtomicU64::new(0),
+        })))
     }
 }
 
@@ -143,7 +156,9 @@ pub struct File(Arc<Description>);
 // std's and tokio's files have it, so structs with a file derive it.
 impl fmt::Debug for File {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("File").field("position", &self.position()).finish_non_exhaustive()
+        f.debug_struct("File")
+            .field("position", &self.position())
+            .finish_non_exhaustive()
     }
 }
 
@@ -161,7 +176,11 @@ impl File {
     /// # Errors
     /// `NotFound` without its directory.
     pub fn create(path: impl AsRef<Path>) -> io::Result<File> {
-        OpenOptions::new().write(true).create(true).truncate(true).open(path)
+        OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .open(path)
     }
 
     /// The same; it must not be there.
@@ -169,7 +188,11 @@ impl File {
     /// # Errors
     /// `AlreadyExists`.
     pub fn create_new(path: impl AsRef<Path>) -> io::Result<File> {
-        OpenOptions::new().read(true).write(true).create_new(true).open(path)
+        OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create_new(true)
+            .open(path)
     }
 
     /// How to open one.

@@ -71,7 +71,10 @@ pub fn write(path: impl AsRef<Path>, data: impl AsRef<[u8]>) -> io::Result<()> {
 pub fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
     let mut source = File::open(from)?;
     if source.metadata()?.is_dir() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "the source path is not a regular file"));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidInput,
+            "the source path is not a regular file",
+        ));
     }
     io::copy(&mut source, &mut File::create(to)?)
 }
@@ -86,10 +89,18 @@ pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
         return Ok(());
     }
     let created = match (create_dir(path), path.parent()) {
-        (Err(e), Some(parent)) if e.kind() == io::ErrorKind::NotFound => create_dir_all(parent).and_then(|()| create_dir(path)),
+        (Err(e), Some(parent)) if e.kind() == io::ErrorKind::NotFound => {
+            create_dir_all(parent).and_then(|()| create_dir(path))
+        }
         (created, _) => created,
     };
-    created.or_else(|e| if metadata(path).is_ok_and(|found| found.is_dir()) { Ok(()) } else { Err(e) })
+    created.or_else(|e| {
+        if metadata(path).is_ok_and(|found| found.is_dir()) {
+            Ok(())
+        } else {
+            Err(e)
+        }
+    })
 }
 
 /// Creates a directory. A power loss can lose it, with everything in it, until its parent is synced.
@@ -117,7 +128,11 @@ pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     let dir = name(path)?;
     for (entry, is_dir) in disk()?.read_dir(&dir)? {
         let entry = format!("{dir}/{entry}");
-        if is_dir { remove_dir_all(entry) } else { remove_file(entry) }?;
+        if is_dir {
+            remove_dir_all(entry)
+        } else {
+            remove_file(entry)
+        }?;
     }
     disk()?.rmdir(&dir)
 }
@@ -145,7 +160,12 @@ pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<impl Iterator<Item = io::Result<DirEntry>>> {
     let dir = path.as_ref().to_path_buf();
     let all = disk()?.read_dir(&name(&dir)?)?;
-    Ok(all.into_iter().map(move |(name, _)| Ok(DirEntry { path: dir.join(&name), name })))
+    Ok(all.into_iter().map(move |(name, _)| {
+        Ok(DirEntry {
+            path: dir.join(&name),
+            name,
+        })
+    }))
 }
 
 /// A name in a directory.

@@ -30,12 +30,25 @@ impl Decimal {
         }
         let (exponent, rest) = exponent(rest);
         let is_digit = |c: char| c.is_ascii_digit();
-        if rest.strip_prefix([',', '\'', '\u{2019}', '.']).unwrap_or(rest).trim_start().starts_with(is_digit) {
-            return Err(UnitError::new("write decimals with one point and thousands with no separator or `_`, as in `1.5` or `1_500`"));
+        if rest
+            .strip_prefix([',', '\'', '\u{2019}', '.'])
+            .unwrap_or(rest)
+            .trim_start()
+            .starts_with(is_digit)
+        {
+            return Err(UnitError::new(
+                "write decimals with one point and thousands with no separator or `_`, as in `1.5` or `1_500`",
+            ));
         }
         let fraction = fraction.trim_end_matches('0');
-        let number = Decimal::new(&format!("{whole}{fraction}"), i64::from(exponent) - fraction.len() as i64);
-        Ok((number.ok_or_else(|| UnitError::new("the number has too many digits"))?, rest.trim_start()))
+        let number = Decimal::new(
+            &format!("{whole}{fraction}"),
+            i64::from(exponent) - fraction.len() as i64,
+        );
+        Ok((
+            number.ok_or_else(|| UnitError::new("the number has too many digits"))?,
+            rest.trim_start(),
+        ))
     }
 
     /// `digits` times ten to the power of `exponent`.
@@ -44,16 +57,27 @@ impl Decimal {
         let exponent = exponent + (digits.len() - significant.len()) as i64;
         let significant = significant.trim_start_matches('0');
         if significant.is_empty() {
-            return Some(Decimal { numerator: 0, denominator: 1 });
+            return Some(Decimal {
+                numerator: 0,
+                denominator: 1,
+            });
         }
-        let shift = usize::try_from(exponent.unsigned_abs()).ok().filter(|shift| *shift <= DIGITS_MAX)?;
+        let shift = usize::try_from(exponent.unsigned_abs())
+            .ok()
+            .filter(|shift| *shift <= DIGITS_MAX)?;
         if significant.len() + if exponent > 0 { shift } else { 0 } > DIGITS_MAX {
             return None;
         }
         let (number, power) = (significant.parse::<u128>().ok()?, 10u128.pow(shift as u32));
         Some(match exponent >= 0 {
-            true => Decimal { numerator: number * power, denominator: 1 },
-            false => Decimal { numerator: number, denominator: power },
+            true => Decimal {
+                numerator: number * power,
+                denominator: 1,
+            },
+            false => Decimal {
+                numerator: number,
+                denominator: power,
+            },
         })
     }
 
@@ -80,27 +104,40 @@ impl Decimal {
         while part.checked_mul(scale).is_none() {
             (part, denominator) = (part / 10, denominator / 10);
         }
-        whole.saturating_mul(scale).saturating_add(part * scale / denominator)
+        whole
+            .saturating_mul(scale)
+            .saturating_add(part * scale / denominator)
     }
 }
 
 /// Splits off the leading digits. A `_` between two digits is dropped.
 fn digits(text: &str) -> (String, &str) {
     let bytes = text.as_bytes();
-    let is_separator = |at: usize| bytes[at] == b'_' && at > 0 && bytes.get(at + 1).is_some_and(u8::is_ascii_digit);
-    let end = (0..bytes.len()).find(|at| !bytes[*at].is_ascii_digit() && !is_separator(*at)).unwrap_or(bytes.len());
+    let is_separator = |at: usize| {
+        bytes[at] == b'_' && at > 0 && bytes.get(at + 1).is_some_and(u8::is_ascii_digit)
+    };
+    let end = (0..bytes.len())
+        .find(|at| !bytes[*at].is_ascii_digit() && !is_separator(*at))
+        .unwrap_or(bytes.len());
     (text[..end].replace('_', ""), &text[end..])
 }
 
 /// Splits off a leading exponent such as `e-3`. The exponent is 0 if there is none.
 fn exponent(text: &str) -> (i32, &str) {
-    let Some(signed) = text.strip_prefix(['e', 'E']) else { return (0, text) };
+    let Some(signed) = text.strip_prefix(['e', 'E']) else {
+        return (0, text);
+    };
     let unsigned = signed.strip_prefix(['+', '-']).unwrap_or(signed);
     let rest = unsigned.trim_start_matches(|c: char| c.is_ascii_digit());
     if rest.len() == unsigned.len() {
         return (0, text);
     }
-    (signed[..signed.len() - rest.len()].parse().unwrap_or(i32::MAX), rest)
+    (
+        signed[..signed.len() - rest.len()]
+            .parse()
+            .unwrap_or(i32::MAX),
+        rest,
+    )
 }
 
 #[cfg(test)]
@@ -123,14 +160,31 @@ mod tests {
             ("2EiB", (2, 1), "EiB"),
             ("1__0", (1, 1), "__0"),
         ] {
-            assert_eq!(Decimal::split(text).map(|(number, rest)| (number.fraction(), rest)), Ok((fraction, rest)), "{text}");
+            assert_eq!(
+                Decimal::split(text).map(|(number, rest)| (number.fraction(), rest)),
+                Ok((fraction, rest)),
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn ambiguous_and_huge_numbers_are_rejected() {
-        for text in ["", ".", "_1", "-1", "1,5", "1,000", "1 000", "1'000", "1.000.000", "1e99", "1e-99", "1e99999999999", &"9".repeat(40)]
-        {
+        for text in [
+            "",
+            ".",
+            "_1",
+            "-1",
+            "1,5",
+            "1,000",
+            "1 000",
+            "1'000",
+            "1.000.000",
+            "1e99",
+            "1e-99",
+            "1e99999999999",
+            &"9".repeat(40),
+        ] {
             assert!(Decimal::split(text).is_err(), "{text}");
         }
     }
@@ -139,7 +193,10 @@ mod tests {
     fn products_round_down_and_never_overflow() {
         let times = |text: &str, scale| Decimal::split(text).unwrap().0.times(scale);
         assert_eq!(times("0.1", 1024), 102);
-        assert_eq!(times(&format!("0.{}", "9".repeat(30)), 1 << 40), (1 << 40) - 1);
+        assert_eq!(
+            times(&format!("0.{}", "9".repeat(30)), 1 << 40),
+            (1 << 40) - 1
+        );
         assert_eq!(times("1e29", u64::MAX), u128::MAX);
     }
 }

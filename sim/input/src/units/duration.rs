@@ -8,9 +8,34 @@ const SECOND: u64 = 1_000 * MILLISECOND;
 
 /// Each unit's nanoseconds and lower-case spellings.
 const UNITS: &[(u64, &[&str])] = &[
-    (1, &["ns", "nsec", "nsecs", "nanos", "nanosecond", "nanoseconds"]),
-    (1_000, &["us", "\u{b5}s", "\u{3bc}s", "usec", "usecs", "micros", "microsecond", "microseconds"]),
-    (MILLISECOND, &["ms", "msec", "msecs", "millis", "millisecond", "milliseconds"]),
+    (
+        1,
+        &["ns", "nsec", "nsecs", "nanos", "nanosecond", "nanoseconds"],
+    ),
+    (
+        1_000,
+        &[
+            "us",
+            "\u{b5}s",
+            "\u{3bc}s",
+            "usec",
+            "usecs",
+            "micros",
+            "microsecond",
+            "microseconds",
+        ],
+    ),
+    (
+        MILLISECOND,
+        &[
+            "ms",
+            "msec",
+            "msecs",
+            "millis",
+            "millisecond",
+            "milliseconds",
+        ],
+    ),
     (SECOND, &["s", "sec", "secs", "second", "seconds"]),
     (60 * SECOND, &["m", "min", "mins", "minute", "minutes"]),
     (3_600 * SECOND, &["h", "hr", "hrs", "hour", "hours"]),
@@ -24,7 +49,9 @@ const UNITS: &[(u64, &[&str])] = &[
 /// If the text is not a duration, or its nanoseconds do not fit into 64 bits.
 pub fn duration(text: &str) -> Result<Duration, UnitError> {
     let nanos = u64::try_from(nanos(text, None)?);
-    nanos.map(Duration::from_nanos).map_err(|_| UnitError::new("a duration can be at most 584 years"))
+    nanos
+        .map(Duration::from_nanos)
+        .map_err(|_| UnitError::new("a duration can be at most 584 years"))
 }
 
 /// Like [`duration`], for an upper limit: a value above 584 years is capped instead of rejected.
@@ -48,7 +75,9 @@ pub fn seconds(text: &str) -> Result<Duration, UnitError> {
 /// # Errors
 /// If the text is neither a number nor a duration, or is 0.
 pub fn budget(text: &str) -> Result<Duration, UnitError> {
-    Some(seconds(text)?).filter(|time| !time.is_zero()).ok_or_else(|| UnitError::new("the budget must be greater than 0"))
+    Some(seconds(text)?)
+        .filter(|time| !time.is_zero())
+        .ok_or_else(|| UnitError::new("the budget must be greater than 0"))
 }
 
 /// Parses a whole number of milliseconds, written as a bare number or as a duration.
@@ -58,7 +87,9 @@ pub fn budget(text: &str) -> Result<Duration, UnitError> {
 pub fn millis(text: &str) -> Result<u64, UnitError> {
     let (nanos, unit) = (nanos(text, Some(MILLISECOND))?, u128::from(MILLISECOND));
     if !nanos.is_multiple_of(unit) {
-        return Err(UnitError::new("the duration must be a whole number of milliseconds"));
+        return Err(UnitError::new(
+            "the duration must be a whole number of milliseconds",
+        ));
     }
     u64::try_from(nanos / unit).map_err(|_| UnitError::new("the duration is too long"))
 }
@@ -71,14 +102,22 @@ pub fn millis(text: &str) -> Result<u64, UnitError> {
 pub fn time_range(text: &str) -> Result<(Duration, Duration), UnitError> {
     // `100ms...5s` must not be read as ending at `.5s`.
     if text.contains("...") || text.contains('\u{2026}') {
-        return Err(UnitError::new("write a range with two dots, as in `1s..5s`"));
+        return Err(UnitError::new(
+            "write a range with two dots, as in `1s..5s`",
+        ));
     }
     let dash = || {
         let is_sign = |before: &str| before.trim().is_empty() || before.ends_with(['e', 'E']);
-        let (at, dash) = text.match_indices(['-', '\u{2013}']).find(|(at, _)| !is_sign(&text[..*at]))?;
+        let (at, dash) = text
+            .match_indices(['-', '\u{2013}'])
+            .find(|(at, _)| !is_sign(&text[..*at]))?;
         Some((&text[..at], &text[at + dash.len()..]))
     };
-    let Some((first, last)) = text.split_once("..").or_else(|| text.split_once(" to ")).or_else(dash) else {
+    let Some((first, last)) = text
+        .split_once("..")
+        .or_else(|| text.split_once(" to "))
+        .or_else(dash)
+    else {
         return duration(text).map(|only| (only, only));
     };
     if first.trim().is_empty() || last.trim().is_empty() {
@@ -86,8 +125,16 @@ pub fn time_range(text: &str) -> Result<(Duration, Duration), UnitError> {
     }
     let end = duration(last)?;
     let (_, unit) = Decimal::split(last)?;
-    let shares_unit = matches!(Decimal::split(first), Ok((_, ""))) && unit.chars().all(char::is_alphabetic);
-    Ok((if shares_unit { duration(&format!("{first}{unit}"))? } else { duration(first)? }, end))
+    let shares_unit =
+        matches!(Decimal::split(first), Ok((_, ""))) && unit.chars().all(char::is_alphabetic);
+    Ok((
+        if shares_unit {
+            duration(&format!("{first}{unit}"))?
+        } else {
+            duration(first)?
+        },
+        end,
+    ))
 }
 
 fn capped(nanos: u128) -> Duration {
@@ -97,27 +144,47 @@ fn capped(nanos: u128) -> Duration {
 /// The nanoseconds of a duration. `bare` is the unit of a number that has none.
 fn nanos(text: &str, bare: Option<u64>) -> Result<u128, UnitError> {
     let text = text.trim();
-    if !text.starts_with(|c: char| c.is_ascii_digit() || "+-.\u{2212}".contains(c)) || text.contains(':') {
-        return Err(UnitError::new("write a number and a unit, as in `250ms`, `5s` or `1m30s`"));
+    if !text.starts_with(|c: char| c.is_ascii_digit() || "+-.\u{2212}".contains(c))
+        || text.contains(':')
+    {
+        return Err(UnitError::new(
+            "write a number and a unit, as in `250ms`, `5s` or `1m30s`",
+        ));
     }
     match (Decimal::split(text)?, bare) {
         ((number, ""), Some(unit)) => return Ok(number.times(unit)),
         ((number, ""), None) if number.is_zero() => return Ok(0),
-        ((_, ""), None) => return Err(UnitError::new(format!("add a unit, as in `{text}s` or `{text}ms`"))),
-        ((_, "M"), _) => return Err(UnitError::new("`M` could mean minutes or months: write `m` or `min` for minutes")),
+        ((_, ""), None) => {
+            return Err(UnitError::new(format!(
+                "add a unit, as in `{text}s` or `{text}ms`"
+            )));
+        }
+        ((_, "M"), _) => {
+            return Err(UnitError::new(
+                "`M` could mean minutes or months: write `m` or `min` for minutes",
+            ));
+        }
         _ => {}
     }
     let (mut rest, mut sum, mut previous) = (text, 0u128, u64::MAX);
     while !rest.is_empty() {
         let (number, after) = Decimal::split(rest)?;
-        let (name, after) = after.split_at(after.find(|c: char| !c.is_alphabetic()).unwrap_or(after.len()));
+        let (name, after) = after.split_at(
+            after
+                .find(|c: char| !c.is_alphabetic())
+                .unwrap_or(after.len()),
+        );
         rest = after.trim_start();
         if rest.starts_with(|c: char| !c.is_ascii_digit()) {
-            return Err(UnitError::new("write one duration, as in `250ms`, `5s` or `1m30s`"));
+            return Err(UnitError::new(
+                "write one duration, as in `250ms`, `5s` or `1m30s`",
+            ));
         }
         let unit = unit(name)?;
         if unit >= previous || (!rest.is_empty() && number.whole().is_none()) {
-            return Err(UnitError::new("write each unit once, the largest first, with decimals only in the last, as in `1m30.5s`"));
+            return Err(UnitError::new(
+                "write each unit once, the largest first, with decimals only in the last, as in `1m30.5s`",
+            ));
         }
         (sum, previous) = (sum.saturating_add(number.times(unit)), unit);
     }
@@ -129,8 +196,14 @@ fn unit(name: &str) -> Result<u64, UnitError> {
         return Err(UnitError::new("every part needs a unit, as in `1m30s`"));
     }
     let lower = name.to_lowercase();
-    let found = UNITS.iter().find(|(_, names)| names.contains(&lower.as_str()));
-    found.map(|(nanos, _)| *nanos).ok_or_else(|| UnitError::new(format!("unknown unit `{name}`: use ns, us, ms, s, m, h or d")))
+    let found = UNITS
+        .iter()
+        .find(|(_, names)| names.contains(&lower.as_str()));
+    found.map(|(nanos, _)| *nanos).ok_or_else(|| {
+        UnitError::new(format!(
+            "unknown unit `{name}`: use ns, us, ms, s, m, h or d"
+        ))
+    })
 }
 
 #[cfg(test)]
@@ -142,8 +215,32 @@ mod tests {
         for (nanos, spellings) in [
             (0, &["0", "0s", "0.0", "0 ms"][..]),
             (20_000, &["20us", "20µs", "20 μs", "0.02ms", "20_000ns"]),
-            (SECOND / 2, &["500ms", ".5s", "0.5 sec", "500 MS", "5e2ms", "+500ms", " 500\u{a0}ms\t", "500\u{202f}millis"]),
-            (90 * SECOND, &["90s", "1m30s", "1m 30s", "1.5m", "1.5min", "1 Minute 30 Seconds", "1M30S", "0.025h"]),
+            (
+                SECOND / 2,
+                &[
+                    "500ms",
+                    ".5s",
+                    "0.5 sec",
+                    "500 MS",
+                    "5e2ms",
+                    "+500ms",
+                    " 500\u{a0}ms\t",
+                    "500\u{202f}millis",
+                ],
+            ),
+            (
+                90 * SECOND,
+                &[
+                    "90s",
+                    "1m30s",
+                    "1m 30s",
+                    "1.5m",
+                    "1.5min",
+                    "1 Minute 30 Seconds",
+                    "1M30S",
+                    "0.025h",
+                ],
+            ),
             (86_400 * SECOND, &["1d", "24 hours", "23h59m60s"]),
         ] {
             for text in spellings {
@@ -183,22 +280,53 @@ mod tests {
         assert_eq!(seconds("1.5"), duration("1500ms"));
         assert_eq!(seconds("2m"), Ok(Duration::from_secs(120)));
         assert!(budget("0").is_err() && budget("90") == duration("1m30s"));
-        assert_eq!((millis("100"), millis("1.5s"), millis("18446744073709551615")), (Ok(100), Ok(1500), Ok(u64::MAX)));
+        assert_eq!(
+            (
+                millis("100"),
+                millis("1.5s"),
+                millis("18446744073709551615")
+            ),
+            (Ok(100), Ok(1500), Ok(u64::MAX))
+        );
         assert!(millis("1.5").is_err() && millis("100us").is_err() && time_limit("60").is_err());
-        assert_eq!(time_limit("18446744073709551615m"), Ok(Duration::from_nanos(u64::MAX)));
+        assert_eq!(
+            time_limit("18446744073709551615m"),
+            Ok(Duration::from_nanos(u64::MAX))
+        );
     }
 
     #[test]
     fn spellings_of_a_range_are_equivalent() {
         let millis = |first, last| Ok((Duration::from_millis(first), Duration::from_millis(last)));
-        for text in ["1ms..5ms", "1ms .. 5ms", "1..5ms", "1-5 ms", "1ms - 5ms", "1ms–5ms", "1 ms to 5 ms", "1e-3s..5ms", "1e-3s-5ms"] {
+        for text in [
+            "1ms..5ms",
+            "1ms .. 5ms",
+            "1..5ms",
+            "1-5 ms",
+            "1ms - 5ms",
+            "1ms–5ms",
+            "1 ms to 5 ms",
+            "1e-3s..5ms",
+            "1e-3s-5ms",
+        ] {
             assert_eq!(time_range(text), millis(1, 5), "{text}");
         }
         assert_eq!(
             (time_range("0..2s"), time_range("2s"), time_range("2s..1s")),
             (millis(0, 2000), millis(2000, 2000), millis(2000, 1000))
         );
-        for text in ["100ms...5s", "1s…5s", "1s..", "..5s", "1s..5", "1..5", "1..1m30s", "1s..2s..3s", "-1s..2s", "1s--2s"] {
+        for text in [
+            "100ms...5s",
+            "1s…5s",
+            "1s..",
+            "..5s",
+            "1s..5",
+            "1..5",
+            "1..1m30s",
+            "1s..2s..3s",
+            "-1s..2s",
+            "1s--2s",
+        ] {
             assert!(time_range(text).is_err(), "{text}");
         }
     }

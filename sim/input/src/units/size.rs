@@ -10,7 +10,10 @@ use super::{decimal::Decimal, error::UnitError};
 /// If the text is not a size, or could mean bits, as `1Mb` does.
 pub fn size(text: &str) -> Result<u64, UnitError> {
     match split(text)? {
-        (number, "") if !number.is_zero() => Err(UnitError::new(format!("add a unit, as in `{0}MiB` or `{0}GiB`", text.trim()))),
+        (number, "") if !number.is_zero() => Err(UnitError::new(format!(
+            "add a unit, as in `{0}MiB` or `{0}GiB`",
+            text.trim()
+        ))),
         (number, unit) => scaled(number, unit),
     }
 }
@@ -29,37 +32,65 @@ pub fn bytes(text: &str) -> Result<u64, UnitError> {
 /// # Errors
 /// If the text is not a rate, or could mean either bits or bytes, as `1mb/s` does.
 pub fn byte_rate(text: &str) -> Result<u64, UnitError> {
-    let expected = || UnitError::new("write bytes or bits per second, as in `64KiB/s` or `100Mbit/s`");
-    let (number, unit) = split(text).map_err(|error| if text.contains(|c: char| c.is_ascii_digit()) { error } else { expected() })?;
-    let per_second = unit.split_once('/').filter(|(_, time)| matches!(time.trim().to_lowercase().as_str(), "s" | "sec" | "second"));
+    let expected =
+        || UnitError::new("write bytes or bits per second, as in `64KiB/s` or `100Mbit/s`");
+    let (number, unit) = split(text).map_err(|error| {
+        if text.contains(|c: char| c.is_ascii_digit()) {
+            error
+        } else {
+            expected()
+        }
+    })?;
+    let per_second = unit
+        .split_once('/')
+        .filter(|(_, time)| matches!(time.trim().to_lowercase().as_str(), "s" | "sec" | "second"));
     let per_second = per_second.map(|(unit, _)| unit.trim_end());
     let lower = per_second.unwrap_or(unit).to_lowercase();
-    let bits = unit.strip_suffix("bps").or_else(|| lower.strip_suffix("bit")).or_else(|| lower.strip_suffix("bits"));
+    let bits = unit
+        .strip_suffix("bps")
+        .or_else(|| lower.strip_suffix("bit"))
+        .or_else(|| lower.strip_suffix("bits"));
     if let Some(prefix) = bits {
-        let power = ["", "k", "m", "g", "t"].iter().position(|known| prefix.eq_ignore_ascii_case(known)).ok_or_else(expected)?;
+        let power = ["", "k", "m", "g", "t"]
+            .iter()
+            .position(|known| prefix.eq_ignore_ascii_case(known))
+            .ok_or_else(expected)?;
         return Ok(capped(number.times(1000u64.pow(power as u32)) / 8));
     }
     match per_second.or_else(|| unit.strip_suffix("ps")) {
-        Some(unit) if unit.ends_with('B') || lower.ends_with("ib") || lower.ends_with("byte") || lower.ends_with("bytes") => {
+        Some(unit)
+            if unit.ends_with('B')
+                || lower.ends_with("ib")
+                || lower.ends_with("byte")
+                || lower.ends_with("bytes") =>
+        {
             scaled(number, unit)
         }
-        Some(unit) if !unit.is_empty() => {
-            Err(UnitError::new(format!("`{unit}` could mean bits or bytes: write `MB/s` for megabytes or `Mbit/s` for megabits")))
-        }
+        Some(unit) if !unit.is_empty() => Err(UnitError::new(format!(
+            "`{unit}` could mean bits or bytes: write `MB/s` for megabytes or `Mbit/s` for megabits"
+        ))),
         _ => Err(expected()),
     }
 }
 
 fn split(text: &str) -> Result<(Decimal, &str), UnitError> {
-    match text.trim_start().starts_with(|c: char| c.is_ascii_digit() || "+-.\u{2212}".contains(c)) {
+    match text
+        .trim_start()
+        .starts_with(|c: char| c.is_ascii_digit() || "+-.\u{2212}".contains(c))
+    {
         true => Decimal::split(text),
-        false => Err(UnitError::new("write a number and a unit, as in `64KiB` or `2GiB`")),
+        false => Err(UnitError::new(
+            "write a number and a unit, as in `64KiB` or `2GiB`",
+        )),
     }
 }
 
 fn scaled(number: Decimal, unit: &str) -> Result<u64, UnitError> {
     if matches!(unit, "Kb" | "Mb" | "Gb" | "Tb") {
-        return Err(UnitError::new(format!("`{unit}` could mean bits or bytes: write `{}` for bytes", unit.to_uppercase())));
+        return Err(UnitError::new(format!(
+            "`{unit}` could mean bits or bytes: write `{}` for bytes",
+            unit.to_uppercase()
+        )));
     }
     let shift = match unit.to_lowercase().trim_end_matches('s') {
         _ if unit.is_empty() => 0,
@@ -74,11 +105,17 @@ fn scaled(number: Decimal, unit: &str) -> Result<u64, UnitError> {
             "m" | "mi" => 20,
             "g" | "gi" => 30,
             "t" | "ti" => 40,
-            _ => return Err(UnitError::new(format!("unknown unit `{unit}`: use B, KiB, MiB, GiB or TiB"))),
+            _ => {
+                return Err(UnitError::new(format!(
+                    "unknown unit `{unit}`: use B, KiB, MiB, GiB or TiB"
+                )));
+            }
         },
     };
     if shift == 0 && number.whole().is_none() {
-        return Err(UnitError::new("a number of bytes must be whole: add a unit such as KiB or MiB"));
+        return Err(UnitError::new(
+            "a number of bytes must be whole: add a unit such as KiB or MiB",
+        ));
     }
     Ok(capped(number.times(1 << shift)))
 }
@@ -93,10 +130,27 @@ mod tests {
 
     #[test]
     fn spellings_of_a_size_are_equivalent() {
-        for text in ["1.5GiB", "1.5 GB", "1.5gb", "1.5G", "1536Mi", "1_536m", "1536 megabytes", "1572864kB", "1610612736 B"] {
-            assert_eq!((size(text), bytes(text)), (Ok(3 << 29), Ok(3 << 29)), "{text}");
+        for text in [
+            "1.5GiB",
+            "1.5 GB",
+            "1.5gb",
+            "1.5G",
+            "1536Mi",
+            "1_536m",
+            "1536 megabytes",
+            "1572864kB",
+            "1610612736 B",
+        ] {
+            assert_eq!(
+                (size(text), bytes(text)),
+                (Ok(3 << 29), Ok(3 << 29)),
+                "{text}"
+            );
         }
-        assert_eq!((bytes("256"), size("0"), size("0.1KB")), (Ok(256), Ok(0), Ok(102)));
+        assert_eq!(
+            (bytes("256"), size("0"), size("0.1KB")),
+            (Ok(256), Ok(0), Ok(102))
+        );
         assert_eq!(size("18446744073709551615GB"), Ok(u64::MAX));
     }
 
@@ -119,13 +173,30 @@ mod tests {
 
     #[test]
     fn rates_distinguish_bits_from_bytes() {
-        for text in ["1MiB/s", "1 MB / s", "1MBps", "1024 kib/sec", "1048576 bytes/second"] {
+        for text in [
+            "1MiB/s",
+            "1 MB / s",
+            "1MBps",
+            "1024 kib/sec",
+            "1048576 bytes/second",
+        ] {
             assert_eq!(byte_rate(text), Ok(1 << 20), "{text}");
         }
         for text in ["8Mbit/s", "8 Mbps", "8mbit", "8000 kbits/s", "0.008Gbps"] {
             assert_eq!(byte_rate(text), Ok(1_000_000), "{text}");
         }
-        for text in ["1Mb/s", "1mb/s", "1M/s", "1MB", "100", "100/s", "1MB/min", "1Mbit/min", "1MBPS", "fast"] {
+        for text in [
+            "1Mb/s",
+            "1mb/s",
+            "1M/s",
+            "1MB",
+            "100",
+            "100/s",
+            "1MB/min",
+            "1Mbit/min",
+            "1MBPS",
+            "fast",
+        ] {
             assert!(byte_rate(text).is_err(), "{text}");
         }
     }

@@ -38,12 +38,17 @@ pub(super) struct Best {
 
 impl Best {
     pub(super) fn new() -> Best {
-        Best { all: vec![], last: [NOBODY; WORD], states: 0 }
+        Best {
+            all: vec![],
+            last: [NOBODY; WORD],
+            states: 0,
+        }
     }
 
     pub(super) fn clear(&mut self) {
         self.all.clear();
-        ones(0, std::mem::take(&mut self.states)).for_each(|state| self.last[state as usize] = NOBODY);
+        ones(0, std::mem::take(&mut self.states))
+            .for_each(|state| self.last[state as usize] = NOBODY);
     }
 
     /// Whether one that is as good is there already; those that are not as good as it go.
@@ -66,7 +71,8 @@ impl Best {
     #[inline]
     pub(super) fn push(&mut self, mut config: Config) {
         self.states |= 1 << config.state;
-        config.before = std::mem::replace(&mut self.last[config.state as usize], self.all.len() as u32);
+        config.before =
+            std::mem::replace(&mut self.last[config.state as usize], self.all.len() as u32);
         self.all.push(config);
     }
 

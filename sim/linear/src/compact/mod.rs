@@ -32,7 +32,10 @@ pub(crate) fn decide<M: Model>(
 ) -> Option<Decision<M::State>> {
     let calls = context.calls;
     let may_change = |lost: &M::Input| context.model.nature(lost, None) != Nature::Observes;
-    if calls.iter().any(|call| call.returned == NEVER && may_change(&call.input)) {
+    if calls
+        .iter()
+        .any(|call| call.returned == NEVER && may_change(&call.input))
+    {
         return None;
     }
     let mut asked = Asked::new(context);
@@ -55,24 +58,50 @@ pub(crate) fn decide<M: Model>(
         match halt.and_then(|()| search.tick(watchdog)) {
             Ok(()) => {}
             Err(Halt::Full) => return None,
-            Err(Halt::Stopped) => return Some(Decision::Unknown { at: id(*call), events: at }),
+            Err(Halt::Stopped) => {
+                return Some(Decision::Unknown {
+                    at: id(*call),
+                    events: at,
+                });
+            }
             Err(Halt::Stuck(states, open, taken)) => {
-                let states = ones(0, states).map(|state| asked.states[state as usize].clone()).collect();
+                let states = ones(0, states)
+                    .map(|state| asked.states[state as usize].clone())
+                    .collect();
                 let open = open.into_iter().map(id).collect();
-                let taken = taken.into_iter().map(|taken| taken.into_iter().map(id).collect()).collect();
-                return Some(Decision::Stuck(Stuck { call: id(*call), states, open, taken, ahead: None }));
+                let taken = taken
+                    .into_iter()
+                    .map(|taken| taken.into_iter().map(id).collect())
+                    .collect();
+                return Some(Decision::Stuck(Stuck {
+                    call: id(*call),
+                    states,
+                    open,
+                    taken,
+                    ahead: None,
+                }));
             }
         }
     }
     let overwrites = |call: u32| asked.nature(call) == Nature::Overwrites;
-    let order = search.trace.order(search.frontier[0].trace, overwrites, |call| calls[call as usize].returned != NEVER);
-    Some(Decision::Linearizable(order.into_iter().map(|call| calls[call as usize].id).collect()))
+    let order = search
+        .trace
+        .order(search.frontier[0].trace, overwrites, |call| {
+            calls[call as usize].returned != NEVER
+        });
+    Some(Decision::Linearizable(
+        order
+            .into_iter()
+            .map(|call| calls[call as usize].id)
+            .collect(),
+    ))
 }
 
 #[cfg(test)]
 mod tests {
     use crate::{
-        Call, CallId, CallOf, Decision, NEVER, Register, RegisterAnswer as A, RegisterAsk as Q, Stream, decide, replay, unlimited,
+        Call, CallId, CallOf, Decision, NEVER, Register, RegisterAnswer as A, RegisterAsk as Q,
+        Stream, decide, replay, unlimited,
     };
 
     /// Clients of a register that take turns at random; each call takes effect between its invocation and its return.
@@ -93,16 +122,28 @@ mod tests {
                     let input = match draw(10) {
                         0..5 => Q::Read,
                         5..8 => Q::Write(draw(values)),
-                        _ => Q::Cas { from: held, to: draw(values) },
+                        _ => Q::Cas {
+                            from: held,
+                            to: draw(values),
+                        },
                     };
-                    calls.push(Call { id: CallId(calls.len() as u64), input, output: None, invoked: place, returned: NEVER });
+                    calls.push(Call {
+                        id: CallId(calls.len() as u64),
+                        input,
+                        output: None,
+                        invoked: place,
+                        returned: NEVER,
+                    });
                 }
                 Some(at) if calls[at].output.is_none() => {
                     open[client] = Some(at);
                     let (output, next) = match calls[at].input {
                         Q::Read => (A::Holds(held), held),
                         Q::Write(value) => (A::Written, value),
-                        Q::Cas { from, to } => (A::Swapped(from == held), if from == held { to } else { held }),
+                        Q::Cas { from, to } => (
+                            A::Swapped(from == held),
+                            if from == held { to } else { held },
+                        ),
                     };
                     (calls[at].output, held) = (Some(output), next);
                 }
@@ -112,7 +153,8 @@ mod tests {
         // What took effect returns at last.
         calls.retain(|call| call.output.is_some());
         let open = calls.iter_mut().filter(|call| call.returned == NEVER);
-        open.enumerate().for_each(|(n, call)| call.returned = 2_000 + n);
+        open.enumerate()
+            .for_each(|(n, call)| call.returned = 2_000 + n);
         calls
     }
 
@@ -142,15 +184,23 @@ mod tests {
         for seed in 0..60 {
             let values = [3, 40, 100_000][seed as usize % 3];
             let mut calls = history(seed, 3 + seed as usize % 5, values);
-            let Decision::Linearizable(order) = decide(&Register(0), &calls, true, &mut unlimited) else {
+            let Decision::Linearizable(order) = decide(&Register(0), &calls, true, &mut unlimited)
+            else {
                 panic!("{seed}: it has an order")
             };
-            assert_eq!((replay(&Register(0), &calls, &order), streamed(&calls)), (Ok(()), None), "{seed}");
+            assert_eq!(
+                (replay(&Register(0), &calls, &order), streamed(&calls)),
+                (Ok(()), None),
+                "{seed}"
+            );
             // A read that sees what was there long ago, or never.
-            let spoilt = calls.iter_mut().filter(|call| call.invoked > 900).find_map(|call| match &mut call.output {
-                Some(A::Holds(seen)) => Some(seen),
-                _ => None,
-            });
+            let spoilt = calls
+                .iter_mut()
+                .filter(|call| call.invoked > 900)
+                .find_map(|call| match &mut call.output {
+                    Some(A::Holds(seen)) => Some(seen),
+                    _ => None,
+                });
             *spoilt.unwrap() += 1;
             let found = match decide(&Register(0), &calls, true, &mut unlimited) {
                 Decision::Stuck(stuck) => Some(stuck.call),

@@ -44,12 +44,19 @@ pub(super) struct Asked<'c, M: Model> {
 
 impl<'c, M: Model> Asked<'c, M> {
     pub(super) fn new(context: Context<'c, M>) -> Self {
-        Asked { context, states: vec![], hashes: vec![], kept: 0 }
+        Asked {
+            context,
+            states: vec![],
+            hashes: vec![],
+            kept: 0,
+        }
     }
 
     pub(super) fn intern(&mut self, state: M::State) -> Result<u8, Halt> {
         let hash = FxBuildHasher.hash_one(&state);
-        if let Some(known) = ones(0, self.kept).find(|at| self.hashes[*at as usize] == hash && self.states[*at as usize] == state) {
+        if let Some(known) = ones(0, self.kept)
+            .find(|at| self.hashes[*at as usize] == hash && self.states[*at as usize] == state)
+        {
             return Ok(known as u8);
         }
         let at = (!self.kept).trailing_zeros() as usize;
@@ -67,7 +74,11 @@ impl<'c, M: Model> Asked<'c, M> {
 
     fn answer(&self, state: u8, call: u32) -> Option<M::State> {
         let call = &self.context.calls[call as usize];
-        self.context.model.step(&self.states[state as usize], &call.input, call.output.as_ref())
+        self.context.model.step(
+            &self.states[state as usize],
+            &call.input,
+            call.output.as_ref(),
+        )
     }
 }
 
@@ -82,7 +93,9 @@ impl<M: Model> Object for Asked<'_, M> {
     }
 
     fn step(&mut self, state: u8, call: u32) -> Result<Option<u8>, Halt> {
-        self.answer(state, call).map(|next| self.intern(next)).transpose()
+        self.answer(state, call)
+            .map(|next| self.intern(next))
+            .transpose()
     }
 
     fn keep(&mut self, states: u64) {
@@ -90,8 +103,15 @@ impl<M: Model> Object for Asked<'_, M> {
     }
 
     fn alike(&self, one: u32, other: u32) -> bool {
-        let (one, other) = (&self.context.calls[one as usize], &self.context.calls[other as usize]);
-        one.input == other.input && self.context.model.alike(one.output.as_ref(), other.output.as_ref())
+        let (one, other) = (
+            &self.context.calls[one as usize],
+            &self.context.calls[other as usize],
+        );
+        one.input == other.input
+            && self
+                .context
+                .model
+                .alike(one.output.as_ref(), other.output.as_ref())
     }
 
     fn returned(&self, call: u32) -> usize {

@@ -67,29 +67,56 @@ impl Search {
     }
 
     pub(super) fn begin(&mut self, state: u8) {
-        self.frontier.push(Config { done: 0, free: 0, trace: NO_TRACE, before: NOBODY, state, gone: false });
+        self.frontier.push(Config {
+            done: 0,
+            free: 0,
+            trace: NO_TRACE,
+            before: NOBODY,
+            state,
+            gone: false,
+        });
     }
 
     fn progress(&self) -> Progress {
         let configs = self.seen.all.len() + self.after.all.len() + self.frontier.len();
-        Progress { visits: self.visits, bytes: configs * size_of::<Config>() + self.trace.bytes(), events: self.event }
+        Progress {
+            visits: self.visits,
+            bytes: configs * size_of::<Config>() + self.trace.bytes(),
+            events: self.event,
+        }
     }
 
     pub(super) fn tick(&mut self, watchdog: Watchdog<'_>) -> Result<(), Halt> {
         self.event += 1;
-        if self.event.is_multiple_of(4096) && !watchdog(self.progress()) { Err(Halt::Stopped) } else { Ok(()) }
+        if self.event.is_multiple_of(4096) && !watchdog(self.progress()) {
+            Err(Halt::Stopped)
+        } else {
+            Ok(())
+        }
     }
 
     /// The state after the call in a slot, if it is legal: asked once.
     #[inline]
-    fn step(&mut self, object: &mut dyn Object, state: u8, slot: u32, held: u64) -> Result<Option<u8>, Halt> {
+    fn step(
+        &mut self,
+        object: &mut dyn Object,
+        state: u8,
+        slot: u32,
+        held: u64,
+    ) -> Result<Option<u8>, Halt> {
         let is_legal = self.legal_of(object, state, 1 << slot, held)? != 0;
         Ok(is_legal.then(|| self.next[state as usize][slot as usize]))
     }
 
     /// Which of these slots have a call that is legal in this state. `held`: states that must be kept, besides this one.
     #[inline]
-    fn legal_of(&mut self, object: &mut dyn Object, state: u8, some: u64, held: u64) -> Result<u64, Halt> {
+    fn legal_of(
+        &mut self,
+        object: &mut dyn Object,
+        state: u8,
+        some: u64,
+        held: u64,
+    ) -> Result<u64, Halt> {
         let unknown = some & !self.asked[state as usize];
         if unknown != 0 {
             self.ask(object, state, unknown, held | 1 << state)?;
@@ -97,7 +124,13 @@ impl Search {
         Ok(self.legal[state as usize] & some)
     }
 
-    fn ask(&mut self, object: &mut dyn Object, state: u8, slots: u64, held: u64) -> Result<(), Halt> {
+    fn ask(
+        &mut self,
+        object: &mut dyn Object,
+        state: u8,
+        slots: u64,
+        held: u64,
+    ) -> Result<(), Halt> {
         let row = state as usize;
         for slot in ones(0, slots) {
             let (bit, call) = (1 << slot, self.call_in[slot as usize]);
@@ -124,16 +157,25 @@ impl Search {
     /// Makes room: what is known of states that nothing is in any more, or leads to, is forgotten.
     #[cold]
     fn forget(&mut self, object: &mut dyn Object, held: u64) {
-        let all = self.frontier.iter().chain(&self.seen.all).chain(&self.after.all);
-        let kept = all.filter(|config| !config.gone).fold(held, |kept, config| kept | 1 << config.state);
-        let kept = ones(0, self.overwriters).fold(kept, |kept, slot| kept | 1 << self.leaves[slot as usize]);
+        let all = self
+            .frontier
+            .iter()
+            .chain(&self.seen.all)
+            .chain(&self.after.all);
+        let kept = all
+            .filter(|config| !config.gone)
+            .fold(held, |kept, config| kept | 1 << config.state);
+        let kept = ones(0, self.overwriters)
+            .fold(kept, |kept, slot| kept | 1 << self.leaves[slot as usize]);
         for state in 0..WORD {
             if kept >> state & 1 == 0 {
                 self.asked[state] = 0;
                 continue;
             }
             let leads = |slot: &u32| kept >> self.next[state][*slot as usize] & 1 == 0;
-            let lost = ones(0, self.asked[state] & self.legal[state]).filter(leads).fold(0, |lost, slot| lost | 1 << slot);
+            let lost = ones(0, self.asked[state] & self.legal[state])
+                .filter(leads)
+                .fold(0, |lost, slot| lost | 1 << slot);
             self.asked[state] &= !lost;
         }
         object.keep(kept);
@@ -156,12 +198,16 @@ impl Search {
                 // As any other call, until it is known what it leaves.
                 let leaves = self.step(object, state, slot, 0)?.ok_or(Halt::Full)?;
                 self.leaves[slot as usize] = leaves;
-                self.rank(object, slot, self.overwriters, |search, other| search.leaves[other as usize] == leaves);
+                self.rank(object, slot, self.overwriters, |search, other| {
+                    search.leaves[other as usize] == leaves
+                });
                 self.overwriters |= bit;
             }
             nature @ (Nature::Adds | Nature::Changes | Nature::Sets) => {
                 let others = self.open & !bit & !self.overwriters & !self.observers;
-                self.rank(object, slot, others, |search, other| object.alike(call, search.call_in[other as usize]));
+                self.rank(object, slot, others, |search, other| {
+                    object.alike(call, search.call_in[other as usize])
+                });
                 if nature != Nature::Adds {
                     self.delicate |= bit;
                 }
@@ -198,12 +244,27 @@ impl Search {
 
     /// Which of these open calls do the same as the one in this slot: of two such calls the one that returns earlier happens first. In
     /// any order where it does not, the two can change places.
-    fn rank(&mut self, object: &dyn Object, slot: u32, others: u64, alike: impl Fn(&Search, u32) -> bool) {
+    fn rank(
+        &mut self,
+        object: &dyn Object,
+        slot: u32,
+        others: u64,
+        alike: impl Fn(&Search, u32) -> bool,
+    ) {
         // Of two that return at one place, the one that stands first.
-        let end = |search: &Search, slot: u32| (object.returned(search.call_in[slot as usize]), search.call_in[slot as usize]);
+        let end = |search: &Search, slot: u32| {
+            (
+                object.returned(search.call_in[slot as usize]),
+                search.call_in[slot as usize],
+            )
+        };
         for other in ones(0, others) {
             if alike(self, other) {
-                let (first, then) = if end(self, other) < end(self, slot) { (other, slot) } else { (slot, other) };
+                let (first, then) = if end(self, other) < end(self, slot) {
+                    (other, slot)
+                } else {
+                    (slot, other)
+                };
                 self.sooner[then as usize] |= 1 << first;
             }
         }
@@ -211,7 +272,13 @@ impl Search {
 
     /// A call happens in a configuration, in which it is legal and leads to this state; and so does every observation that is legal then.
     #[inline]
-    fn happen(&mut self, object: &mut dyn Object, config: &Config, slot: u32, state: u8) -> Result<Config, Halt> {
+    fn happen(
+        &mut self,
+        object: &mut dyn Object,
+        config: &Config,
+        slot: u32,
+        state: u8,
+    ) -> Result<Config, Halt> {
         let bit = 1 << slot;
         let (mut done, mut free) = (config.done | bit, config.free & !bit);
         if self.overwriters & bit != 0 {
@@ -222,26 +289,52 @@ impl Search {
         done |= seen;
         let mut trace = NO_TRACE;
         if self.trace.is_kept() {
-            trace = self.trace.record(config.trace, self.call_in[slot as usize], self.event);
-            ones(0, seen).for_each(|slot| trace = self.trace.record(trace, self.call_in[slot as usize], self.event));
+            trace = self
+                .trace
+                .record(config.trace, self.call_in[slot as usize], self.event);
+            ones(0, seen).for_each(|slot| {
+                trace = self
+                    .trace
+                    .record(trace, self.call_in[slot as usize], self.event)
+            });
         }
-        Ok(Config { done, free, trace, before: NOBODY, state, gone: false })
+        Ok(Config {
+            done,
+            free,
+            trace,
+            before: NOBODY,
+            state,
+            gone: false,
+        })
     }
 
     /// A call returns: it must have happened by now.
-    pub(super) fn returns(&mut self, object: &mut dyn Object, call: u32, watchdog: Watchdog<'_>) -> Result<(), Halt> {
+    pub(super) fn returns(
+        &mut self,
+        object: &mut dyn Object,
+        call: u32,
+        watchdog: Watchdog<'_>,
+    ) -> Result<(), Halt> {
         self.trace.returned(call, self.event);
         let slot = u32::from(self.slot_of[call as usize]);
         let bit = 1u64 << slot;
         if self.sure {
             return self.returns_anyhow(object, slot);
         }
-        if self.frontier.iter().all(|config| config.done & bit != 0) && !(self.all_asked && self.frontier.len() > 1) {
+        if self.frontier.iter().all(|config| config.done & bit != 0)
+            && !(self.all_asked && self.frontier.len() > 1)
+        {
             self.close(slot);
-            self.frontier.iter_mut().for_each(|config| config.done &= !bit);
+            self.frontier
+                .iter_mut()
+                .for_each(|config| config.done &= !bit);
             return Ok(());
         }
-        let without = |config: &Config| Config { done: config.done & !bit, free: config.free & !bit, ..*config };
+        let without = |config: &Config| Config {
+            done: config.done & !bit,
+            free: config.free & !bit,
+            ..*config
+        };
         self.after.clear();
         self.seen.clear();
         for at in 0..self.frontier.len() {
@@ -273,10 +366,14 @@ impl Search {
                 if self.sooner[other as usize] & !config.done != 0 {
                     continue;
                 }
-                let Some(state) = self.step(object, config.state, other, 0)? else { continue };
+                let Some(state) = self.step(object, config.state, other, 0)? else {
+                    continue;
+                };
                 // Whatever overwrites is in vain unless something is legal then that does not just overwrite in its turn.
                 let held = 1 << config.state;
-                if other != slot && self.overwriters >> other & 1 == 1 && self.legal_of(object, state, may & !self.overwriters, held)? == 0
+                if other != slot
+                    && self.overwriters >> other & 1 == 1
+                    && self.legal_of(object, state, may & !self.overwriters, held)? == 0
                 {
                     continue;
                 }
@@ -295,19 +392,30 @@ impl Search {
             }
         }
         if self.after.all.is_empty() {
-            let states = self.frontier.iter().fold(0, |states, config| states | 1 << config.state);
-            let mut open: Vec<u32> = ones(0, self.open & !bit).map(|slot| self.call_in[slot as usize]).collect();
+            let states = self
+                .frontier
+                .iter()
+                .fold(0, |states, config| states | 1 << config.state);
+            let mut open: Vec<u32> = ones(0, self.open & !bit)
+                .map(|slot| self.call_in[slot as usize])
+                .collect();
             open.sort_unstable();
             let taken = ones(0, states).map(|state| {
-                let ways = self.frontier.iter().filter(|config| u32::from(config.state) == state);
+                let ways = self
+                    .frontier
+                    .iter()
+                    .filter(|config| u32::from(config.state) == state);
                 let all = ways.fold(self.open, |all, config| all & config.done);
-                ones(0, all).map(|slot| self.call_in[slot as usize]).collect()
+                ones(0, all)
+                    .map(|slot| self.call_in[slot as usize])
+                    .collect()
             });
             return Err(Halt::Stuck(states, open, taken.collect()));
         }
         self.close(slot);
         self.frontier.clear();
-        self.frontier.extend(self.after.all.iter().filter(|config| !config.gone));
+        self.frontier
+            .extend(self.after.all.iter().filter(|config| !config.gone));
         Ok(())
     }
 

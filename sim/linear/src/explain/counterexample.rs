@@ -59,11 +59,21 @@ pub(super) const OPEN_MAX: usize = 12;
 
 impl Counterexample {
     /// Where a search got stuck, without a small part of the history.
-    pub fn of<M: Model>(model: &M, key: Option<Value>, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Counterexample {
+    pub fn of<M: Model>(
+        model: &M,
+        key: Option<Value>,
+        calls: &[CallOf<M>],
+        stuck: &Stuck<M::State>,
+    ) -> Counterexample {
         Counterexample {
             key,
             call: stuck.call,
-            states: stuck.states.iter().take(STATES_MAX).map(|s| model.show_state(s)).collect(),
+            states: stuck
+                .states
+                .iter()
+                .take(STATES_MAX)
+                .map(|s| model.show_state(s))
+                .collect(),
             states_in_all: stuck.states.len(),
             open: stuck.open.clone(),
             why: why(model, calls, stuck),
@@ -80,12 +90,27 @@ impl Counterexample {
 
 impl Counterexample {
     /// What was found without a search.
-    pub(crate) fn outright<I, O>(key: Option<Value>, calls: &[Call<I, O>], found: &Outright) -> Counterexample {
-        let place = calls.iter().find(|call| call.id == found.call).map_or(NEVER, |call| call.returned);
-        let was_open = |call: &&Call<I, O>| call.invoked < place && call.returned > place && call.id != found.call;
-        let possible: Vec<String> = Some(found.possible.clone()).filter(|possible| !possible.is_empty()).into_iter().collect();
+    pub(crate) fn outright<I, O>(
+        key: Option<Value>,
+        calls: &[Call<I, O>],
+        found: &Outright,
+    ) -> Counterexample {
+        let place = calls
+            .iter()
+            .find(|call| call.id == found.call)
+            .map_or(NEVER, |call| call.returned);
+        let was_open = |call: &&Call<I, O>| {
+            call.invoked < place && call.returned > place && call.id != found.call
+        };
+        let possible: Vec<String> = Some(found.possible.clone())
+            .filter(|possible| !possible.is_empty())
+            .into_iter()
+            .collect();
         let states_in_all = possible.len();
-        let others = calls.iter().filter(|call| call.invoked < place && !found.calls.contains(&call.id)).count();
+        let others = calls
+            .iter()
+            .filter(|call| call.invoked < place && !found.calls.contains(&call.id))
+            .count();
         Counterexample {
             key,
             call: found.call,
@@ -106,34 +131,68 @@ impl Counterexample {
 
 /// From each state that was possible, what each open call would have done.
 pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Vec<String> {
-    let wanted: BTreeSet<CallId> = stuck.open.iter().chain([&stuck.call]).copied().collect_tree();
-    let found: std::collections::BTreeMap<CallId, &CallOf<M>> =
-        calls.iter().filter(|c| wanted.contains(&c.id)).map(|c| (c.id, c)).collect_tree();
+    let wanted: BTreeSet<CallId> = stuck
+        .open
+        .iter()
+        .chain([&stuck.call])
+        .copied()
+        .collect_tree();
+    let found: std::collections::BTreeMap<CallId, &CallOf<M>> = calls
+        .iter()
+        .filter(|c| wanted.contains(&c.id))
+        .map(|c| (c.id, c))
+        .collect_tree();
     let show = |call: &CallOf<M>| model.show_call(&call.input, call.output.as_ref());
     let last = found[&stuck.call];
     let mut why = Vec::new();
     for (at, state) in stuck.states.iter().take(STATES_MAX).enumerate() {
         let is_taken = |id: &CallId| stuck.taken.get(at).is_some_and(|taken| taken.contains(id));
         let (mut others, mut more): (Vec<String>, usize) = (Vec::new(), 0);
-        for call in stuck.open.iter().filter(|id| **id != stuck.call && !is_taken(id)).map(|id| found[id]) {
+        for call in stuck
+            .open
+            .iter()
+            .filter(|id| **id != stuck.call && !is_taken(id))
+            .map(|id| found[id])
+        {
             if others.len() == OPEN_MAX {
                 more += 1;
                 continue;
             }
-            let output = if call.returned == NEVER { None } else { call.output.as_ref() };
-            let (after, doubt) = (model.step(state, &call.input, output), if call.returned == NEVER { " (outcome unknown)" } else { "" });
+            let output = if call.returned == NEVER {
+                None
+            } else {
+                call.output.as_ref()
+            };
+            let (after, doubt) = (
+                model.step(state, &call.input, output),
+                if call.returned == NEVER {
+                    " (outcome unknown)"
+                } else {
+                    ""
+                },
+            );
             // One that asks the very same is told of already.
             let same = call.input == last.input && after.is_none();
             let text = match after {
                 None => format!("`{}`{doubt} is impossible", show(call)),
-                Some(after) if after == *state => format!("`{}`{doubt} changes nothing", show(call)),
+                Some(after) if after == *state => {
+                    format!("`{}`{doubt} changes nothing", show(call))
+                }
                 Some(after) => {
-                    let next = if model.step(&after, &last.input, last.output.as_ref()).is_none() {
+                    let next = if model
+                        .step(&after, &last.input, last.output.as_ref())
+                        .is_none()
+                    {
                         "it is still impossible"
                     } else {
                         "it would be possible"
                     };
-                    format!("after `{}`{}, in state {}, {next}", show(call), doubt, model.show_state(&after))
+                    format!(
+                        "after `{}`{}, in state {}, {next}",
+                        show(call),
+                        doubt,
+                        model.show_state(&after)
+                    )
                 }
             };
             if !others.contains(&text) && !same {
@@ -142,16 +201,29 @@ pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) ->
         }
         let others = match others.is_empty() {
             false => others.join("; "),
-            true if stuck.open.iter().any(is_taken) => "all other pending calls have taken effect".to_string(),
+            true if stuck.open.iter().any(is_taken) => {
+                "all other pending calls have taken effect".to_string()
+            }
             true => "no other call is pending".to_string(),
         };
-        let more = if more > 0 { format!("; and up to {more} more") } else { String::new() };
-        let direct = if model.step(state, &last.input, last.output.as_ref()).is_some() {
+        let more = if more > 0 {
+            format!("; and up to {more} more")
+        } else {
+            String::new()
+        };
+        let direct = if model
+            .step(state, &last.input, last.output.as_ref())
+            .is_some()
+        {
             "is possible, but leads to no valid order"
         } else {
             "is impossible"
         };
-        why.push(format!("in state {}: `{}` {direct}; {others}{more}", model.show_state(state), show(last)));
+        why.push(format!(
+            "in state {}: `{}` {direct}; {others}{more}",
+            model.show_state(state),
+            show(last)
+        ));
     }
     why
 }
@@ -190,11 +262,33 @@ mod tests {
     fn what_has_happened_does_not_happen_again() {
         // While 5 are paid in, somebody is told of 10.
         for ends in [(Some(0), 9), (None, NEVER)] {
-            let paid = Call { id: CallId(1), input: Some(5), output: ends.0, invoked: 0, returned: ends.1 };
-            let told = |id, balance, invoked| Call { id: CallId(id), input: None, output: Some(balance), invoked, returned: invoked + 1 };
-            let Decision::Stuck(stuck) = decide(&Account, &[paid.clone(), told(2, 10, 1)], false, &mut unlimited) else { panic!("10") };
+            let paid = Call {
+                id: CallId(1),
+                input: Some(5),
+                output: ends.0,
+                invoked: 0,
+                returned: ends.1,
+            };
+            let told = |id, balance, invoked| Call {
+                id: CallId(id),
+                input: None,
+                output: Some(balance),
+                invoked,
+                returned: invoked + 1,
+            };
+            let Decision::Stuck(stuck) = decide(
+                &Account,
+                &[paid.clone(), told(2, 10, 1)],
+                false,
+                &mut unlimited,
+            ) else {
+                panic!("10")
+            };
             let why = why(&Account, &[paid, told(2, 10, 1)], &stuck).join("\n");
-            assert!(why.contains("in state 0: ") && why.contains("in state 5, it is still impossible"), "{why}");
+            assert!(
+                why.contains("in state 0: ") && why.contains("in state 5, it is still impossible"),
+                "{why}"
+            );
             assert!(!why.contains("state 10"), "it was paid in once: {why}");
         }
     }

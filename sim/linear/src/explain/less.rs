@@ -52,7 +52,11 @@ impl<M: Model> Search<'_, '_, M> {
     /// The calls of a part, as they count in it, in order of invocation.
     pub(super) fn calls_of(&self, part: &Part) -> Vec<CallOf<M>> {
         let kept = part.kept.iter().map(|i| self.calls[*i].clone());
-        let relaxed = part.relaxed.iter().map(|i| Call { output: None, returned: NEVER, ..self.calls[*i].clone() });
+        let relaxed = part.relaxed.iter().map(|i| Call {
+            output: None,
+            returned: NEVER,
+            ..self.calls[*i].clone()
+        });
         let mut some: Vec<CallOf<M>> = kept.chain(relaxed).collect();
         some.tiny_sort_by_key(|c| c.invoked);
         some
@@ -71,12 +75,22 @@ impl<M: Model> Search<'_, '_, M> {
             over |= !(self.watchdog)(progress);
             !over && progress.visits <= allowed
         };
-        if self.visits_left == 0 || !watchdog(Progress { visits: 0, bytes: 0, events: 0 }) {
+        if self.visits_left == 0
+            || !watchdog(Progress {
+                visits: 0,
+                bytes: 0,
+                events: 0,
+            })
+        {
             self.visits_left = 0;
             return false;
         }
         let decision = decide_from(self.model, &self.states, calls, &mut watchdog);
-        self.visits_left = if over { 0 } else { self.visits_left.saturating_sub(spent.max(1)) };
+        self.visits_left = if over {
+            0
+        } else {
+            self.visits_left.saturating_sub(spent.max(1))
+        };
         matches!(decision, Decision::Stuck(_))
     }
 
@@ -86,18 +100,30 @@ impl<M: Model> Search<'_, '_, M> {
 
     /// What was seen of a call.
     pub(super) fn seen(&self, i: usize) -> Option<&M::Output> {
-        if self.calls[i].returned == NEVER { None } else { self.calls[i].output.as_ref() }
+        if self.calls[i].returned == NEVER {
+            None
+        } else {
+            self.calls[i].output.as_ref()
+        }
     }
 
     /// Looks at as few parts of the state as will do: those that the violating call is about one by one, then fewer and fewer of all.
     pub(super) fn restricted(&mut self, last: CallId) -> Vec<Value> {
         let of = |i: usize| self.model.parts(&self.calls[i].input, self.seen(i));
-        let Some(parts) = (0..self.calls.len()).map(of).collect::<Option<Vec<_>>>() else { return vec![] };
+        let Some(parts) = (0..self.calls.len()).map(of).collect::<Option<Vec<_>>>() else {
+            return vec![];
+        };
         let at = self.calls.iter().position(|c| c.id == last);
         let mut all: Vec<Value> = at.map_or(vec![], |at| parts[at].clone());
         let mut known: BTreeSet<Value> = all.iter().cloned().collect_tree();
         // What the others are about, from the end.
-        all.extend(parts.into_iter().rev().flatten().filter(|part| known.insert(part.clone())));
+        all.extend(
+            parts
+                .into_iter()
+                .rev()
+                .flatten()
+                .filter(|part| known.insert(part.clone())),
+        );
         if all.len() < 2 {
             return vec![];
         }
@@ -111,8 +137,12 @@ impl<M: Model> Search<'_, '_, M> {
         loop {
             let (before, mut at) = (kept.len(), 0);
             while at < kept.len() && kept.len() > 1 && self.visits_left > 0 {
-                let fewer: BTreeSet<Value> =
-                    kept.iter().enumerate().filter(|(i, _)| !(at..at + chunk).contains(i)).map(|(_, part)| part.clone()).collect_tree();
+                let fewer: BTreeSet<Value> = kept
+                    .iter()
+                    .enumerate()
+                    .filter(|(i, _)| !(at..at + chunk).contains(i))
+                    .map(|(_, part)| part.clone())
+                    .collect_tree();
                 if !fewer.is_empty() && self.stuck_by(&fewer) {
                     kept.drain(at..(at + chunk).min(kept.len()));
                 } else {
@@ -125,7 +155,11 @@ impl<M: Model> Search<'_, '_, M> {
                 _ => chunk = chunk.div_ceil(2),
             }
         }
-        if kept.len() == all.len() || !self.try_parts(&kept.iter().cloned().collect_tree()) { vec![] } else { kept }
+        if kept.len() == all.len() || !self.try_parts(&kept.iter().cloned().collect_tree()) {
+            vec![]
+        } else {
+            kept
+        }
     }
 
     pub(super) fn by_parts(&self, kept: &BTreeSet<Value>) -> Vec<CallOf<M>> {
@@ -133,8 +167,18 @@ impl<M: Model> Search<'_, '_, M> {
             let call = &self.calls[i];
             let (input, output) = self.model.restrict(&call.input, self.seen(i), kept)?;
             // What returned without telling what it did may have done it to other parts.
-            let returned = if call.output.is_none() { NEVER } else { call.returned };
-            Some(Call { id: call.id, input, output, invoked: call.invoked, returned })
+            let returned = if call.output.is_none() {
+                NEVER
+            } else {
+                call.returned
+            };
+            Some(Call {
+                id: call.id,
+                input,
+                output,
+                invoked: call.invoked,
+                returned,
+            })
         };
         (0..self.calls.len()).filter_map(left).collect()
     }
@@ -156,22 +200,44 @@ impl<M: Model> Search<'_, '_, M> {
     /// Begins at a return before the violating call, as late as it can: with the states that were possible there, if they are few. What
     /// was open there, or of unknown outcome, may have happened or not.
     pub(super) fn begun_later(&mut self, last: CallId) -> Vec<M::State> {
-        let Some(before) = self.calls.iter().find(|call| call.id == last).map(|call| call.invoked) else { return vec![] };
+        let Some(before) = self
+            .calls
+            .iter()
+            .find(|call| call.id == last)
+            .map(|call| call.invoked)
+        else {
+            return vec![];
+        };
         // Places before the last write come first, so that the counterexample of a stale read can show that write.
-        let write = self.last_write_before(last).map_or(0, |write| self.calls[write].invoked);
+        let write = self
+            .last_write_before(last)
+            .map_or(0, |write| self.calls[write].invoked);
         let mut latest: [VecDeque<(usize, Vec<M::State>)>; 2] = Default::default();
         let (visits, watchdog) = (self.visits_left.min(self.visits / 2), &mut self.watchdog);
         let mut told = |place: usize, states: Vec<M::State>| {
             if states.len() <= STATES_MAX && place < before {
-                let (latest, most) = if place < write { (&mut latest[0], PLACES_MAX / 2) } else { (&mut latest[1], PLACES_MAX) };
+                let (latest, most) = if place < write {
+                    (&mut latest[0], PLACES_MAX / 2)
+                } else {
+                    (&mut latest[1], PLACES_MAX)
+                };
                 latest.push_back((place, states));
                 if latest.len() > most {
                     latest.pop_front();
                 }
             }
         };
-        places(self.model, &self.states, &self.calls, &mut told, &mut |progress| progress.visits <= visits && watchdog(progress));
-        for (place, states) in latest.into_iter().flat_map(|places| places.into_iter().rev()) {
+        places(
+            self.model,
+            &self.states,
+            &self.calls,
+            &mut told,
+            &mut |progress| progress.visits <= visits && watchdog(progress),
+        );
+        for (place, states) in latest
+            .into_iter()
+            .flat_map(|places| places.into_iter().rev())
+        {
             let rest = rest::<M>(&self.calls, place);
             let whole = std::mem::replace(&mut self.states, states);
             if self.is_stuck(&rest) {
@@ -185,18 +251,38 @@ impl<M: Model> Search<'_, '_, M> {
 
     /// If `read` only observes, returns the index of the last call that changed the state and returned before `read` was invoked.
     fn last_write_before(&self, read: CallId) -> Option<usize> {
-        let read = self.calls.iter().position(|call| call.id == read).filter(|read| self.observes(*read))?;
-        let writes = (0..self.calls.len()).filter(|i| self.calls[*i].returned < self.calls[read].invoked && !self.observes(*i));
+        let read = self
+            .calls
+            .iter()
+            .position(|call| call.id == read)
+            .filter(|read| self.observes(*read))?;
+        let writes = (0..self.calls.len())
+            .filter(|i| self.calls[*i].returned < self.calls[read].invoked && !self.observes(*i));
         writes.max_by_key(|i| self.calls[*i].returned)
     }
 
     /// Returns the write that a stale read missed, if `part` does not list it although it still has no order with it.
     ///
     /// That is the relaxed write that an earlier read observed or, if the read is alone after a later beginning, the last write before it.
-    pub(super) fn missed_write(&mut self, part: &Part, read: CallId, begins_later: bool) -> Option<usize> {
-        let index = self.calls.iter().position(|call| call.id == read).filter(|read| self.observes(*read))?;
+    pub(super) fn missed_write(
+        &mut self,
+        part: &Part,
+        read: CallId,
+        begins_later: bool,
+    ) -> Option<usize> {
+        let index = self
+            .calls
+            .iter()
+            .position(|call| call.id == read)
+            .filter(|read| self.observes(*read))?;
         let is_earlier = |i: &usize| self.calls[*i].returned < self.calls[index].invoked;
-        let Some(previous) = part.kept.iter().copied().filter(is_earlier).max_by_key(|i| self.calls[*i].returned) else {
+        let Some(previous) = part
+            .kept
+            .iter()
+            .copied()
+            .filter(is_earlier)
+            .max_by_key(|i| self.calls[*i].returned)
+        else {
             let write = self.last_write_before(read).filter(|_| begins_later)?;
             let mut with_write = part.clone();
             with_write.relaxed.retain(|i| *i != write);
@@ -206,9 +292,15 @@ impl<M: Model> Search<'_, '_, M> {
         let observation = (&self.calls[previous].input, self.seen(previous));
         let is_observed = |i: &usize| {
             self.calls[*i].invoked < self.calls[previous].returned
-                && self.model.goes_with((&self.calls[*i].input, self.seen(*i)), observation)
+                && self
+                    .model
+                    .goes_with((&self.calls[*i].input, self.seen(*i)), observation)
         };
-        part.relaxed.iter().copied().filter(|i| self.observes(previous) && is_observed(i)).max()
+        part.relaxed
+            .iter()
+            .copied()
+            .filter(|i| self.observes(previous) && is_observed(i))
+            .max()
     }
 
     /// A part that is 1-minimal, as far as the effort goes.
@@ -221,7 +313,11 @@ impl<M: Model> Search<'_, '_, M> {
             let before = part.kept.len() + part.relaxed.len();
             self.thin(&mut part, chunk.max(1));
             match chunk {
-                0 | 1 if part.kept.len() + part.relaxed.len() == before || self.visits_left == 0 => return part,
+                0 | 1
+                    if part.kept.len() + part.relaxed.len() == before || self.visits_left == 0 =>
+                {
+                    return part;
+                }
                 0 | 1 => {}
                 _ => chunk /= 2,
             }
@@ -248,16 +344,28 @@ impl<M: Model> Search<'_, '_, M> {
     pub(super) fn window(&self, from: usize, last: CallId) -> Option<Vec<usize>> {
         if let Some(groups) = &self.groups {
             let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect_tree();
-            return Some((0..self.calls.len()).filter(|i| wanted.contains(&groups[*i])).collect());
+            return Some(
+                (0..self.calls.len())
+                    .filter(|i| wanted.contains(&groups[*i]))
+                    .collect(),
+            );
         }
         let last = self.calls.iter().position(|c| c.id == last);
-        let depends = |j: usize, i: usize| self.model.goes_with((&self.calls[i].input, self.seen(i)), (&self.calls[j].input, self.seen(j)));
+        let depends = |j: usize, i: usize| {
+            self.model.goes_with(
+                (&self.calls[i].input, self.seen(i)),
+                (&self.calls[j].input, self.seen(j)),
+            )
+        };
         // The dependencies must be complete before anything is dropped: without its own, a needed call could fail for no real reason.
         let mut needed: BTreeSet<usize> = last.into_iter().collect_tree();
-        let mut others: Vec<usize> = (0..self.calls.len()).filter(|i| !self.observes(*i) && Some(*i) != last).collect();
+        let mut others: Vec<usize> = (0..self.calls.len())
+            .filter(|i| !self.observes(*i) && Some(*i) != last)
+            .collect();
         let mut unexamined: Vec<usize> = last.into_iter().collect();
         while let Some(j) = unexamined.pop() {
-            let (dependencies, rest): (Vec<usize>, Vec<usize>) = others.into_iter().partition(|i| depends(j, *i));
+            let (dependencies, rest): (Vec<usize>, Vec<usize>) =
+                others.into_iter().partition(|i| depends(j, *i));
             others = rest;
             needed.extend(&dependencies);
             unexamined.extend(dependencies);
@@ -265,10 +373,13 @@ impl<M: Model> Search<'_, '_, M> {
                 return None;
             }
         }
-        let mut kept: Vec<usize> = (from..self.calls.len()).filter(|i| !needed.contains(i)).collect();
+        let mut kept: Vec<usize> = (from..self.calls.len())
+            .filter(|i| !needed.contains(i))
+            .collect();
         let mut gone: Vec<usize> = others.into_iter().filter(|i| *i < from).collect();
         while let Some(i) = gone.pop() {
-            let (out, rest): (Vec<usize>, Vec<usize>) = kept.into_iter().partition(|j| depends(*j, i));
+            let (out, rest): (Vec<usize>, Vec<usize>) =
+                kept.into_iter().partition(|j| depends(*j, i));
             kept = rest;
             gone.extend(out.into_iter().filter(|j| !self.observes(*j)));
         }
@@ -281,16 +392,35 @@ impl<M: Model> Search<'_, '_, M> {
     pub(super) fn dropped(&self, part: &Part, gone: &[usize]) -> Part {
         if let Some(groups) = &self.groups {
             let out: BTreeSet<usize> = gone.iter().map(|i| groups[*i]).collect_tree();
-            let rest = |all: &[usize]| all.iter().copied().filter(|i| !out.contains(&groups[*i])).collect();
-            return Part { kept: rest(&part.kept), relaxed: rest(&part.relaxed) };
+            let rest = |all: &[usize]| {
+                all.iter()
+                    .copied()
+                    .filter(|i| !out.contains(&groups[*i]))
+                    .collect()
+            };
+            return Part {
+                kept: rest(&part.kept),
+                relaxed: rest(&part.relaxed),
+            };
         }
         let mut gone: Vec<usize> = gone.to_vec();
         let out: BTreeSet<usize> = gone.iter().copied().collect_tree();
-        let rest = |all: &[usize], relaxed| all.iter().filter(|i| !out.contains(i)).map(|i| (*i, relaxed)).collect::<Vec<_>>();
-        let mut left: Vec<(usize, bool)> = [rest(&part.kept, false), rest(&part.relaxed, true)].concat();
+        let rest = |all: &[usize], relaxed| {
+            all.iter()
+                .filter(|i| !out.contains(i))
+                .map(|i| (*i, relaxed))
+                .collect::<Vec<_>>()
+        };
+        let mut left: Vec<(usize, bool)> =
+            [rest(&part.kept, false), rest(&part.relaxed, true)].concat();
         // As it is in this part: of what is relaxed nobody saw an answer.
         let relaxed: BTreeSet<usize> = part.relaxed.iter().copied().collect_tree();
-        let seen = |i: usize, relaxed: bool| (&self.calls[i].input, if relaxed { None } else { self.seen(i) });
+        let seen = |i: usize, relaxed: bool| {
+            (
+                &self.calls[i].input,
+                if relaxed { None } else { self.seen(i) },
+            )
+        };
         while let Some(i) = gone.pop().filter(|_| !left.is_empty()) {
             if self.observes(i) {
                 continue;
@@ -302,8 +432,16 @@ impl<M: Model> Search<'_, '_, M> {
                 !goes
             });
         }
-        let some = |which: bool| left.iter().filter(|(_, relaxed)| *relaxed == which).map(|(i, _)| *i).collect();
-        Part { kept: some(false), relaxed: some(true) }
+        let some = |which: bool| {
+            left.iter()
+                .filter(|(_, relaxed)| *relaxed == which)
+                .map(|(i, _)| *i)
+                .collect()
+        };
+        Part {
+            kept: some(false),
+            relaxed: some(true),
+        }
     }
 
     /// Tries to do without each chunk: dropped, or else relaxed.
@@ -317,10 +455,13 @@ impl<M: Model> Search<'_, '_, M> {
                 *part = dropped;
                 continue;
             }
-            let observers: Vec<usize> = some.iter().copied().filter(|i| self.observes(*i)).collect();
+            let observers: Vec<usize> =
+                some.iter().copied().filter(|i| self.observes(*i)).collect();
             let mut relaxed = part.clone();
             relaxed.kept.retain(|i| !some.contains(i));
-            relaxed.relaxed.extend(some.iter().filter(|i| !observers.contains(i)));
+            relaxed
+                .relaxed
+                .extend(some.iter().filter(|i| !observers.contains(i)));
             if !relaxed.kept.is_empty() && self.has_no_order(&relaxed) {
                 *part = relaxed;
                 continue;
@@ -342,7 +483,18 @@ impl<M: Model> Search<'_, '_, M> {
 
 /// What is left of a history from a place on: what was open there may have happened or not.
 pub(crate) fn rest<M: Model>(calls: &[CallOf<M>], place: usize) -> Vec<CallOf<M>> {
-    let open = |call: &CallOf<M>| Call { output: None, returned: NEVER, ..call.clone() };
+    let open = |call: &CallOf<M>| Call {
+        output: None,
+        returned: NEVER,
+        ..call.clone()
+    };
     let rest = calls.iter().filter(|call| call.returned > place);
-    rest.map(|call| if call.invoked < place { open(call) } else { call.clone() }).collect()
+    rest.map(|call| {
+        if call.invoked < place {
+            open(call)
+        } else {
+            call.clone()
+        }
+    })
+    .collect()
 }

@@ -82,21 +82,51 @@ pub(crate) fn explain_from<M: Model>(
     let plain = if stuck.ahead.is_none() {
         None
     } else {
-        let mut may_go_on = |progress: Progress| progress.visits < visits_of(effort) && watchdog(progress);
+        let mut may_go_on =
+            |progress: Progress| progress.visits < visits_of(effort) && watchdog(progress);
         where_stuck_from(model, beginnings, calls, &mut may_go_on)
     };
     let told = plain.map_or(told, |plain| Counterexample::of(model, key, calls, &plain));
-    let MinimalCore { calls: minimal, one_minimal, relaxed, about, from, surviving, with_missed_write } = small;
+    let MinimalCore {
+        calls: minimal,
+        one_minimal,
+        relaxed,
+        about,
+        from,
+        surviving,
+        with_missed_write,
+    } = small;
     let (minimal, relaxed) = with_missed_write.unwrap_or((minimal, relaxed));
-    Counterexample { minimal, one_minimal, relaxed, about, from, surviving, ..told }
+    Counterexample {
+        minimal,
+        one_minimal,
+        relaxed,
+        about,
+        from,
+        surviving,
+        ..told
+    }
 }
 
 /// The calls of a minimal part, in order of invocation; how many others may have happened or not; and whether the part is about the
 /// whole state, from its beginning.
 pub fn minimal<M: Model>(model: &M, calls: &[CallOf<M>]) -> (Vec<CallId>, usize, bool) {
-    let Decision::Stuck(stuck) = decide(model, calls, false, &mut unlimited) else { return (vec![], 0, true) };
-    let small = part(model, &[model.init()], calls, &stuck, Effort::Bounded, &mut unlimited);
-    (small.calls, small.relaxed, small.about.is_empty() && small.from.is_empty())
+    let Decision::Stuck(stuck) = decide(model, calls, false, &mut unlimited) else {
+        return (vec![], 0, true);
+    };
+    let small = part(
+        model,
+        &[model.init()],
+        calls,
+        &stuck,
+        Effort::Bounded,
+        &mut unlimited,
+    );
+    (
+        small.calls,
+        small.relaxed,
+        small.about.is_empty() && small.from.is_empty(),
+    )
 }
 
 /// A part of a history that has no order either.
@@ -121,17 +151,40 @@ fn part<M: Model>(
     watchdog: Watchdog<'_>,
 ) -> MinimalCore {
     let find = |id: CallId| calls.iter().find(|c| c.id == id);
-    let ends = [Some(stuck.call), stuck.ahead].into_iter().flatten().filter_map(find);
+    let ends = [Some(stuck.call), stuck.ahead]
+        .into_iter()
+        .flatten()
+        .filter_map(find);
     let Some(last) = ends.max_by_key(|c| c.returned) else {
         return MinimalCore::default();
     };
     let (end, last) = (last.returned, last.id);
     let visits = visits_of(effort);
-    let mut search = Search { model, states: beginnings.to_vec(), calls: vec![], groups: None, visits, visits_left: visits, watchdog };
+    let mut search = Search {
+        model,
+        states: beginnings.to_vec(),
+        calls: vec![],
+        groups: None,
+        visits,
+        visits_left: visits,
+        watchdog,
+    };
     // What came later does not matter; what was open then may as well never have returned.
     let cut = |call: &CallOf<M>| {
-        let output = if call.returned > end { None } else { call.output.clone() };
-        Call { returned: if call.returned > end { NEVER } else { call.returned }, output, ..call.clone() }
+        let output = if call.returned > end {
+            None
+        } else {
+            call.output.clone()
+        };
+        Call {
+            returned: if call.returned > end {
+                NEVER
+            } else {
+                call.returned
+            },
+            output,
+            ..call.clone()
+        }
     };
     search.calls = calls.iter().filter(|c| c.invoked < end).map(cut).collect();
     search.calls.tiny_sort_by_key(|c| c.invoked);
@@ -158,11 +211,16 @@ fn part<M: Model>(
     let part = part.unwrap_or_else(|| search.small(last));
     let surviving = surviving(model, &search.states, &search.calls_of(&part), visits / 10);
     let one_minimal = search.visits_left > 0;
-    let with_missed_write = search.missed_write(&part, last, !from.is_empty()).map(|write| {
-        let mut shown = [&part.kept[..], &[write]].concat();
-        shown.tiny_sort();
-        (shown.iter().map(|i| search.calls[*i].id).collect(), part.relaxed.iter().filter(|i| **i != write).count())
-    });
+    let with_missed_write = search
+        .missed_write(&part, last, !from.is_empty())
+        .map(|write| {
+            let mut shown = [&part.kept[..], &[write]].concat();
+            shown.tiny_sort();
+            (
+                shown.iter().map(|i| search.calls[*i].id).collect(),
+                part.relaxed.iter().filter(|i| **i != write).count(),
+            )
+        });
     MinimalCore {
         with_missed_write,
         surviving,
@@ -176,13 +234,29 @@ fn part<M: Model>(
 
 /// Whether a history that has an order still has one when calls that are `relaxed` may have happened or not, and one is dropped: for tests
 /// of the ways in which a history is made less.
-pub(crate) fn keeps_an_order<M: Model>(model: &M, calls: &[CallOf<M>], relaxed: impl Fn(usize) -> bool, dropped: usize) -> bool {
+pub(crate) fn keeps_an_order<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    relaxed: impl Fn(usize) -> bool,
+    dropped: usize,
+) -> bool {
     let (states, watchdog, visits) = (vec![model.init()], &mut unlimited, u64::MAX);
-    let mut search = Search { model, states, calls: calls.to_vec(), groups: None, visits, visits_left: visits, watchdog };
+    let mut search = Search {
+        model,
+        states,
+        calls: calls.to_vec(),
+        groups: None,
+        visits,
+        visits_left: visits,
+        watchdog,
+    };
     search.calls.tiny_sort_by_key(|call| call.invoked);
     search.groups = model.groups(&search.calls);
     let mut part = Part::of(&search.calls, (0..calls.len()).collect());
-    let (more, kept) = part.kept.iter().partition(|i| relaxed(**i) && !search.observes(**i));
+    let (more, kept) = part
+        .kept
+        .iter()
+        .partition(|i| relaxed(**i) && !search.observes(**i));
     part.relaxed.extend::<Vec<usize>>(more);
     part.kept = kept;
     let left = search.dropped(&part, &[dropped]);
@@ -191,7 +265,10 @@ pub(crate) fn keeps_an_order<M: Model>(model: &M, calls: &[CallOf<M>], relaxed: 
 
 /// Whether a part of a history has no order, without any bound: for tests of counterexamples.
 pub fn has_no_order<M: Model>(model: &M, calls: &[CallOf<M>]) -> bool {
-    matches!(decide(model, calls, false, &mut unlimited), Decision::Stuck(_))
+    matches!(
+        decide(model, calls, false, &mut unlimited),
+        Decision::Stuck(_)
+    )
 }
 
 #[cfg(test)]
@@ -222,8 +299,21 @@ mod tests {
     }
 
     fn shown(calls: &[CallOf<Register<u64>>]) -> Vec<u64> {
-        let Decision::Stuck(stuck) = decide(&Register(0), calls, false, &mut unlimited) else { panic!("the history is linearizable") };
-        explain(&Register(0), None, calls, &stuck, Effort::Bounded, &mut unlimited).minimal.iter().map(|id| id.0).collect()
+        let Decision::Stuck(stuck) = decide(&Register(0), calls, false, &mut unlimited) else {
+            panic!("the history is linearizable")
+        };
+        explain(
+            &Register(0),
+            None,
+            calls,
+            &stuck,
+            Effort::Bounded,
+            &mut unlimited,
+        )
+        .minimal
+        .iter()
+        .map(|id| id.0)
+        .collect()
     }
 
     #[test]
@@ -231,7 +321,10 @@ mod tests {
         for stale in [1_099, 3] {
             let calls = sequential((1..=1_100).map(write).chain([read(1_100), read(stale)]));
             let shown = shown(&calls);
-            assert!(shown.contains(&1_099) && shown.contains(&1_101), "read of {stale}: {shown:?}");
+            assert!(
+                shown.contains(&1_099) && shown.contains(&1_101),
+                "read of {stale}: {shown:?}"
+            );
         }
     }
 
@@ -239,7 +332,11 @@ mod tests {
     fn a_stale_read_of_a_swapped_value_shows_the_write_that_it_missed() {
         // The write that the swap depends on is outside the first window, and the swap is inside.
         let before = [write(1)].into_iter().chain((0..20).map(|_| read(1)));
-        let calls = sequential(before.chain([(Ask::Cas { from: 1, to: 2 }, Answer::Swapped(true)), write(3), read(2)]));
+        let calls = sequential(before.chain([
+            (Ask::Cas { from: 1, to: 2 }, Answer::Swapped(true)),
+            write(3),
+            read(2),
+        ]));
         assert!(shown(&calls).ends_with(&[22, 23]), "{:?}", shown(&calls));
     }
 

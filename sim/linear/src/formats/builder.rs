@@ -43,15 +43,31 @@ pub(super) struct Builder {
 }
 
 impl Builder {
-    pub(super) fn new(text: &str, independent: bool, completions_only: bool, key_field_wins: bool) -> Builder {
+    pub(super) fn new(
+        text: &str,
+        independent: bool,
+        completions_only: bool,
+        key_field_wins: bool,
+    ) -> Builder {
         // Counting is cheaper than growing a long vector.
         let invocations = memchr::memmem::find_iter(text.as_bytes(), b"invoke").count();
         let calls = Vec::with_capacity(invocations.min(text.len() / 16));
-        Builder { calls, independent, completions_only, key_field_wins, ..Builder::default() }
+        Builder {
+            calls,
+            independent,
+            completions_only,
+            key_field_wins,
+            ..Builder::default()
+        }
     }
 
     /// Adds a client's event, which starts at byte offset `at`.
-    pub(super) fn add(&mut self, event_type: Type, mut event: Event<'_>, at: usize) -> Result<(), String> {
+    pub(super) fn add(
+        &mut self,
+        event_type: Type,
+        mut event: Event<'_>,
+        at: usize,
+    ) -> Result<(), String> {
         self.reads = self.reads.or(event.reads);
         self.saw_invocation |= event_type == Type::Invoke;
         if self.independent {
@@ -61,7 +77,9 @@ impl Builder {
         }
         event.key.take_if(|key| *key == Value::Nil);
         match event_type {
-            Type::Invoke if self.completions_only => Err("an invocation follows a completion that has none".into()),
+            Type::Invoke if self.completions_only => {
+                Err("an invocation follows a completion that has none".into())
+            }
             Type::Invoke => self.invoke(event, at),
             _ if self.completions_only => self.whole_call(event_type, event, at),
             Type::Ok | Type::Fail | Type::Info => self.complete(event_type, event, at),
@@ -74,23 +92,45 @@ impl Builder {
             return Ok(());
         }
         for slot in [&mut event.value, &mut event.input] {
-            let Some(whole) = slot.take_if(|value| *value != Value::Nil) else { continue };
+            let Some(whole) = slot.take_if(|value| *value != Value::Nil) else {
+                continue;
+            };
             let Some((key, value)) = pair(&whole) else {
                 // A failure may have its reason in place of the value.
                 if matches!(event_type, Type::Fail | Type::Info) {
                     continue;
                 }
-                return Err(format!("--independent expects values of the form `[key value]`, found {}", quoted(&whole)));
+                return Err(format!(
+                    "--independent expects values of the form `[key value]`, found {}",
+                    quoted(&whole)
+                ));
             };
-            if let Some(other) = event.key.replace(key.clone()).filter(|other| other != key && *other != Value::Nil) {
-                return Err(format!("the event has the key {}, but its value has the key {}", quoted(&other), quoted(key)));
+            if let Some(other) = event
+                .key
+                .replace(key.clone())
+                .filter(|other| other != key && *other != Value::Nil)
+            {
+                return Err(format!(
+                    "the event has the key {}, but its value has the key {}",
+                    quoted(&other),
+                    quoted(key)
+                ));
             }
             *slot = Some(value.clone());
         }
         // An `output` may or may not repeat the key.
         if let Some((key, output)) = event.output.as_ref().and_then(pair) {
-            let open = event.process.as_ref().and_then(|process| self.open.get(process));
-            if event.key.as_ref().or_else(|| self.calls[*open?].key.as_ref()) == Some(key) && event.value.is_none() {
+            let open = event
+                .process
+                .as_ref()
+                .and_then(|process| self.open.get(process));
+            if event
+                .key
+                .as_ref()
+                .or_else(|| self.calls[*open?].key.as_ref())
+                == Some(key)
+                && event.value.is_none()
+            {
                 event.output = Some(output.clone());
             }
         }
@@ -101,7 +141,9 @@ impl Builder {
     fn advance(&mut self, time: Option<u64>, at: usize) -> (usize, u64) {
         let position = self.position;
         self.position += 1;
-        let Some(time) = time else { return (position, position as u64) };
+        let Some(time) = time else {
+            return (position, position as u64);
+        };
         if time < self.last_time {
             self.notes.add(Note::TimeDecreases, at);
         }
@@ -120,64 +162,156 @@ impl Builder {
         if self.fields.record(&event, needs, at)? {
             self.notes.add(Note::MissingValueIsNil, at);
         }
-        let kind = self.kinds.get_or_insert_with(kind, |kind| Arc::from(kind)).clone();
+        let kind = self
+            .kinds
+            .get_or_insert_with(kind, |kind| Arc::from(kind))
+            .clone();
         let process = event.process.ok_or("the event has no `process`")?;
-        let input = match (event.value.unwrap_or(Value::Nil), event.input.unwrap_or(Value::Nil)) {
+        let input = match (
+            event.value.unwrap_or(Value::Nil),
+            event.input.unwrap_or(Value::Nil),
+        ) {
             (input, Value::Nil) | (Value::Nil, input) => input,
             (value, input) if value == input => input,
-            (value, input) => return Err(format!("`value` is {}, but `input` is {}; remove one", quoted(&value), quoted(&input))),
+            (value, input) => {
+                return Err(format!(
+                    "`value` is {}, but `input` is {}; remove one",
+                    quoted(&value),
+                    quoted(&input)
+                ));
+            }
         };
         if let Some(open) = self.open.insert(process.clone(), self.calls.len()) {
             let (kind, open) = (excerpt(&kind), describe(&self.calls[open]));
-            return Err(format!("process {process} invokes `{kind}` while its {open} is open; complete that first with ok, fail or info"));
+            return Err(format!(
+                "process {process} invokes `{kind}` while its {open} is open; complete that first with ok, fail or info"
+            ));
         }
-        let (id, (invoked, time)) = (CallId(self.calls.len() as u64 + 1), self.advance(event.time, at));
+        let (id, (invoked, time)) = (
+            CallId(self.calls.len() as u64 + 1),
+            self.advance(event.time, at),
+        );
         let (key, end, times) = (event.key, RawEnd::Unknown, (time, u64::MAX));
-        self.calls.push(RawCall { id, process, kind, key, input, end, invoked, returned: NEVER, times });
+        self.calls.push(RawCall {
+            id,
+            process,
+            kind,
+            key,
+            input,
+            end,
+            invoked,
+            returned: NEVER,
+            times,
+        });
         Ok(())
     }
 
     /// Adds a completion together with the invocation that it implies.
-    fn whole_call(&mut self, event_type: Type, mut event: Event<'_>, at: usize) -> Result<(), String> {
-        let process = event.process.get_or_insert_with(|| Value::text(&format!("#{}", self.calls.len() + 1))).clone();
-        let is_read = event.kind.as_deref().is_some_and(|kind| kind != "txn" && returns_value(kind));
-        let value = if is_read { None } else { event.input.clone().or_else(|| event.value.clone()) };
+    fn whole_call(
+        &mut self,
+        event_type: Type,
+        mut event: Event<'_>,
+        at: usize,
+    ) -> Result<(), String> {
+        let process = event
+            .process
+            .get_or_insert_with(|| Value::text(&format!("#{}", self.calls.len() + 1)))
+            .clone();
+        let is_read = event
+            .kind
+            .as_deref()
+            .is_some_and(|kind| kind != "txn" && returns_value(kind));
+        let value = if is_read {
+            None
+        } else {
+            event.input.clone().or_else(|| event.value.clone())
+        };
         // Such an event is a log message, not a call.
-        if event_type == Type::Info && !event.kind.as_deref().is_some_and(repeats_argument) && !value.as_ref().is_some_and(is_transaction) {
+        if event_type == Type::Info
+            && !event.kind.as_deref().is_some_and(repeats_argument)
+            && !value.as_ref().is_some_and(is_transaction)
+        {
             self.notes.add(Note::InfoWithoutCall, at);
             return Ok(());
         }
         let (kind, key) = (event.kind.clone(), event.key.clone());
-        self.invoke(Event { process: Some(process), kind, key, value, time: event.time, ..Event::default() }, at)?;
+        self.invoke(
+            Event {
+                process: Some(process),
+                kind,
+                key,
+                value,
+                time: event.time,
+                ..Event::default()
+            },
+            at,
+        )?;
         self.complete(event_type, event, at)
     }
 
-    fn complete(&mut self, event_type: Type, mut event: Event<'_>, at: usize) -> Result<(), String> {
-        let Some(index) = event.process.as_ref().and_then(|process| self.open.remove(process)) else {
+    fn complete(
+        &mut self,
+        event_type: Type,
+        mut event: Event<'_>,
+        at: usize,
+    ) -> Result<(), String> {
+        let Some(index) = event
+            .process
+            .as_ref()
+            .and_then(|process| self.open.remove(process))
+        else {
             self.saw_lone_completion = true;
             return match event.process {
                 _ if event_type == Type::Info => {
                     self.notes.add(Note::InfoWithoutCall, at);
                     Ok(())
                 }
-                Some(process) => Err(format!("process {process} completes a call, but has no open invocation")),
+                Some(process) => Err(format!(
+                    "process {process} completes a call, but has no open invocation"
+                )),
                 None => Err("the event has no `process`".into()),
             };
         };
         let call = &self.calls[index];
-        let conflict = |what: String| Err(format!("process {} has {} open, but this event {what}", call.process, describe(call)));
+        let conflict = |what: String| {
+            Err(format!(
+                "process {} has {} open, but this event {what}",
+                call.process,
+                describe(call)
+            ))
+        };
         if let Some(kind) = event.kind.as_deref().filter(|kind| *kind != &*call.kind) {
             return conflict(format!("completes a `{}`", excerpt(kind)));
         }
-        if let Some((key, open)) = event.key.as_ref().zip(call.key.as_ref()).filter(|(key, open)| key != open) {
-            return conflict(format!("has the key {} instead of {}", quoted(key), quoted(open)));
+        if let Some((key, open)) = event
+            .key
+            .as_ref()
+            .zip(call.key.as_ref())
+            .filter(|(key, open)| key != open)
+        {
+            return conflict(format!(
+                "has the key {} instead of {}",
+                quoted(key),
+                quoted(open)
+            ));
         }
-        if let Some(input) = event.input.as_ref().filter(|input| **input != call.input && **input != Value::Nil) {
+        if let Some(input) = event
+            .input
+            .as_ref()
+            .filter(|input| **input != call.input && **input != Value::Nil)
+        {
             return conflict(format!("has the input {}", quoted(input)));
         }
         let needs = (event_type == Type::Ok && returns_value(&call.kind)).then_some(Needs::Result);
         if self.fields.record(&event, needs, at)? {
-            self.notes.add(if event.result_is_optional { Note::MissingResultIsUnknown } else { Note::MissingValueIsNil }, at);
+            self.notes.add(
+                if event.result_is_optional {
+                    Note::MissingResultIsUnknown
+                } else {
+                    Note::MissingValueIsNil
+                },
+                at,
+            );
         }
         let end = match event_type {
             Type::Info => RawEnd::Unknown,
@@ -204,7 +338,11 @@ impl Builder {
         let calls = match self.records.first_offset() {
             None => self.calls,
             Some(_) if self.calls.is_empty() => self.records.into_calls(),
-            Some(at) => return Err((at, "a record with `Call` and `Return` cannot be mixed with events that have a `type`".into())),
+            Some(at) => return Err((
+                at,
+                "a record with `Call` and `Return` cannot be mixed with events that have a `type`"
+                    .into(),
+            )),
         };
         Ok(RawHistory { calls, remarks })
     }
@@ -217,8 +355,16 @@ fn result(call: &RawCall, event: &mut Event<'_>) -> Result<Option<Value>, String
         (None, None) => Value::Nil,
         (None | Some(Value::Nil), Some(output)) => return Ok(Some(output)),
         (Some(value), None | Some(Value::Nil)) => value,
-        (Some(value), Some(output)) if value == call.input || value == output => return Ok(Some(output)),
-        (Some(value), Some(output)) => return Err(format!("has both the value {} and the output {}", quoted(&value), quoted(&output))),
+        (Some(value), Some(output)) if value == call.input || value == output => {
+            return Ok(Some(output));
+        }
+        (Some(value), Some(output)) => {
+            return Err(format!(
+                "has both the value {} and the output {}",
+                quoted(&value),
+                quoted(&output)
+            ));
+        }
     };
     if returns_value(&call.kind) {
         Ok(Some(value))
@@ -232,6 +378,14 @@ fn result(call: &RawCall, event: &mut Event<'_>) -> Result<Option<Value>, String
 }
 
 fn describe(call: &RawCall) -> String {
-    let input = if call.input == Value::Nil { String::new() } else { format!(" {}", call.input) };
-    format!("`{}` (call {})", excerpt(&format!("{}{input}", call.kind)), call.id)
+    let input = if call.input == Value::Nil {
+        String::new()
+    } else {
+        format!(" {}", call.input)
+    };
+    format!(
+        "`{}` (call {})",
+        excerpt(&format!("{}{input}", call.kind)),
+        call.id
+    )
 }

@@ -17,14 +17,21 @@ pub(super) enum Layout {
 pub(super) fn detect(text: &str) -> Option<Layout> {
     // Any line with an event of `history.txt` or of a Jepsen logger decides. The others are fallbacks, since logs contain all sorts.
     let (mut is_first, mut maps, mut other) = (true, None, None);
-    for line in lines(text).map(|line| trim(line).trim_start_matches('\u{1e}')).filter(|line| !line.is_empty()) {
+    for line in lines(text)
+        .map(|line| trim(line).trim_start_matches('\u{1e}'))
+        .filter(|line| !line.is_empty())
+    {
         let start = line.as_ptr().addr() - text.as_ptr().addr();
         let ahead = &text.as_bytes()[start..text.len().min(start + LOOKAHEAD)];
         if let Some(json) = maps.is_none().then(|| starts_maps(ahead)).flatten() {
             if is_first {
                 return Some(Layout::Maps { json, start });
             }
-            let has_field = |name: &[u8]| ahead.windows(name.len()).any(|window| window.eq_ignore_ascii_case(name));
+            let has_field = |name: &[u8]| {
+                ahead
+                    .windows(name.len())
+                    .any(|window| window.eq_ignore_ascii_case(name))
+            };
             if has_field(b"type") {
                 maps = Some(Layout::Maps { json, start });
             }
@@ -40,17 +47,27 @@ pub(super) fn detect(text: &str) -> Option<Layout> {
             other = other.or_else(|| after_any_prefix(line).map(|_| Layout::Lines(Prefix::Other)));
         }
     }
-    other.or(maps).or_else(|| text.contains("jepsen").then_some(Layout::Lines(Prefix::Logger)))
+    other.or(maps).or_else(|| {
+        text.contains("jepsen")
+            .then_some(Layout::Lines(Prefix::Logger))
+    })
 }
 
 /// Whether the bytes start a map or a sequence of maps: `Some(true)` for JSON, `Some(false)` for EDN.
 fn starts_maps(bytes: &[u8]) -> Option<bool> {
-    let skip = |bytes: &'_ [u8], test: fn(&u8) -> bool| bytes.iter().take_while(|byte| test(byte)).count();
-    let opened = skip(bytes, |byte| byte.is_ascii_whitespace() || matches!(byte, b'[' | b'('));
+    let skip =
+        |bytes: &'_ [u8], test: fn(&u8) -> bool| bytes.iter().take_while(|byte| test(byte)).count();
+    let opened = skip(bytes, |byte| {
+        byte.is_ascii_whitespace() || matches!(byte, b'[' | b'(')
+    });
     match &bytes[opened..] {
         [b'{', inside @ ..] => {
             // EDN may have strings as keys too, but no colon follows them unless it starts a keyword.
-            let mut parts = inside.trim_ascii_start().strip_prefix(b"\"").unwrap_or(&[]).splitn(2, |byte| *byte == b'"');
+            let mut parts = inside
+                .trim_ascii_start()
+                .strip_prefix(b"\"")
+                .unwrap_or(&[])
+                .splitn(2, |byte| *byte == b'"');
             let after_key = parts.nth(1).unwrap_or(&[]);
             Some(match after_key.trim_ascii_start() {
                 [b':', next, ..] => after_key[0] == b':' || !next.is_ascii_alphabetic(),
@@ -59,7 +76,9 @@ fn starts_maps(bytes: &[u8]) -> Option<bool> {
         }
         [b'#', b'_', ..] => Some(false),
         [b'#', tag @ ..] if tag.first().is_some_and(u8::is_ascii_alphabetic) => {
-            let name = skip(tag, |byte| byte.is_ascii_alphanumeric() || b"./-_".contains(byte));
+            let name = skip(tag, |byte| {
+                byte.is_ascii_alphanumeric() || b"./-_".contains(byte)
+            });
             matches!(tag[name..].trim_ascii_start(), [b'{' | b'[' | b'(', ..]).then_some(false)
         }
         [] | [b']' | b')' | b';', ..] if opened > 0 => Some(false),

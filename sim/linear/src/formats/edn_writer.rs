@@ -46,8 +46,18 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         Some(Reads::NilIsUnknown) if has_keys(calls) => ", :squall/nil-is-seen false",
         _ => "",
     };
-    let mut writer = Writer { out: String::new(), pool: context.pool, declaration };
-    let number = |call: &RawCall| if let Value::Int(n) = call.process { n } else { 0 };
+    let mut writer = Writer {
+        out: String::new(),
+        pool: context.pool,
+        declaration,
+    };
+    let number = |call: &RawCall| {
+        if let Value::Int(n) = call.process {
+            n
+        } else {
+            0
+        }
+    };
     let mut spare_process = calls.iter().map(number).max().unwrap_or(0);
     let mut processes: Vec<Value> = calls.iter().map(|call| call.process.clone()).collect();
     let mut open: BTreeMap<Value, usize> = BTreeMap::new();
@@ -60,7 +70,9 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         }
         // A process has one open call at a time. An unknown outcome is reported as late as that allows.
         match open.get(&call.process) {
-            Some(&other) if !returns(&calls[other]) => writer.completion(&call.process, &calls[other], false),
+            Some(&other) if !returns(&calls[other]) => {
+                writer.completion(&call.process, &calls[other], false)
+            }
             Some(_) => {
                 spare_process = spare_process.wrapping_add(1);
                 processes[index] = Value::Int(spare_process);
@@ -69,7 +81,13 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         }
         open.insert(processes[index].clone(), index);
         if !context.completions_only {
-            writer.event(&processes[index], "invoke", call, (Some(&call.input), None), Some(call.times.0));
+            writer.event(
+                &processes[index],
+                "invoke",
+                call,
+                (Some(&call.input), None),
+                Some(call.times.0),
+            );
         }
     }
     let mut unknown: Vec<usize> = open.into_values().collect();
@@ -83,7 +101,9 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
 /// Whether a call's result is nil, or has a read of nil in it.
 fn returns_nil(call: &RawCall) -> bool {
     match &call.end {
-        RawEnd::Ok(Some(Value::List(steps))) => steps.iter().any(|step| matches!(step, Value::List(words) if words.contains(&Value::Nil))),
+        RawEnd::Ok(Some(Value::List(steps))) => steps
+            .iter()
+            .any(|step| matches!(step, Value::List(words) if words.contains(&Value::Nil))),
         RawEnd::Ok(result) => *result == Some(Value::Nil),
         RawEnd::Failed(_) | RawEnd::Unknown => false,
     }
@@ -97,17 +117,35 @@ impl Writer<'_> {
             _ if !returned => ("info", (input, None)),
             RawEnd::Unknown => ("info", (input, None)),
             RawEnd::Failed(why) => ("fail", (input, why.as_ref())),
-            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => ("fail", (input, Some(no))),
+            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => {
+                ("fail", (input, Some(no)))
+            }
             RawEnd::Ok(result) if returns_value(&call.kind) => ("ok", (result.as_ref(), None)),
-            RawEnd::Ok(Some(result)) if *result != call.input && (*result == Value::Nil || !repeats_argument(&call.kind)) => {
+            RawEnd::Ok(Some(result))
+                if *result != call.input
+                    && (*result == Value::Nil || !repeats_argument(&call.kind)) =>
+            {
                 ("ok", (Some(result), None))
             }
             RawEnd::Ok(result) => ("ok", (input, result.as_ref())),
         };
-        self.event(process, event_type, call, values, returned.then_some(call.times.1));
+        self.event(
+            process,
+            event_type,
+            call,
+            values,
+            returned.then_some(call.times.1),
+        );
     }
 
-    fn event(&mut self, process: &Value, event_type: &str, call: &RawCall, values: (Option<&Value>, Option<&Value>), time: Option<u64>) {
+    fn event(
+        &mut self,
+        process: &Value,
+        event_type: &str,
+        call: &RawCall,
+        values: (Option<&Value>, Option<&Value>),
+        time: Option<u64>,
+    ) {
         self.out.push_str("{:process ");
         self.value(process);
         _ = write!(self.out, ", :type :{event_type}, :f ");
@@ -116,7 +154,11 @@ impl Writer<'_> {
             self.out.push_str(", :key ");
             self.value(key);
         }
-        self.out.push_str(if values.0.is_some() { ", :value " } else { ", :squall/unknown-result true" });
+        self.out.push_str(if values.0.is_some() {
+            ", :value "
+        } else {
+            ", :squall/unknown-result true"
+        });
         match values.0 {
             Some(value @ Value::List(steps)) if &*call.kind == "txn" && is_transaction(value) => {
                 self.sequence("[", steps, Writer::step, "]")
@@ -136,8 +178,14 @@ impl Writer<'_> {
 
     /// Writes a micro-operation. Elle requires its name to be a keyword, which JSON cannot express.
     fn step(&mut self, step: &Value) {
-        let words = if let Value::List(words) = step { &words[..] } else { &[] };
-        let [Value::Text(name), rest @ ..] = words else { return self.value(step) };
+        let words = if let Value::List(words) = step {
+            &words[..]
+        } else {
+            &[]
+        };
+        let [Value::Text(name), rest @ ..] = words else {
+            return self.value(step);
+        };
         if !matches!(&**name, "r" | "w" | "append") {
             return self.value(step);
         }
@@ -146,7 +194,11 @@ impl Writer<'_> {
 
     /// Writes a keyword, or a string if the name is not valid in one.
     fn keyword(&mut self, name: &str) {
-        if name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || "-_?!*+./<>=".contains(c)) {
+        if name.starts_with(char::is_alphabetic)
+            && name
+                .chars()
+                .all(|c| c.is_alphanumeric() || "-_?!*+./<>=".contains(c))
+        {
             _ = write!(self.out, ":{name}");
         } else {
             self.string(name);
@@ -154,10 +206,20 @@ impl Writer<'_> {
     }
 
     fn string(&mut self, text: &str) {
-        _ = write!(self.out, "\"{}\"", escape(&text.replace('\\', "\\\\").replace('"', "\\\"")));
+        _ = write!(
+            self.out,
+            "\"{}\"",
+            escape(&text.replace('\\', "\\\\").replace('"', "\\\""))
+        );
     }
 
-    fn sequence<T>(&mut self, open: &str, items: &[T], mut each: impl FnMut(&mut Self, &T), close: &str) {
+    fn sequence<T>(
+        &mut self,
+        open: &str,
+        items: &[T],
+        mut each: impl FnMut(&mut Self, &T),
+        close: &str,
+    ) {
         self.out.push_str(open);
         for (index, item) in items.iter().enumerate() {
             self.out.push_str(if index > 0 { " " } else { "" });
@@ -172,7 +234,10 @@ impl Writer<'_> {
         match value {
             Value::Text(text) => match self.pool.and_then(|pool| pool.spelling(text)) {
                 None => self.string(text),
-                Some(spelling) => match spelling.split_once('"').filter(|_| !spelling.starts_with('\\')) {
+                Some(spelling) => match spelling
+                    .split_once('"')
+                    .filter(|_| !spelling.starts_with('\\'))
+                {
                     None => self.out.push_str(spelling),
                     Some((tag, text)) => {
                         self.out.push_str(tag);
@@ -180,7 +245,9 @@ impl Writer<'_> {
                     }
                 },
             },
-            Value::List(members) if prefix.ends_with('#') => self.sequence("{", members, Writer::value, "}"),
+            Value::List(members) if prefix.ends_with('#') => {
+                self.sequence("{", members, Writer::value, "}")
+            }
             Value::List(items) => self.sequence("[", items, Writer::value, "]"),
             Value::Map(entries) => {
                 self.out.push('{');

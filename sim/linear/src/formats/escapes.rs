@@ -14,9 +14,17 @@ pub(super) fn unescape(raw: &str) -> Result<String, String> {
             Some(b'f') => ('\u{c}', 1),
             Some(byte @ (b'"' | b'\\' | b'/' | b'\'')) => (char::from(*byte), 1),
             Some(b'u') => unicode_escape(after).ok_or_else(|| {
-                format!("`\\{}` is not a character; expected four hex digits, or a surrogate pair", escape_text(after, 5))
+                format!(
+                    "`\\{}` is not a character; expected four hex digits, or a surrogate pair",
+                    escape_text(after, 5)
+                )
             })?,
-            _ => return Err(format!("a string has the unknown escape `\\{}`; write a backslash as `\\\\`", escape_text(after, 1))),
+            _ => {
+                return Err(format!(
+                    "a string has the unknown escape `\\{}`; write a backslash as `\\\\`",
+                    escape_text(after, 1)
+                ));
+            }
         };
         out.push_str(before);
         out.push(c);
@@ -31,7 +39,13 @@ fn escape_text(after_backslash: &str, chars: usize) -> String {
 
 /// Decodes `uXXXX` or `uXXXX\uXXXX`, and returns the character and the number of bytes used.
 fn unicode_escape(text: &str) -> Option<(char, usize)> {
-    let unit = |at: usize| text.get(at..at + 4)?.chars().try_fold(0_u16, |unit, digit| Some(unit << 4 | digit.to_digit(16)? as u16));
+    let unit = |at: usize| {
+        text.get(at..at + 4)?
+            .chars()
+            .try_fold(0_u16, |unit, digit| {
+                Some(unit << 4 | digit.to_digit(16)? as u16)
+            })
+    };
     let first = unit(1)?;
     if let Some(c) = char::from_u32(first.into()) {
         return Some((c, 5));

@@ -17,8 +17,15 @@ pub(super) enum Type {
 impl Type {
     /// Parses a type without its colon, in any letter case.
     pub(super) fn parse(word: &str) -> Option<Type> {
-        let all = [("invoke", Type::Invoke), ("ok", Type::Ok), ("fail", Type::Fail), ("info", Type::Info)];
-        all.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, found)| found)
+        let all = [
+            ("invoke", Type::Invoke),
+            ("ok", Type::Ok),
+            ("fail", Type::Fail),
+            ("info", Type::Info),
+        ];
+        all.into_iter()
+            .find(|(name, _)| name.eq_ignore_ascii_case(word))
+            .map(|(_, found)| found)
     }
 }
 
@@ -51,12 +58,28 @@ pub(super) fn is_nemesis(name: &str) -> bool {
 
 /// Whether the value of such an operation's completion is always a result.
 pub(super) fn returns_value(kind: &str) -> bool {
-    matches!(kind, "read" | "get" | "dequeue" | "drain" | "pop" | "poll" | "txn" | "generate")
+    matches!(
+        kind,
+        "read" | "get" | "dequeue" | "drain" | "pop" | "poll" | "txn" | "generate"
+    )
 }
 
 /// Whether such an operation has an argument, which its completion repeats.
 pub(super) fn repeats_argument(kind: &str) -> bool {
-    matches!(kind, "write" | "put" | "add" | "remove" | "enqueue" | "push" | "append" | "cas" | "transfer" | "insert" | "offer")
+    matches!(
+        kind,
+        "write"
+            | "put"
+            | "add"
+            | "remove"
+            | "enqueue"
+            | "push"
+            | "append"
+            | "cas"
+            | "transfer"
+            | "insert"
+            | "offer"
+    )
 }
 
 /// Whether a value is a list of Elle's micro-operations, such as `[[:r :x nil] [:append :y 1]]`.

@@ -9,16 +9,30 @@ use squall_input::excerpt;
 use std::collections::BTreeMap;
 
 /// Fields that Jepsen and similar tools write, and that cannot affect a verdict.
-const METADATA: &[&str] = &["index", "error", "exception", "node", "debug", "final?", "thread", "timestamp", "latency"];
+const METADATA: &[&str] = &[
+    "index",
+    "error",
+    "exception",
+    "node",
+    "debug",
+    "final?",
+    "thread",
+    "timestamp",
+    "latency",
+];
 
 /// Common names for a result. One of these next to a nil `value` is ambiguous.
-const RESULT_NAMES: &[&str] = &["val", "values", "result", "results", "res", "ret", "retval", "return", "response", "out"];
+const RESULT_NAMES: &[&str] = &[
+    "val", "values", "result", "results", "res", "ret", "retval", "return", "response", "out",
+];
 
 /// The most field names that a remark lists.
 const LISTED_MAX: usize = 8;
 
 pub(super) fn is_metadata(name: &str) -> bool {
-    METADATA.iter().any(|known| known.eq_ignore_ascii_case(name))
+    METADATA
+        .iter()
+        .any(|known| known.eq_ignore_ascii_case(name))
 }
 
 /// The value that an event must carry.
@@ -47,13 +61,25 @@ pub(super) struct Fields {
 
 fn misnamed(name: &str) -> String {
     let fix = "rename it to `value`, or to `input` or `output`, or add an explicit nil value";
-    format!("the event has no value, but it has the unknown field `{}`; {fix}", excerpt(name))
+    format!(
+        "the event has no value, but it has the unknown field `{}`; {fix}",
+        excerpt(name)
+    )
 }
 
 impl Fields {
     /// Records an event's fields. Returns whether it lacks the value that it `needs`.
-    pub(super) fn record(&mut self, event: &Event<'_>, needs: Option<Needs>, at: usize) -> Result<bool, String> {
-        let value = if needs == Some(Needs::Result) { [&event.output, &event.value] } else { [&event.input, &event.value] };
+    pub(super) fn record(
+        &mut self,
+        event: &Event<'_>,
+        needs: Option<Needs>,
+        at: usize,
+    ) -> Result<bool, String> {
+        let value = if needs == Some(Needs::Result) {
+            [&event.output, &event.value]
+        } else {
+            [&event.input, &event.value]
+        };
         let has_value = value.iter().any(|value| value.is_some());
         self.any_value |= has_value;
         if needs == Some(Needs::Argument) && !has_value {
@@ -63,9 +89,20 @@ impl Fields {
             self.events.get_or_insert((0, at)).0 += 1;
         }
         for name in &event.unknown {
-            let is_nil = || value.iter().all(|value| matches!(value, None | Some(Value::Nil)));
-            if needs == Some(Needs::Result) && RESULT_NAMES.iter().any(|known| known.eq_ignore_ascii_case(name)) && is_nil() {
-                return Err(format!("the result is nil or missing, but the unknown field `{name}` is set; put the result in `value`"));
+            let is_nil = || {
+                value
+                    .iter()
+                    .all(|value| matches!(value, None | Some(Value::Nil)))
+            };
+            if needs == Some(Needs::Result)
+                && RESULT_NAMES
+                    .iter()
+                    .any(|known| known.eq_ignore_ascii_case(name))
+                && is_nil()
+            {
+                return Err(format!(
+                    "the result is nil or missing, but the unknown field `{name}` is set; put the result in `value`"
+                ));
             }
             if !self.usage.contains_key(&**name) {
                 self.usage.insert(name.to_string(), Usage::default());
@@ -83,18 +120,38 @@ impl Fields {
     /// Rejects a value under the wrong name. Otherwise returns a remark that lists the ignored fields, if there are any.
     pub(super) fn finish(&self, text: &str) -> Result<Option<Remark>, Error> {
         let suspects = self.usage.iter().flat_map(|(name, usage)| {
-            (0..2).filter_map(move |needs| Some((usage.without_value[needs].filter(|_| !usage.with_value[needs])?, name)))
+            (0..2).filter_map(move |needs| {
+                Some((
+                    usage.without_value[needs].filter(|_| !usage.with_value[needs])?,
+                    name,
+                ))
+            })
         });
         if let Some((at, name)) = suspects.min() {
             return Err((at, misnamed(name)));
         }
         if let Some(at) = self.first_without_argument.filter(|_| !self.any_value) {
-            return Err((at, "this operation needs an argument, but no event has a `value` or an `input`".into()));
+            return Err((
+                at,
+                "this operation needs an argument, but no event has a `value` or an `input`".into(),
+            ));
         }
         Ok(self.events.map(|(count, at)| {
-            let names: Vec<String> = self.usage.keys().take(LISTED_MAX).map(|name| format!("`{}`", excerpt(name))).collect();
-            let more = if self.usage.len() > LISTED_MAX { " and others" } else { "" };
-            let what = format!("<event has|events have> unknown fields, which were ignored: {}{more}", names.join(", "));
+            let names: Vec<String> = self
+                .usage
+                .keys()
+                .take(LISTED_MAX)
+                .map(|name| format!("`{}`", excerpt(name)))
+                .collect();
+            let more = if self.usage.len() > LISTED_MAX {
+                " and others"
+            } else {
+                ""
+            };
+            let what = format!(
+                "<event has|events have> unknown fields, which were ignored: {}{more}",
+                names.join(", ")
+            );
             remark(count, &what, Some(squall_input::position(text, at).0))
         }))
     }

@@ -19,10 +19,16 @@ pub(super) enum Evidence {
 pub(super) fn evidence(calls: &[RawCall]) -> Evidence {
     let mut evidence = Evidence::None;
     for call in calls.iter().filter(|call| call.input != Value::Nil) {
-        let Some((Value::Int(_) | Value::Text(_), value)) = pair(&call.input).filter(|_| call.key.is_none()) else { return Evidence::None };
+        let Some((Value::Int(_) | Value::Text(_), value)) =
+            pair(&call.input).filter(|_| call.key.is_none())
+        else {
+            return Evidence::None;
+        };
         match &*call.kind {
             "cas" if pair(value).is_none() => return Evidence::None,
-            "read" | "get" | "dequeue" | "drain" | "pop" | "poll" if *value == Value::Nil => evidence = Evidence::Strong,
+            "read" | "get" | "dequeue" | "drain" | "pop" | "poll" if *value == Value::Nil => {
+                evidence = Evidence::Strong
+            }
             "acquire" | "release" if *value == Value::Nil => evidence = Evidence::Strong,
             "txn" if is_transaction(value) => evidence = Evidence::Strong,
             _ if evidence == Evidence::None => evidence = Evidence::Weak,
@@ -36,10 +42,18 @@ pub(super) fn evidence(calls: &[RawCall]) -> Evidence {
 pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
     let count = |test: fn(&RawCall) -> bool| calls.iter().filter(|call| test(call)).count() as u64;
     let (count, what) = if evidence != Evidence::None {
-        (count(|call| call.input != Value::Nil), "<call has|calls have> a pair as the value; if that is `[key value]`, pass --independent")
+        (
+            count(|call| call.input != Value::Nil),
+            "<call has|calls have> a pair as the value; if that is `[key value]`, pass --independent",
+        )
     } else if has_keys(calls) {
-        let lacks_key = |call: &RawCall| call.key.is_none() && &*call.kind != "txn" && matches!(call.end, RawEnd::Ok(_));
-        (count(lacks_key), "successful <call has|calls have> no key, although other calls have one")
+        let lacks_key = |call: &RawCall| {
+            call.key.is_none() && &*call.kind != "txn" && matches!(call.end, RawEnd::Ok(_))
+        };
+        (
+            count(lacks_key),
+            "successful <call has|calls have> no key, although other calls have one",
+        )
     } else {
         return None;
     };

@@ -3,7 +3,10 @@
 use super::{
     builder::Builder,
     event::{Event, Type, is_nemesis},
-    line_shape::{Prefix, after_any_prefix, is_comment, logged_message, resembles_event, split_event, trim, word},
+    line_shape::{
+        Prefix, after_any_prefix, is_comment, logged_message, resembles_event, split_event, trim,
+        word,
+    },
     maps,
     notes::Note,
     pool::Pool,
@@ -12,7 +15,8 @@ use super::{
 use crate::raw::Value;
 use squall_input::{excerpt, lines};
 
-const EVENT_SYNTAX: &str = "an event of the form `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`";
+const EVENT_SYNTAX: &str =
+    "an event of the form `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`";
 
 /// What a line of `history.txt` is if it is not an event.
 #[derive(Clone, Copy)]
@@ -31,8 +35,20 @@ struct Lines<'t, 'a> {
     consumed: usize,
 }
 
-pub(super) fn read(text: &str, lossy: bool, prefix: Prefix, pool: &mut Pool, builder: &mut Builder) -> Result<(), Error> {
-    let mut this = Lines { text, lossy, pool, builder, consumed: 0 };
+pub(super) fn read(
+    text: &str,
+    lossy: bool,
+    prefix: Prefix,
+    pool: &mut Pool,
+    builder: &mut Builder,
+) -> Result<(), Error> {
+    let mut this = Lines {
+        text,
+        lossy,
+        pool,
+        builder,
+        consumed: 0,
+    };
     let (mut stray, mut next_test) = (Stray::Banner, None);
     for line in lines(text).map(trim) {
         let at = this.offset(line);
@@ -45,22 +61,35 @@ pub(super) fn read(text: &str, lossy: bool, prefix: Prefix, pool: &mut Pool, bui
             Prefix::Other => after_any_prefix(line).map(|message| (message, false)),
         };
         let Some((message, old_layout)) = message else {
-            if after_any_prefix(line).is_some() || (prefix == Prefix::Other && line.contains(":invoke")) {
+            if after_any_prefix(line).is_some()
+                || (prefix == Prefix::Other && line.contains(":invoke"))
+            {
                 this.builder.notes.add(Note::EventOutsideLog, at);
             }
             continue;
         };
         if let Some((process, event_type, rest)) = split_event(message) {
             if let Some(at) = next_test {
-                return Err((at, "a second test starts here; split the log, or use each test's history.edn".into()));
+                return Err((
+                    at,
+                    "a second test starts here; split the log, or use each test's history.edn"
+                        .into(),
+                ));
             }
             stray = this.event(process, event_type, rest, old_layout)?;
             continue;
         }
-        let invalid = || Err((at, format!("expected {EVENT_SYNTAX}, found `{}`", excerpt(message))));
+        let invalid = || {
+            Err((
+                at,
+                format!("expected {EVENT_SYNTAX}, found `{}`", excerpt(message)),
+            ))
+        };
         match stray {
             _ if resembles_event(message) => return invalid(),
-            Stray::ErrorContinuation | Stray::Invalid if prefix == Prefix::Logger && message.starts_with("Running test") => {
+            Stray::ErrorContinuation | Stray::Invalid
+                if prefix == Prefix::Logger && message.starts_with("Running test") =>
+            {
                 next_test = next_test.or(Some(at));
             }
             _ if prefix != Prefix::None => {}
@@ -82,11 +111,23 @@ impl<'t> Lines<'t, '_> {
     /// A reader for a slice of the text.
     fn reader(&mut self, slice: &'t str) -> Reader<'t, '_> {
         let start = self.offset(slice);
-        Reader::new(&self.text[..start + slice.len()], start, false, self.lossy, self.pool)
+        Reader::new(
+            &self.text[..start + slice.len()],
+            start,
+            false,
+            self.lossy,
+            self.pool,
+        )
     }
 
     /// Adds an event, of which `rest` is the part after the type. Returns what a stray line after it would be.
-    fn event(&mut self, process: &'t str, event_type: Type, rest: &'t str, old_layout: bool) -> Result<Stray, Error> {
+    fn event(
+        &mut self,
+        process: &'t str,
+        event_type: Type,
+        rest: &'t str,
+        old_layout: bool,
+    ) -> Result<Stray, Error> {
         let at = self.offset(process);
         if is_nemesis(process.trim_matches('"')) {
             self.builder.notes.add(Note::Nemesis, at);
@@ -94,9 +135,18 @@ impl<'t> Lines<'t, '_> {
         }
         let (operation, rest) = word(rest);
         if !operation.starts_with([':', '"']) && operation != "nil" {
-            return Err((at, format!("expected an operation such as `:read` after the event type, found `{}`", excerpt(operation))));
+            return Err((
+                at,
+                format!(
+                    "expected an operation such as `:read` after the event type, found `{}`",
+                    excerpt(operation)
+                ),
+            ));
         }
-        let mut event = Event { kind: self.reader(operation).name()?, ..Event::default() };
+        let mut event = Event {
+            kind: self.reader(operation).name()?,
+            ..Event::default()
+        };
         event.process = Some(match process.parse() {
             Ok(number) => Value::Int(number),
             Err(_) => self.reader(process).value()?,
@@ -107,7 +157,11 @@ impl<'t> Lines<'t, '_> {
             // The value may be followed or replaced by an error, which need not be EDN.
             let after = self.value(rest, &mut event).ok();
             let repeats_pair = matches!(event.value, Some(Value::List(_))) && after == Some("");
-            if old_layout && event_type == Type::Fail && event.kind.as_deref() == Some("cas") && repeats_pair {
+            if old_layout
+                && event_type == Type::Fail
+                && event.kind.as_deref() == Some("cas")
+                && repeats_pair
+            {
                 self.builder.notes.add(Note::FailedCasIsMismatch, at);
                 event.output = Some(Value::Bool(false));
             }
@@ -116,22 +170,30 @@ impl<'t> Lines<'t, '_> {
             }
             stray = Stray::ErrorContinuation;
         } else if !rest.is_empty() {
-            let after = self.value(rest, &mut event).or_else(|error| self.multiline_value(rest, &mut event).ok_or(error))?;
+            let after = self
+                .value(rest, &mut event)
+                .or_else(|error| self.multiline_value(rest, &mut event).ok_or(error))?;
             let extra = after.trim_start();
             // Jepsen puts a tab before an error. After a single space, a word is more likely a part of the value.
-            let is_error =
-                after.starts_with('\t') || after.starts_with("  ") || (after.starts_with(' ') && extra.starts_with([':', '[', '{']));
+            let is_error = after.starts_with('\t')
+                || after.starts_with("  ")
+                || (after.starts_with(' ') && extra.starts_with([':', '[', '{']));
             if event_type == Type::Ok && is_error && after_any_prefix(extra).is_none() {
                 self.builder.notes.add(Note::TextAfterResult, at);
                 stray = Stray::ErrorContinuation;
             } else if !extra.is_empty() && !extra.starts_with(';') {
                 return Err((
                     at,
-                    format!("unexpected `{}` after the value; put text in double quotes, and lists in brackets", excerpt(extra)),
+                    format!(
+                        "unexpected `{}` after the value; put text in double quotes, and lists in brackets",
+                        excerpt(extra)
+                    ),
                 ));
             }
         }
-        self.builder.add(event_type, event, at).map_err(|message| (at, message))?;
+        self.builder
+            .add(event_type, event, at)
+            .map_err(|message| (at, message))?;
         Ok(stray)
     }
 
@@ -147,9 +209,12 @@ impl<'t> Lines<'t, '_> {
     /// Reads a pretty-printed value, which starts with `first` and continues on indented lines.
     fn multiline_value(&mut self, first: &'t str, event: &mut Event<'_>) -> Option<&'t str> {
         let (text, start) = (self.text, self.offset(first));
-        let continues = |line: &&str| line.starts_with([' ', '\t']) && after_any_prefix(line).is_none();
+        let continues =
+            |line: &&str| line.starts_with([' ', '\t']) && after_any_prefix(line).is_none();
         let last = lines(&text[start..]).skip(1).take_while(continues).last()?;
-        let after = self.value(&text[start..self.offset(last) + last.len()], event).ok()?;
+        let after = self
+            .value(&text[start..self.offset(last) + last.len()], event)
+            .ok()?;
         self.consumed = self.offset(after) + after.len();
         Some(after.trim_end())
     }

@@ -26,8 +26,15 @@ pub(super) enum Prefix {
 /// Splits off the first word. It is empty if the text is blank.
 pub(super) fn word(text: &str) -> (&str, &str) {
     let text = text.trim_start();
-    let ascii = text.bytes().position(|byte| !byte.is_ascii_graphic()).unwrap_or(text.len());
-    text.split_at(text[ascii..].find(char::is_whitespace).map_or(text.len(), |length| ascii + length))
+    let ascii = text
+        .bytes()
+        .position(|byte| !byte.is_ascii_graphic())
+        .unwrap_or(text.len());
+    text.split_at(
+        text[ascii..]
+            .find(char::is_whitespace)
+            .map_or(text.len(), |length| ascii + length),
+    )
 }
 
 /// Removes whitespace, byte order marks, DOS end-of-file marks and a final color reset.
@@ -36,7 +43,10 @@ pub(super) fn trim(line: &str) -> &str {
     if !line.ends_with('m') {
         return line;
     }
-    ["\u{1b}[0m", "\u{1b}[m", "\u{1b}[0;39m"].iter().find_map(|reset| line.strip_suffix(reset)).map_or(line, str::trim_end)
+    ["\u{1b}[0m", "\u{1b}[m", "\u{1b}[0;39m"]
+        .iter()
+        .find_map(|reset| line.strip_suffix(reset))
+        .map_or(line, str::trim_end)
 }
 
 pub(super) fn is_comment(line: &str) -> bool {
@@ -57,7 +67,11 @@ pub(super) fn split_event(text: &str) -> Option<(&str, Type, &str)> {
     let (second, rest) = word(rest);
     let event_type = event_type(second)?;
     // The other cases are lines of an EDN map.
-    (!process.bytes().any(|byte| matches!(byte, b'{' | b'[' | b'(' | b';')) && !process.starts_with('#') && process != ":type")
+    (!process
+        .bytes()
+        .any(|byte| matches!(byte, b'{' | b'[' | b'(' | b';'))
+        && !process.starts_with('#')
+        && process != ":type")
         .then_some((process, event_type, rest))
 }
 
@@ -72,9 +86,13 @@ pub(super) fn resembles_event(text: &str) -> bool {
 /// The message of a line from one of Jepsen's loggers, and whether the line has the old layout `jepsen.util - MESSAGE`.
 pub(super) fn logged_message(line: &str) -> Option<(&str, bool)> {
     line.match_indices("jepsen.").find_map(|(at, found)| {
-        let rest = LOGGERS.iter().find_map(|logger| line[at + found.len()..].strip_prefix(logger))?;
+        let rest = LOGGERS
+            .iter()
+            .find_map(|logger| line[at + found.len()..].strip_prefix(logger))?;
         // What follows the name may be a colon, a bracket, a line number or a color code, but not more of the name.
-        if rest.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '.' | '$' | '/' | '-' | '_')) {
+        if rest
+            .starts_with(|c: char| c.is_alphanumeric() || matches!(c, '.' | '$' | '/' | '-' | '_'))
+        {
             return None;
         }
         let message = &rest[rest.find(char::is_whitespace)?..];

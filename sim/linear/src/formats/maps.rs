@@ -40,7 +40,9 @@ impl Field {
             "time" => Field::Time,
             "squall/nil-is-seen" => Field::NilReads,
             "squall/unknown-result" => Field::UnknownResult,
-            _ if name.bytes().any(|byte| byte.is_ascii_uppercase()) => return Field::parse(&name.to_ascii_lowercase()),
+            _ if name.bytes().any(|byte| byte.is_ascii_uppercase()) => {
+                return Field::parse(&name.to_ascii_lowercase());
+            }
             _ => return None,
         })
     }
@@ -99,7 +101,13 @@ fn events(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Erro
 fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error> {
     let (start, mut partial) = (reader.at, Partial::default());
     reader.each_item(|reader| entry(reader, &mut partial))?;
-    let Partial { mut event, event_type, kind, seen, invalid } = partial;
+    let Partial {
+        mut event,
+        event_type,
+        kind,
+        seen,
+        invalid,
+    } = partial;
     if matches!(&event.process, Some(Value::Text(name)) if is_nemesis(name)) {
         builder.notes.add(Note::Nemesis, start);
         return Ok(());
@@ -107,22 +115,40 @@ fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error
     let source = &reader.text[start..reader.at];
     let in_event = |message: String| {
         let words: Vec<&str> = source.split_ascii_whitespace().take(100).collect();
-        (start, format!("{message}\n  in `{}`", excerpt(&words.join(" "))))
+        (
+            start,
+            format!("{message}\n  in `{}`", excerpt(&words.join(" "))),
+        )
     };
     let Some(event_type) = event_type else {
         if let Some((Field::Type, error)) = invalid {
             return Err(error);
         }
-        if event.unknown.iter().any(|name| name.eq_ignore_ascii_case("call")) && seen & Field::Input.bit() != 0 {
+        if event
+            .unknown
+            .iter()
+            .any(|name| name.eq_ignore_ascii_case("call"))
+            && seen & Field::Input.bit() != 0
+        {
             reader.at = start;
-            return builder.records.add(&reader.value()?, start).map_err(in_event);
+            return builder
+                .records
+                .add(&reader.value()?, start)
+                .map_err(in_event);
         }
         if event.unknown.iter().any(|name| name == "squall_history") {
             return Err(in_event("this header of Squall's own format must start the file, with no comment or array around it".into()));
         }
-        return Err(in_event("the event has no `type`; expected invoke, ok, fail or info".into()));
+        return Err(in_event(
+            "the event has no `type`; expected invoke, ok, fail or info".into(),
+        ));
     };
-    let unknown_type = || in_event(format!("unknown event type `{}`; expected invoke, ok, fail or info", excerpt(&event_type)));
+    let unknown_type = || {
+        in_event(format!(
+            "unknown event type `{}`; expected invoke, ok, fail or info",
+            excerpt(&event_type)
+        ))
+    };
     let event_type = Type::parse(&event_type).ok_or_else(unknown_type)?;
     match invalid {
         Some((Field::Value, _)) if matches!(event_type, Type::Fail | Type::Info) => {}
@@ -131,7 +157,9 @@ fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error
     }
     event.result_is_optional |= reader.json && seen & Field::F.bit() == 0;
     match kind {
-        Some(kind) if event.kind.as_ref().is_some_and(|f| *f != kind) => event.unknown.push("kind".into()),
+        Some(kind) if event.kind.as_ref().is_some_and(|f| *f != kind) => {
+            event.unknown.push("kind".into())
+        }
         kind => event.kind = event.kind.or(kind),
     }
     builder.add(event_type, event, start).map_err(in_event)
@@ -172,14 +200,26 @@ fn entry<'t>(reader: &mut Reader<'t, '_>, partial: &mut Partial<'t>) -> Result<(
     Ok(())
 }
 
-fn field_value<'t>(reader: &mut Reader<'t, '_>, field: Field, partial: &mut Partial<'t>) -> Result<(), Error> {
+fn field_value<'t>(
+    reader: &mut Reader<'t, '_>,
+    field: Field,
+    partial: &mut Partial<'t>,
+) -> Result<(), Error> {
     let (start, event) = (reader.at, &mut partial.event);
     match field {
         Field::Process => {
             event.process = match reader.value()? {
                 Value::Nil => None,
                 process @ (Value::Int(_) | Value::Text(_)) => Some(process),
-                other => return Err((start, format!("expected a number or a name as `process`, found {}", quoted(&other)))),
+                other => {
+                    return Err((
+                        start,
+                        format!(
+                            "expected a number or a name as `process`, found {}",
+                            quoted(&other)
+                        ),
+                    ));
+                }
             }
         }
         Field::Type => partial.event_type = reader.name()?,
@@ -194,7 +234,13 @@ fn field_value<'t>(reader: &mut Reader<'t, '_>, field: Field, partial: &mut Part
             reader.skip_value()?;
             event.time = reader.text[start..reader.at].parse().ok();
         }
-        Field::NilReads => event.reads = Some(if reader.value()? == Value::Bool(true) { Reads::NilIsSeen } else { Reads::NilIsUnknown }),
+        Field::NilReads => {
+            event.reads = Some(if reader.value()? == Value::Bool(true) {
+                Reads::NilIsSeen
+            } else {
+                Reads::NilIsUnknown
+            })
+        }
         Field::UnknownResult => event.result_is_optional = reader.value()? == Value::Bool(true),
     }
     Ok(())
@@ -205,7 +251,12 @@ pub(super) fn value(reader: &mut Reader<'_, '_>, event: &mut Event<'_>) -> Resul
     event.is_tuple = reader.peek()? == b'#' && reader.rest().starts_with(b"#jepsen.independent");
     event.value = Some(match reader.value()? {
         Value::Map(entries) if event.is_tuple => {
-            let field = |name: &str| entries.iter().find(|(key, _)| *key == Value::text(name)).map_or(Value::Nil, |entry| entry.1.clone());
+            let field = |name: &str| {
+                entries
+                    .iter()
+                    .find(|(key, _)| *key == Value::text(name))
+                    .map_or(Value::Nil, |entry| entry.1.clone())
+            };
             Value::list([field("key"), field("value")])
         }
         value => value,

@@ -105,7 +105,9 @@ pub enum ReadError {
     #[error("the history has no client calls: {0}")]
     NoCalls(String),
     /// The text is in none of the formats.
-    #[error("this is not a history: expected EDN maps, JSON objects, or lines such as `0 :invoke :write 1`, with or without a log prefix")]
+    #[error(
+        "this is not a history: expected EDN maps, JSON objects, or lines such as `0 :invoke :write 1`, with or without a log prefix"
+    )]
     Unknown,
 }
 
@@ -140,8 +142,15 @@ pub fn guess(text: &str) -> Option<Format> {
 /// # Errors
 /// If the text is invalid or has no calls. A history without invocations is also rejected; use [`load`] for it.
 pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), ReadError> {
-    let source = Source { text, lossy: false, options, allows_completions_only: false };
-    source.load(&mut Pool::new(text.len(), false)).map(|loaded| (loaded.format, loaded.history))
+    let source = Source {
+        text,
+        lossy: false,
+        options,
+        allows_completions_only: false,
+    };
+    source
+        .load(&mut Pool::new(text.len(), false))
+        .map(|loaded| (loaded.format, loaded.history))
 }
 
 /// Like [`read`], for the result of [`squall_input::decode_lossy`]. Bytes that were not UTF-8 are an error only in the parts of an event
@@ -159,8 +168,20 @@ pub fn load(input: &LossyText, options: ReadOptions) -> Result<Loaded, ReadError
 /// If [`load`] would fail.
 pub fn convert_to_edn(input: &LossyText, options: ReadOptions) -> Result<String, ReadError> {
     let mut pool = Pool::new(input.text.len(), true);
-    let Loaded { history, reads, completions_only, .. } = Source::new(input, options).load(&mut pool)?;
-    Ok(edn_writer::write(&history, Context { pool: Some(&pool), reads: Some(reads), completions_only }))
+    let Loaded {
+        history,
+        reads,
+        completions_only,
+        ..
+    } = Source::new(input, options).load(&mut pool)?;
+    Ok(edn_writer::write(
+        &history,
+        Context {
+            pool: Some(&pool),
+            reads: Some(reads),
+            completions_only,
+        },
+    ))
 }
 
 /// Writes a history as EDN, one event per line. All text is written as strings.
@@ -170,7 +191,13 @@ pub fn write_edn(history: &RawHistory) -> String {
 
 /// Like [`write_edn`], but declares what a read of nil means if [`load`] would otherwise assume the opposite.
 pub fn write_edn_with_reads(history: &RawHistory, reads: Reads) -> String {
-    edn_writer::write(history, Context { reads: Some(reads), ..Context::default() })
+    edn_writer::write(
+        history,
+        Context {
+            reads: Some(reads),
+            ..Context::default()
+        },
+    )
 }
 
 struct Source<'t> {
@@ -182,12 +209,27 @@ struct Source<'t> {
 
 impl Source<'_> {
     fn new(input: &LossyText, options: ReadOptions) -> Source<'_> {
-        Source { text: &input.text, lossy: input.replaced, options, allows_completions_only: true }
+        Source {
+            text: &input.text,
+            lossy: input.replaced,
+            options,
+            allows_completions_only: true,
+        }
     }
 
     fn load(&self, pool: &mut Pool) -> Result<Loaded, ReadError> {
-        let is_blank = || squall_input::lines(self.text).map(line_shape::trim).all(|line| line.is_empty() || line_shape::is_comment(line));
-        let layout = detect(self.text).ok_or_else(|| if is_blank() { ReadError::Empty } else { ReadError::Unknown })?;
+        let is_blank = || {
+            squall_input::lines(self.text)
+                .map(line_shape::trim)
+                .all(|line| line.is_empty() || line_shape::is_comment(line))
+        };
+        let layout = detect(self.text).ok_or_else(|| {
+            if is_blank() {
+                ReadError::Empty
+            } else {
+                ReadError::Unknown
+            }
+        })?;
         let mut completions_only = false;
         let (mut builder, mut result) = self.pass(layout, false, pool);
         if self.allows_completions_only && builder.saw_lone_completion && !builder.saw_invocation {
@@ -203,40 +245,83 @@ impl Source<'_> {
             (builder, result) = self.pass(layout, completions_only, pool);
         }
         let (declared, has_records) = (builder.reads, builder.records.first_offset().is_some());
-        let mut history = result.and_then(|()| builder.finish(self.text)).map_err(|error| self.locate(error))?;
+        let mut history = result
+            .and_then(|()| builder.finish(self.text))
+            .map_err(|error| self.locate(error))?;
         if history.calls.is_empty() {
             return Err(no_calls(layout, &history.remarks));
         }
-        let evidence = if self.options.independent { Evidence::None } else { keyed::evidence(&history.calls) };
-        history.remarks.extend(keyed::remark(&history.calls, evidence));
+        let evidence = if self.options.independent {
+            Evidence::None
+        } else {
+            keyed::evidence(&history.calls)
+        };
+        history
+            .remarks
+            .extend(keyed::remark(&history.calls, evidence));
         if pool.renamed > 0 {
             let template = "<name occurs|names occur> in more than one notation; values such as :a and \"a\" count as different";
-            history.remarks.push(notes::remark(pool.renamed, template, None));
+            history
+                .remarks
+                .push(notes::remark(pool.renamed, template, None));
         }
         if completions_only {
             let template = "<call has|calls have> no invocation, so the real-time order is unknown and was not checked";
-            history.remarks.push(notes::remark(history.calls.len() as u64, template, None));
+            history
+                .remarks
+                .push(notes::remark(history.calls.len() as u64, template, None));
         }
         let format = Format::of(layout);
         // Knossos's convention applies to its formats. A `:key` field is Porcupine's.
-        let knossos = matches!(format, Format::Edn | Format::JepsenText) && (self.options.independent || !keyed::has_keys(&history.calls));
-        let reads = declared.unwrap_or(if knossos { Reads::NilIsUnknown } else { Reads::NilIsSeen });
+        let knossos = matches!(format, Format::Edn | Format::JepsenText)
+            && (self.options.independent || !keyed::has_keys(&history.calls));
+        let reads = declared.unwrap_or(if knossos {
+            Reads::NilIsUnknown
+        } else {
+            Reads::NilIsSeen
+        });
         let (looks_keyed, has_decimals) = (evidence == Evidence::Strong, pool.has_decimals);
-        Ok(Loaded { format, history, reads, completions_only, looks_keyed, has_records, has_decimals })
+        Ok(Loaded {
+            format,
+            history,
+            reads,
+            completions_only,
+            looks_keyed,
+            has_records,
+            has_decimals,
+        })
     }
 
     /// Reads the text once, up to the first error.
-    fn pass(&self, layout: Layout, completions_only: bool, pool: &mut Pool) -> (Builder, Result<(), syntax::Error>) {
+    fn pass(
+        &self,
+        layout: Layout,
+        completions_only: bool,
+        pool: &mut Pool,
+    ) -> (Builder, Result<(), syntax::Error>) {
         let text = self.text;
-        let mut builder = Builder::new(text, self.options.independent, completions_only, Format::of(layout) == Format::Json);
+        let mut builder = Builder::new(
+            text,
+            self.options.independent,
+            completions_only,
+            Format::of(layout) == Format::Json,
+        );
         let result = match layout {
             Layout::Lines(prefix) => line::read(text, self.lossy, prefix, pool, &mut builder),
             Layout::Maps { json, start } => {
                 let banner = squall_input::lines(&text[..start]).map(line_shape::trim);
-                for line in banner.filter(|line| !line.is_empty() && *line != "\u{1e}" && !line_shape::is_comment(line)) {
-                    builder.notes.add(notes::Note::Banner, line.as_ptr().addr() - text.as_ptr().addr());
+                for line in banner.filter(|line| {
+                    !line.is_empty() && *line != "\u{1e}" && !line_shape::is_comment(line)
+                }) {
+                    builder.notes.add(
+                        notes::Note::Banner,
+                        line.as_ptr().addr() - text.as_ptr().addr(),
+                    );
                 }
-                maps::read(&mut Reader::new(text, start, json, self.lossy, pool), &mut builder)
+                maps::read(
+                    &mut Reader::new(text, start, json, self.lossy, pool),
+                    &mut builder,
+                )
             }
         };
         (builder, result)
@@ -246,7 +331,14 @@ impl Source<'_> {
         // A whole history may be on one line.
         const LONG_LINE: usize = 120;
         let (line, column) = squall_input::position(self.text, offset);
-        ReadError::Line { line, what: if column > LONG_LINE { format!("column {column}: {what}") } else { what } }
+        ReadError::Line {
+            line,
+            what: if column > LONG_LINE {
+                format!("column {column}: {what}")
+            } else {
+                what
+            },
+        }
     }
 }
 
@@ -270,7 +362,9 @@ pub fn initial(text: &str) -> Result<Initial, String> {
         "unknown" => Ok(Initial::Unknown),
         text if text.contains('=') && !(text.starts_with('"') && one_value(text).is_ok()) => {
             let each = text.split(',').map(|pair| {
-                let (key, value) = pair.split_once('=').ok_or_else(|| format!("expected KEY=VALUE, found `{}`", excerpt(pair)))?;
+                let (key, value) = pair
+                    .split_once('=')
+                    .ok_or_else(|| format!("expected KEY=VALUE, found `{}`", excerpt(pair)))?;
                 Ok((one_value(key)?, one_value(value)?))
             });
             each.collect::<Result<_, String>>().map(Initial::Keys)
@@ -285,7 +379,11 @@ fn one_value(text: &str) -> Result<Value, String> {
     let mut reader = Reader::new(text, 0, false, false, &mut pool);
     let value = reader.value().and_then(|value| {
         reader.skip_blanks()?;
-        if reader.rest().is_empty() { Ok(value) } else { reader.expected("a single value") }
+        if reader.rest().is_empty() {
+            Ok(value)
+        } else {
+            reader.expected("a single value")
+        }
     });
     value.map_err(|(_, message)| message)
 }

@@ -22,19 +22,29 @@ impl Note {
     fn text(self) -> &'static str {
         match self {
             Note::Nemesis => "nemesis <event was|events were> skipped",
-            Note::InfoWithoutCall => "`info` <event was|events were> skipped because the process has no open call",
+            Note::InfoWithoutCall => {
+                "`info` <event was|events were> skipped because the process has no open call"
+            }
             Note::TimeDecreases => {
                 "<event has|events have> an earlier time than a previous one; the order in the file is used, not the times"
             }
             Note::Banner => "<line was|lines were> skipped before the first event",
-            Note::ErrorContinuation => "<line was|lines were> skipped as the continuation of an error message",
-            Note::EventOutsideLog => "<line that resembles an event was|lines that resemble events were> skipped for having another prefix",
-            Note::TextAfterResult => "`ok` <event has|events have> text after the value, which was ignored",
+            Note::ErrorContinuation => {
+                "<line was|lines were> skipped as the continuation of an error message"
+            }
+            Note::EventOutsideLog => {
+                "<line that resembles an event was|lines that resemble events were> skipped for having another prefix"
+            }
+            Note::TextAfterResult => {
+                "`ok` <event has|events have> text after the value, which was ignored"
+            }
             Note::FailedCasIsMismatch => {
                 "failed `cas` <call has no error, so it counts|calls have no error, so they count> as an observed mismatch"
             }
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
-            Note::MissingResultIsUnknown => "`ok` <event has|events have> no output, so the result was not checked",
+            Note::MissingResultIsUnknown => {
+                "`ok` <event has|events have> no output, so the result was not checked"
+            }
         }
     }
 }
@@ -44,7 +54,14 @@ pub(super) fn remark(count: u64, template: &str, line: Option<usize>) -> Remark 
     let (before, rest) = template.split_once('<').expect("the template has `<`");
     let (forms, after) = rest.split_once('>').expect("the template has `>`");
     let (singular, plural) = forms.split_once('|').expect("the template has `|`");
-    Remark { what: format!("{before}{}{after}", if count == 1 { singular } else { plural }), count, line }
+    Remark {
+        what: format!(
+            "{before}{}{after}",
+            if count == 1 { singular } else { plural }
+        ),
+        count,
+        line,
+    }
 }
 
 /// The count and the first byte offset of each note.
@@ -58,6 +75,9 @@ impl Notes {
 
     pub(super) fn remarks(&self, text: &str) -> Vec<Remark> {
         let line = |at: usize| Some(squall_input::position(text, at).0);
-        self.0.iter().map(|(note, &(count, at))| remark(count, note.text(), line(at))).collect()
+        self.0
+            .iter()
+            .map(|(note, &(count, at))| remark(count, note.text(), line(at)))
+            .collect()
     }
 }

@@ -10,7 +10,9 @@ use squall_collections::TinySort;
 use std::{hash::BuildHasher, sync::Arc};
 
 /// Keywords that models look for. They keep their names even if the history has an equal string.
-const RESERVED: &[&str] = &["r", "w", "read", "write", "append", "from", "to", "amount", "empty", "key", "value"];
+const RESERVED: &[&str] = &[
+    "r", "w", "read", "write", "append", "from", "to", "amount", "empty", "key", "value",
+];
 
 /// Strings up to this many bytes are shared.
 const SHARED_STRING_MAX: usize = 16;
@@ -76,8 +78,14 @@ impl Pool {
         }
         let is_string = |name: &str| self.all_strings.contains(&fingerprint(name));
         let mut name = name.to_string();
-        if self.spellings.contains_key(name.as_str()) || (spelling != name && !RESERVED.contains(&name.as_str()) && is_string(&name)) {
-            name = if spelling.contains('"') { format!("{spelling}\"") } else { spelling.to_string() };
+        if self.spellings.contains_key(name.as_str())
+            || (spelling != name && !RESERVED.contains(&name.as_str()) && is_string(&name))
+        {
+            name = if spelling.contains('"') {
+                format!("{spelling}\"")
+            } else {
+                spelling.to_string()
+            };
             while self.spellings.contains_key(name.as_str()) || is_string(&name) {
                 name.push('\'');
             }
@@ -115,7 +123,10 @@ impl Pool {
         let hash = FxBuildHasher.hash_one(&self.items[from..]);
         let mask = self.recent_lists.len() - 1;
         let slot = &mut self.recent_lists[hash as usize & mask];
-        if let Some((_, shared)) = slot.as_ref().filter(|(other, shared)| *other == hash && **shared == self.items[from..]) {
+        if let Some((_, shared)) = slot
+            .as_ref()
+            .filter(|(other, shared)| *other == hash && **shared == self.items[from..])
+        {
             self.items.truncate(from);
             return Value::List(shared.clone());
         }
@@ -127,12 +138,19 @@ impl Pool {
     /// Records what is written before a collection's opening brace or bracket: `#` for a set, or a tag and a space.
     pub(super) fn add_prefix(&mut self, collection: &Value, prefix: impl FnOnce() -> String) {
         if let (Some(prefixes), Some(address)) = (&mut self.prefixes, address(collection)) {
-            prefixes.entry(address).or_insert_with(|| (collection.clone(), String::new())).1.insert_str(0, &prefix());
+            prefixes
+                .entry(address)
+                .or_insert_with(|| (collection.clone(), String::new()))
+                .1
+                .insert_str(0, &prefix());
         }
     }
 
     pub(super) fn prefix(&self, collection: &Value) -> &str {
-        self.prefixes.as_ref().and_then(|prefixes| prefixes.get(&address(collection)?)).map_or("", |(_, prefix)| prefix)
+        self.prefixes
+            .as_ref()
+            .and_then(|prefixes| prefixes.get(&address(collection)?))
+            .map_or("", |(_, prefix)| prefix)
     }
 
     /// The spelling of the atom with this name, or `None` for a string.
@@ -142,7 +160,11 @@ impl Pool {
 
     /// Checks whether a string equals the name of an atom. If so, it assigns new names, and the text must be read again.
     pub(super) fn separate_strings(&mut self) -> bool {
-        let names: HashSet<u64, FxBuildHasher> = self.spellings.keys().map(|name| fingerprint(name)).collect();
+        let names: HashSet<u64, FxBuildHasher> = self
+            .spellings
+            .keys()
+            .map(|name| fingerprint(name))
+            .collect();
         if !self.strings.iter().any(|string| names.contains(string)) {
             return false;
         }

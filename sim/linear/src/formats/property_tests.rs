@@ -16,7 +16,12 @@ fn edn_value(rng: &mut SeededStream, depth: u32) -> String {
         "\\\"", "\"a\"", "\"\"", "\"1.5\"", r#""\u001b[0m\n\r\\\"""#, r#""\ud83d\ude00é\u2028""#, "#uuid \"a\"", "#\"a+\"",
     ];
     let kind = if depth == 0 { 9 } else { rng.below(9) };
-    let mut items = |count: u64| (0..count).map(|_| edn_value(rng, depth - 1)).collect::<Vec<_>>().join(" ");
+    let mut items = |count: u64| {
+        (0..count)
+            .map(|_| edn_value(rng, depth - 1))
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
     match kind {
         0 => format!("[{}]", items(2)),
         1 => format!("#{{{}}}", items(3)),
@@ -27,15 +32,25 @@ fn edn_value(rng: &mut SeededStream, depth: u32) -> String {
 }
 
 fn json_value(rng: &mut SeededStream, depth: u32) -> Json {
-    match if depth == 0 { 2 + rng.below(5) } else { rng.below(7) } {
-        0 => (0..rng.below(3)).map(|_| json_value(rng, depth - 1)).collect(),
+    match if depth == 0 {
+        2 + rng.below(5)
+    } else {
+        rng.below(7)
+    } {
+        0 => (0..rng.below(3))
+            .map(|_| json_value(rng, depth - 1))
+            .collect(),
         1 => json!({"a": json_value(rng, depth - 1), "\n": json_value(rng, depth - 1)}),
         2 => json!(rng.bits() as i64),
         3 => json!(rng.below(1000) as f64 + 0.25),
         4 => Json::Null,
         5 => json!(rng.ratio(1, 2)),
         _ => json!(
-            (0..rng.below(4)).map(|_| *rng.pick(&['a', '"', '\\', '\n', '\r', '\0', '\u{1b}', 'é', '😀', ';', ']'])).collect::<String>()
+            (0..rng.below(4))
+                .map(|_| *rng.pick(&[
+                    'a', '"', '\\', '\n', '\r', '\0', '\u{1b}', 'é', '😀', ';', ']'
+                ]))
+                .collect::<String>()
         ),
     }
 }
@@ -43,29 +58,62 @@ fn json_value(rng: &mut SeededStream, depth: u32) -> Json {
 /// A consistent history in one of the syntaxes, with every outcome and with processes that continue after `info`.
 fn history(rng: &mut SeededStream) -> String {
     let (syntax, has_keys) = (rng.below(4), rng.ratio(1, 3));
-    let value = |rng: &mut SeededStream| if syntax == 0 { json_value(rng, 2).to_string() } else { edn_value(rng, 2) };
+    let value = |rng: &mut SeededStream| {
+        if syntax == 0 {
+            json_value(rng, 2).to_string()
+        } else {
+            edn_value(rng, 2)
+        }
+    };
     let mut open: [Option<(&str, String)>; 3] = [None, None, None];
     let mut text = String::new();
     for _ in 0..rng.in_range(1..=12) {
         let process = rng.below(3) as usize;
         let (event_type, kind, shown) = match open[process].take() {
             None => {
-                let (kind, argument) = (*rng.pick(&["read", "write", "cas", "contains", "txn"]), value(rng));
+                let (kind, argument) = (
+                    *rng.pick(&["read", "write", "cas", "contains", "txn"]),
+                    value(rng),
+                );
                 open[process] = Some((kind, argument.clone()));
                 ("invoke", kind, argument)
             }
             Some((kind, argument)) => {
                 let event_type = *rng.pick(&["ok", "ok", "fail", "info"]);
-                (event_type, kind, if matches!(kind, "write" | "cas") { argument } else { value(rng) })
+                (
+                    event_type,
+                    kind,
+                    if matches!(kind, "write" | "cas") {
+                        argument
+                    } else {
+                        value(rng)
+                    },
+                )
             }
         };
-        let key = |field: &str| if has_keys { format!("{field}{process}") } else { String::new() };
+        let key = |field: &str| {
+            if has_keys {
+                format!("{field}{process}")
+            } else {
+                String::new()
+            }
+        };
         text += &match syntax {
             0 => {
-                let name = if event_type == "invoke" { "input" } else { *rng.pick(&["output", "output", "error"]) };
-                format!("{{\"process\":{process},\"type\":\"{event_type}\",\"kind\":\"{kind}\"{},\"{name}\":{shown}}}\n", key(",\"key\":"))
+                let name = if event_type == "invoke" {
+                    "input"
+                } else {
+                    *rng.pick(&["output", "output", "error"])
+                };
+                format!(
+                    "{{\"process\":{process},\"type\":\"{event_type}\",\"kind\":\"{kind}\"{},\"{name}\":{shown}}}\n",
+                    key(",\"key\":")
+                )
             }
-            1 => format!("{{:process {process}, :type :{event_type}, :f :{kind}{}, :value {shown}}}\n", key(" :key ")),
+            1 => format!(
+                "{{:process {process}, :type :{event_type}, :f :{kind}{}, :value {shown}}}\n",
+                key(" :key ")
+            ),
             2 => format!("{process}\t:{event_type}\t:{kind}\t{shown}\n"),
             _ => format!("INFO  jepsen.util - {process}\t:{event_type}\t:{kind}\t{shown}\n"),
         };
@@ -75,13 +123,28 @@ fn history(rng: &mut SeededStream) -> String {
 
 /// What a model can observe: the calls, and the order of invocations and returns.
 fn meaning(history: &RawHistory) -> impl PartialEq + std::fmt::Debug {
-    let invoked_before = |position: usize| history.calls.iter().filter(|call| position == NEVER || call.invoked < position).count();
+    let invoked_before = |position: usize| {
+        history
+            .calls
+            .iter()
+            .filter(|call| position == NEVER || call.invoked < position)
+            .count()
+    };
     let call = |call: &crate::raw::RawCall| {
         let end = match &call.end {
-            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => RawEnd::Failed(Some(no.clone())),
+            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => {
+                RawEnd::Failed(Some(no.clone()))
+            }
             end => end.clone(),
         };
-        (call.process.clone(), call.kind.clone(), call.key.clone(), call.input.clone(), end, invoked_before(call.returned))
+        (
+            call.process.clone(),
+            call.kind.clone(),
+            call.key.clone(),
+            call.input.clone(),
+            end,
+            invoked_before(call.returned),
+        )
     };
     history.calls.iter().map(call).collect::<Vec<_>>()
 }
@@ -90,18 +153,43 @@ fn round_trips(seeds: u64) {
     let options = ReadOptions::default();
     for seed in 0..seeds {
         let text = input(history(&mut stream(seed, "round-trip"))).unwrap();
-        let original = load(&text, options).unwrap_or_else(|error| panic!("seed {seed}: {error}\n{}", text.text));
+        let original = load(&text, options)
+            .unwrap_or_else(|error| panic!("seed {seed}: {error}\n{}", text.text));
         let converted = convert_to_edn(&text, options).unwrap();
-        for edn in [converted, write_edn_with_reads(&original.history, original.reads)] {
+        for edn in [
+            converted,
+            write_edn_with_reads(&original.history, original.reads),
+        ] {
             let context = format!("seed {seed}:\n{}\n{edn}", text.text);
-            assert!(!edn.contains(|c| c != '\n' && squall_input::needs_escape(c)), "{context}");
-            let again = load(&input(edn).unwrap(), options).unwrap_or_else(|error| panic!("{error}, {context}"));
+            assert!(
+                !edn.contains(|c| c != '\n' && squall_input::needs_escape(c)),
+                "{context}"
+            );
+            let again = load(&input(edn).unwrap(), options)
+                .unwrap_or_else(|error| panic!("{error}, {context}"));
             // Renamed atoms get the same names only if the same ones occur, and the values of failed calls are not exported.
-            if !original.history.remarks.iter().any(|remark| remark.what.contains("notation")) {
-                assert_eq!(meaning(&again.history), meaning(&original.history), "{context}");
+            if !original
+                .history
+                .remarks
+                .iter()
+                .any(|remark| remark.what.contains("notation"))
+            {
+                assert_eq!(
+                    meaning(&again.history),
+                    meaning(&original.history),
+                    "{context}"
+                );
             }
-            assert_eq!(equalities(&again.history), equalities(&original.history), "{context}");
-            let reads_nil = original.history.calls.iter().any(|call| call.is_read_of_nil());
+            assert_eq!(
+                equalities(&again.history),
+                equalities(&original.history),
+                "{context}"
+            );
+            let reads_nil = original
+                .history
+                .calls
+                .iter()
+                .any(|call| call.is_read_of_nil());
             assert!(again.reads == original.reads || !reads_nil, "{context}");
         }
     }
@@ -109,12 +197,24 @@ fn round_trips(seeds: u64) {
 
 /// For each input and result, the index of the first one that equals it.
 fn equalities(history: &RawHistory) -> Vec<Option<usize>> {
-    let results = history.calls.iter().filter(|call| &*call.kind != "cas").filter_map(|call| match &call.end {
-        RawEnd::Ok(result) => result.as_ref(),
-        RawEnd::Failed(_) | RawEnd::Unknown => None,
-    });
-    let values: Vec<&Value> = history.calls.iter().map(|call| &call.input).chain(results).collect();
-    values.iter().map(|value| values.iter().position(|other| other == value)).collect()
+    let results = history
+        .calls
+        .iter()
+        .filter(|call| &*call.kind != "cas")
+        .filter_map(|call| match &call.end {
+            RawEnd::Ok(result) => result.as_ref(),
+            RawEnd::Failed(_) | RawEnd::Unknown => None,
+        });
+    let values: Vec<&Value> = history
+        .calls
+        .iter()
+        .map(|call| &call.input)
+        .chain(results)
+        .collect();
+    values
+        .iter()
+        .map(|value| values.iter().position(|other| other == value))
+        .collect()
 }
 
 #[test]
@@ -134,17 +234,28 @@ fn json_values_agree_with_serde_json() {
         match json {
             Json::Null => Value::Nil,
             Json::Bool(yes) => Value::Bool(*yes),
-            Json::Number(n) => n.as_i64().map_or_else(|| Value::text(&n.to_string()), Value::Int),
+            Json::Number(n) => n
+                .as_i64()
+                .map_or_else(|| Value::text(&n.to_string()), Value::Int),
             Json::String(text) => Value::text(text),
             Json::Array(items) => Value::List(items.iter().map(expected).collect()),
-            Json::Object(entries) => Value::map(entries.iter().map(|(key, value)| (Value::text(key), expected(value)))),
+            Json::Object(entries) => Value::map(
+                entries
+                    .iter()
+                    .map(|(key, value)| (Value::text(key), expected(value))),
+            ),
         }
     }
     for seed in 0..300 {
         let value = json_value(&mut stream(seed, "json"), 3);
-        let event = json!({"process": 0, "type": "invoke", "f": "write", "value": value, "debug": value});
+        let event =
+            json!({"process": 0, "type": "invoke", "f": "write", "value": value, "debug": value});
         for text in [format!("{event}"), format!("{event:#}")] {
-            assert_eq!(read(&text, ReadOptions::default()).unwrap().1.calls[0].input, expected(&value), "{text}");
+            assert_eq!(
+                read(&text, ReadOptions::default()).unwrap().1.calls[0].input,
+                expected(&value),
+                "{text}"
+            );
         }
     }
 }
@@ -177,25 +288,42 @@ fn fuzz(seeds: std::ops::Range<u64>) {
             let mut bytes = original.clone();
             (0..rng.in_range(1..=3)).for_each(|_| mutate(&mut rng, &mut bytes));
             let Some(text) = input(bytes) else { continue };
-            let options = ReadOptions { independent: rng.ratio(1, 8) };
+            let options = ReadOptions {
+                independent: rng.ratio(1, 8),
+            };
             match convert_to_edn(&text, options) {
                 Ok(edn) => {
                     accepted += 1;
                     let again = load(&input(edn.as_str()).unwrap(), ReadOptions::default());
-                    let again = again.unwrap_or_else(|error| panic!("seed {seed}: {error}\n{}\n{edn}", text.text));
-                    assert_eq!(again.history.calls.len(), load(&text, options).unwrap().history.calls.len(), "seed {seed}");
+                    let again = again.unwrap_or_else(|error| {
+                        panic!("seed {seed}: {error}\n{}\n{edn}", text.text)
+                    });
+                    assert_eq!(
+                        again.history.calls.len(),
+                        load(&text, options).unwrap().history.calls.len(),
+                        "seed {seed}"
+                    );
                 }
                 Err(error) => {
                     rejected += 1;
                     let message = error.to_string().replacen("\n  in ", "", 1);
-                    assert!(message.len() < 2000 && !message.contains(squall_input::needs_escape), "seed {seed}: {message:?}");
+                    assert!(
+                        message.len() < 2000 && !message.contains(squall_input::needs_escape),
+                        "seed {seed}: {message:?}"
+                    );
                     let lines = squall_input::lines(&text.text).count();
-                    assert!(!matches!(error, ReadError::Line { line, .. } if line > lines), "seed {seed}: {message}");
+                    assert!(
+                        !matches!(error, ReadError::Line { line, .. } if line > lines),
+                        "seed {seed}: {message}"
+                    );
                 }
             }
         }
     }
-    assert!(accepted > rejected / 10 && rejected > accepted / 10, "{accepted} accepted, {rejected} rejected");
+    assert!(
+        accepted > rejected / 10 && rejected > accepted / 10,
+        "{accepted} accepted, {rejected} rejected"
+    );
 }
 
 #[test]

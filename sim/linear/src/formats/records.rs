@@ -23,27 +23,44 @@ impl Records {
 
     /// Adds a record. If `Return` is nil, negative, or 0 with a later `Call`, the outcome is unknown.
     pub(super) fn add(&mut self, record: &Value, at: usize) -> Result<(), String> {
-        let entries = if let Value::Map(entries) = record { &entries[..] } else { &[] };
+        let entries = if let Value::Map(entries) = record {
+            &entries[..]
+        } else {
+            &[]
+        };
         let field = |name: &str| {
-            let entry = entries.iter().find(|(key, _)| matches!(key, Value::Text(key) if key.eq_ignore_ascii_case(name)));
+            let entry = entries
+                .iter()
+                .find(|(key, _)| matches!(key, Value::Text(key) if key.eq_ignore_ascii_case(name)));
             entry.map_or(Value::Nil, |(_, value)| value.clone())
         };
         let (invoked, returned) = match (field("Call"), field("Return")) {
-            (Value::Int(call @ 0..), Value::Int(returned)) if returned >= call => (call as u64, returned as u64),
+            (Value::Int(call @ 0..), Value::Int(returned)) if returned >= call => {
+                (call as u64, returned as u64)
+            }
             (Value::Int(call @ 0..), Value::Int(..=0) | Value::Nil) => (call as u64, u64::MAX),
             (call, returned) => {
                 let found = format!("{} and {}", quoted(&call), quoted(&returned));
-                return Err(format!("`Call` and `Return` must be integer times in ascending order, found {found}"));
+                return Err(format!(
+                    "`Call` and `Return` must be integer times in ascending order, found {found}"
+                ));
             }
         };
         self.first_offset.get_or_insert(at);
         self.calls.push(RawCall {
             id: CallId(0),
             process: field("ClientId"),
-            kind: self.calls.first().map_or_else(|| Arc::from("operation"), |first| first.kind.clone()),
+            kind: self
+                .calls
+                .first()
+                .map_or_else(|| Arc::from("operation"), |first| first.kind.clone()),
             key: None,
             input: field("Input"),
-            end: if returned == u64::MAX { RawEnd::Unknown } else { RawEnd::Ok(Some(field("Output"))) },
+            end: if returned == u64::MAX {
+                RawEnd::Unknown
+            } else {
+                RawEnd::Ok(Some(field("Output")))
+            },
             invoked: 0,
             returned: NEVER,
             times: (invoked, returned),
@@ -64,7 +81,11 @@ impl Records {
         events.tiny_sort();
         for (position, (_, returns, index)) in events.into_iter().enumerate() {
             let call = &mut calls[index];
-            *(if returns { &mut call.returned } else { &mut call.invoked }) = position;
+            *(if returns {
+                &mut call.returned
+            } else {
+                &mut call.invoked
+            }) = position;
         }
         calls
     }

@@ -53,8 +53,21 @@ static CLASSES: [Class; 256] = {
 };
 
 impl<'t, 'p> Reader<'t, 'p> {
-    pub(super) fn new(text: &'t str, at: usize, json: bool, lossy: bool, pool: &'p mut Pool) -> Self {
-        Reader { text, at, json, lossy, depth: 0, pool }
+    pub(super) fn new(
+        text: &'t str,
+        at: usize,
+        json: bool,
+        lossy: bool,
+        pool: &'p mut Pool,
+    ) -> Self {
+        Reader {
+            text,
+            at,
+            json,
+            lossy,
+            depth: 0,
+            pool,
+        }
     }
 
     #[inline]
@@ -69,7 +82,9 @@ impl<'t, 'p> Reader<'t, 'p> {
     /// An error that quotes the rest of the line.
     #[cold]
     pub(super) fn expected<T>(&self, what: &str) -> Result<T, Error> {
-        let found = squall_input::lines(&self.text[self.at..]).next().unwrap_or("");
+        let found = squall_input::lines(&self.text[self.at..])
+            .next()
+            .unwrap_or("");
         self.error(format!("expected {what}, found `{}`", excerpt(found)))
     }
 
@@ -116,7 +131,10 @@ impl<'t, 'p> Reader<'t, 'p> {
         self.skip_blanks()?;
         match self.rest().first() {
             Some(byte) => Ok(*byte),
-            None => Err((self.text.trim_end().len(), "unexpected end of input: a value or a closing bracket is missing".into())),
+            None => Err((
+                self.text.trim_end().len(),
+                "unexpected end of input: a value or a closing bracket is missing".into(),
+            )),
         }
     }
 
@@ -131,13 +149,19 @@ impl<'t, 'p> Reader<'t, 'p> {
     /// Skips visible ASCII, and returns whether the token continues with another kind of byte.
     #[inline]
     fn skip_visible(&mut self) -> bool {
-        self.skip_class(Class::Visible).is_some_and(|byte| CLASSES[usize::from(byte)] == Class::Other)
+        self.skip_class(Class::Visible)
+            .is_some_and(|byte| CLASSES[usize::from(byte)] == Class::Other)
     }
 
     /// Runs `inner` one nesting level deeper.
-    pub(super) fn nested<T>(&mut self, inner: impl FnOnce(&mut Self) -> Result<T, Error>) -> Result<T, Error> {
+    pub(super) fn nested<T>(
+        &mut self,
+        inner: impl FnOnce(&mut Self) -> Result<T, Error>,
+    ) -> Result<T, Error> {
         if self.depth == DEPTH_MAX {
-            return self.error(format!("the input is nested more than {DEPTH_MAX} levels deep"));
+            return self.error(format!(
+                "the input is nested more than {DEPTH_MAX} levels deep"
+            ));
         }
         self.depth += 1;
         let result = inner(self);
@@ -146,7 +170,10 @@ impl<'t, 'p> Reader<'t, 'p> {
     }
 
     /// Consumes the opening bracket, calls `each` for every item, and consumes the closing bracket.
-    pub(super) fn each_item(&mut self, mut each: impl FnMut(&mut Self) -> Result<(), Error>) -> Result<(), Error> {
+    pub(super) fn each_item(
+        &mut self,
+        mut each: impl FnMut(&mut Self) -> Result<(), Error>,
+    ) -> Result<(), Error> {
         let close = match self.rest()[0] {
             b'[' => b']',
             b'(' => b')',
@@ -202,7 +229,11 @@ impl<'t, 'p> Reader<'t, 'p> {
                 Ok(self.pool.list(from))
             }
             b'{' => {
-                self.each_item(if self.json { Reader::push_json_entry } else { Reader::push_value })?;
+                self.each_item(if self.json {
+                    Reader::push_json_entry
+                } else {
+                    Reader::push_value
+                })?;
                 self.map(from).map_err(|message| (start, message))
             }
             _ if self.json => self.json_atom(),
@@ -236,7 +267,11 @@ impl<'t, 'p> Reader<'t, 'p> {
     /// JSON keys are always strings, so one that is exactly how an integer is printed stands for that integer.
     fn push_json_entry(&mut self) -> Result<(), Error> {
         let key = self.json_key()?;
-        let key = key.parse::<i64>().ok().filter(|n| n.to_string() == *key).map_or_else(|| self.pool.string(&key), Value::Int);
+        let key = key
+            .parse::<i64>()
+            .ok()
+            .filter(|n| n.to_string() == *key)
+            .map_or_else(|| self.pool.string(&key), Value::Int);
         self.pool.items.push(key);
         self.push_value()
     }
@@ -246,10 +281,14 @@ impl<'t, 'p> Reader<'t, 'p> {
             return Err("a map has a key without a value".into());
         }
         let mut items = self.pool.items.drain(from..);
-        let mut entries: Vec<(Value, Value)> = std::iter::from_fn(|| items.next().zip(items.next())).collect();
+        let mut entries: Vec<(Value, Value)> =
+            std::iter::from_fn(|| items.next().zip(items.next())).collect();
         entries.tiny_sort_by(|a, b| a.0.cmp(&b.0));
         match entries.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-            Some(pair) => Err(format!("a map has the key `{}` twice", excerpt(&pair[0].0.to_string()))),
+            Some(pair) => Err(format!(
+                "a map has the key `{}` twice",
+                excerpt(&pair[0].0.to_string())
+            )),
             None => Ok(Value::Map(entries.into())),
         }
     }
@@ -258,7 +297,10 @@ impl<'t, 'p> Reader<'t, 'p> {
         let tag = self.checked_token("a tag")?;
         if self.peek()? == b'"' {
             let text = self.string()?;
-            return Ok(self.pool.atom(&format!("{tag}{}\"{text}", if tag == "#" { "" } else { " " }), &text));
+            return Ok(self.pool.atom(
+                &format!("{tag}{}\"{text}", if tag == "#" { "" } else { " " }),
+                &text,
+            ));
         }
         if tag == "#" {
             return self.expected("a tag or `{` after `#`");
@@ -307,7 +349,11 @@ impl<'t, 'p> Reader<'t, 'p> {
             return Some(Value::Int(n));
         }
         let canonical = number::canonical(token, self.json)?;
-        Some(canonical.parse().map_or_else(|_| self.decimal(&canonical), Value::Int))
+        Some(
+            canonical
+                .parse()
+                .map_or_else(|_| self.decimal(&canonical), Value::Int),
+        )
     }
 
     fn decimal(&mut self, spelling: &str) -> Value {
@@ -322,14 +368,28 @@ impl<'t, 'p> Reader<'t, 'p> {
             self.token();
             return self.check_token(start);
         }
-        if self.at == start { self.expected(what) } else { Ok(&self.text[start..self.at]) }
+        if self.at == start {
+            self.expected(what)
+        } else {
+            Ok(&self.text[start..self.at])
+        }
     }
 
     /// Returns the text from `start` on, unless it has an invisible character that would make it differ from what it looks like.
     fn check_token(&self, start: usize) -> Result<&'t str, Error> {
         let token = &self.text[start..self.at];
-        match token.chars().find(|&c| c.is_whitespace() || needs_escape(c)) {
-            Some(c) => Err((start, format!("`{}` contains the invisible character U+{:04X}; remove it", excerpt(token), u32::from(c)))),
+        match token
+            .chars()
+            .find(|&c| c.is_whitespace() || needs_escape(c))
+        {
+            Some(c) => Err((
+                start,
+                format!(
+                    "`{}` contains the invisible character U+{:04X}; remove it",
+                    excerpt(token),
+                    u32::from(c)
+                ),
+            )),
             None => self.check_encoding(token, start).map(|()| token),
         }
     }
@@ -337,14 +397,23 @@ impl<'t, 'p> Reader<'t, 'p> {
     fn check_encoding(&self, text: &str, at: usize) -> Result<(), Error> {
         if self.lossy && text.contains(char::REPLACEMENT_CHARACTER) {
             let fix = "convert the file, for example with `iconv -f latin1 -t utf8`";
-            return Err((at, format!("`{}` contains bytes that are not UTF-8; {fix}", excerpt(text))));
+            return Err((
+                at,
+                format!(
+                    "`{}` contains bytes that are not UTF-8; {fix}",
+                    excerpt(text)
+                ),
+            ));
         }
         Ok(())
     }
 
     fn skip_character(&mut self) {
         self.at += 1;
-        self.at += self.text[self.at..].chars().next().map_or(0, char::len_utf8);
+        self.at += self.text[self.at..]
+            .chars()
+            .next()
+            .map_or(0, char::len_utf8);
         self.token();
     }
 
@@ -353,7 +422,10 @@ impl<'t, 'p> Reader<'t, 'p> {
         let (bytes, start) = (self.text.as_bytes(), self.at + 1);
         let mut at = start;
         loop {
-            match bytes.get(at..).and_then(|rest| memchr::memchr2(b'"', b'\\', rest)) {
+            match bytes
+                .get(at..)
+                .and_then(|rest| memchr::memchr2(b'"', b'\\', rest))
+            {
                 None => return self.error("a string has no closing quote"),
                 Some(n) if bytes[at + n] == b'\\' => at += n + 2,
                 Some(n) => {
@@ -367,7 +439,13 @@ impl<'t, 'p> Reader<'t, 'p> {
     fn string(&mut self) -> Result<Cow<'t, str>, Error> {
         let (start, raw) = (self.at, self.raw_string()?);
         self.check_encoding(raw, start)?;
-        if raw.contains('\\') { unescape(raw).map(Cow::Owned).map_err(|message| (start, message)) } else { Ok(Cow::Borrowed(raw)) }
+        if raw.contains('\\') {
+            unescape(raw)
+                .map(Cow::Owned)
+                .map_err(|message| (start, message))
+        } else {
+            Ok(Cow::Borrowed(raw))
+        }
     }
 
     /// Skips a value without interpreting its atoms and strings.
@@ -389,5 +467,9 @@ impl<'t, 'p> Reader<'t, 'p> {
 }
 
 fn without_colon(name: &str) -> &str {
-    if name.as_bytes().first() == Some(&b':') { &name[1..] } else { name }
+    if name.as_bytes().first() == Some(&b':') {
+        &name[1..]
+    } else {
+        name
+    }
 }

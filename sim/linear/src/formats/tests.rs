@@ -15,32 +15,57 @@ fn loaded(text: impl AsRef<[u8]>) -> Loaded {
 }
 
 fn notes(text: &str) -> String {
-    loaded(text).history.remarks.iter().map(|remark| format!("{remark}\n")).collect()
+    loaded(text)
+        .history
+        .remarks
+        .iter()
+        .map(|remark| format!("{remark}\n"))
+        .collect()
 }
 
 #[track_caller]
 fn assert_rejected(text: impl AsRef<[u8]>, expected: &str) {
-    let error = load(&input(text), ReadOptions::default()).unwrap_err().to_string();
+    let error = load(&input(text), ReadOptions::default())
+        .unwrap_err()
+        .to_string();
     assert!(error.contains(expected) && error.len() < 600, "{error}");
 }
 
 /// Histories in which one process writes each of the values, in EDN, `history.txt` and JSON.
 fn edn_writes(values: &[&str]) -> String {
-    values.iter().map(|value| format!("{{:process 0 :type :invoke :f :write :value {value}}}\n{{:process 0 :type :ok}}\n")).collect()
+    values
+        .iter()
+        .map(|value| {
+            format!(
+                "{{:process 0 :type :invoke :f :write :value {value}}}\n{{:process 0 :type :ok}}\n"
+            )
+        })
+        .collect()
 }
 
 fn text_writes(values: &[&str]) -> String {
-    values.iter().map(|value| format!("0\t:invoke\t:write\t{value}\n0\t:ok\t:write\t{value}\n")).collect()
+    values
+        .iter()
+        .map(|value| format!("0\t:invoke\t:write\t{value}\n0\t:ok\t:write\t{value}\n"))
+        .collect()
 }
 
 fn json_writes(values: &[&str]) -> String {
-    let call =
-        |value| format!("{{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":{value}}}\n{{\"process\":0,\"type\":\"ok\"}}\n");
+    let call = |value| {
+        format!(
+            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":{value}}}\n{{\"process\":0,\"type\":\"ok\"}}\n"
+        )
+    };
     values.iter().map(call).collect()
 }
 
 fn inputs(text: &str) -> Vec<Value> {
-    loaded(text).history.calls.into_iter().map(|call| call.input).collect()
+    loaded(text)
+        .history
+        .calls
+        .into_iter()
+        .map(|call| call.input)
+        .collect()
 }
 
 const PLAIN: &str = "0\t:invoke\t:write\t1\n1\t:invoke\t:read\tnil\n0\t:info\t:write\t:timed-out\n1\t:ok\t:read\t1\n\
@@ -57,35 +82,109 @@ const JSON: &str = r#"{"process":0,"type":"invoke","f":"write","value":1}
 #[test]
 fn every_layout_gives_the_same_calls() {
     let calls = loaded(PLAIN).history.calls;
-    assert_eq!((&calls[0].end, calls[0].returned, &calls[2].end), (&RawEnd::Unknown, NEVER, &RawEnd::Failed(None)));
-    assert_eq!((&calls[1].end, calls[1].invoked, calls[1].returned), (&RawEnd::Ok(Some(Value::Int(1))), 1, 3));
-    let prefixed = |prefix: &str| PLAIN.lines().map(|line| format!("{prefix}{line}\n")).collect::<String>();
+    assert_eq!(
+        (&calls[0].end, calls[0].returned, &calls[2].end),
+        (&RawEnd::Unknown, NEVER, &RawEnd::Failed(None))
+    );
+    assert_eq!(
+        (&calls[1].end, calls[1].invoked, calls[1].returned),
+        (&RawEnd::Ok(Some(Value::Int(1))), 1, 3)
+    );
+    let prefixed = |prefix: &str| {
+        PLAIN
+            .lines()
+            .map(|line| format!("{prefix}{line}\n"))
+            .collect::<String>()
+    };
     let pretty = |line: &str| format!("{:#}\n", line.parse::<serde_json::Value>().unwrap());
-    let edn = JSON.replace("\":", " ").replace("{\"", "{:").replace(",\"", " :").replace("null", "nil");
+    let edn = JSON
+        .replace("\":", " ")
+        .replace("{\"", "{:")
+        .replace(",\"", " :")
+        .replace("null", "nil");
     let layouts = [
-        (Format::JepsenText, PLAIN.replace('\t', "   ").replace(":ok", ":OK")),
-        (Format::JepsenText, format!("History of run 7\n=====\n# a comment\n{PLAIN}")),
-        (Format::JepsenText, PLAIN.replace(":timed-out", "1\tjava.io.IOException: \"no\n\n\tat Foo.java:1\n{:type \"x\"}")),
-        (Format::JepsenText, PLAIN.replacen("[0 3]", "[0\n     3]", 1)),
+        (
+            Format::JepsenText,
+            PLAIN.replace('\t', "   ").replace(":ok", ":OK"),
+        ),
+        (
+            Format::JepsenText,
+            format!("History of run 7\n=====\n# a comment\n{PLAIN}"),
+        ),
+        (
+            Format::JepsenText,
+            PLAIN.replace(
+                ":timed-out",
+                "1\tjava.io.IOException: \"no\n\n\tat Foo.java:1\n{:type \"x\"}",
+            ),
+        ),
+        (
+            Format::JepsenText,
+            PLAIN.replacen("[0 3]", "[0\n     3]", 1),
+        ),
         (Format::JepsenLog, prefixed("INFO  jepsen.util - ")),
-        (Format::JepsenLog, prefixed("2026-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 0] jepsen.print: ")),
-        (Format::JepsenLog, format!("Picked up JAVA_OPTS\n{}", prefixed("INFO [2026-01-02 03:04:05,678] jepsen worker 0 - jepsen.util "))),
-        (Format::JepsenLog, prefixed("[main] \u{1b}[36mjepsen.core\u{1b}[0m - ").replace('\n', "\u{1b}[0m\n")),
-        (Format::JepsenLog, format!("{}Linearizable prefix was:\n{PLAIN}", prefixed("INFO jepsen.util: "))),
+        (
+            Format::JepsenLog,
+            prefixed("2026-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 0] jepsen.print: "),
+        ),
+        (
+            Format::JepsenLog,
+            format!(
+                "Picked up JAVA_OPTS\n{}",
+                prefixed("INFO [2026-01-02 03:04:05,678] jepsen worker 0 - jepsen.util ")
+            ),
+        ),
+        (
+            Format::JepsenLog,
+            prefixed("[main] \u{1b}[36mjepsen.core\u{1b}[0m - ").replace('\n', "\u{1b}[0m\n"),
+        ),
+        (
+            Format::JepsenLog,
+            format!(
+                "{}Linearizable prefix was:\n{PLAIN}",
+                prefixed("INFO jepsen.util: ")
+            ),
+        ),
         (Format::JepsenLog, prefixed("control-1 | 12:00:01 ")),
         (Format::Json, JSON.to_string()),
         (Format::Json, JSON.lines().map(pretty).collect()),
-        (Format::Json, pretty(&format!("[{}]", JSON.trim().replace('\n', ",")))),
-        (Format::Json, format!("exported today\n{}", JSON.replace('\n', "\n\u{1e}\u{feff}"))),
-        (Format::Json, JSON.replace("value", "Value").replace("invoke", "INVOKE").replace("\"f\"", "\"kind\"")),
-        (Format::Json, JSON.replace("\"read\",\"value\":1", "\"read\",\"output\":1").replace("value", "input")),
+        (
+            Format::Json,
+            pretty(&format!("[{}]", JSON.trim().replace('\n', ","))),
+        ),
+        (
+            Format::Json,
+            format!("exported today\n{}", JSON.replace('\n', "\n\u{1e}\u{feff}")),
+        ),
+        (
+            Format::Json,
+            JSON.replace("value", "Value")
+                .replace("invoke", "INVOKE")
+                .replace("\"f\"", "\"kind\""),
+        ),
+        (
+            Format::Json,
+            JSON.replace("\"read\",\"value\":1", "\"read\",\"output\":1")
+                .replace("value", "input"),
+        ),
         (Format::Edn, edn.clone()),
-        (Format::Edn, format!("; a comment\n[ ; another\n{}]\nnil", edn.replace('{', "#jepsen.history.Op{\n"))),
-        (Format::Edn, edn.replace(":process 0 :type \"invoke\"", ":type :invoke :process 0").replace(":value", "\"value\"")),
+        (
+            Format::Edn,
+            format!(
+                "; a comment\n[ ; another\n{}]\nnil",
+                edn.replace('{', "#jepsen.history.Op{\n")
+            ),
+        ),
+        (
+            Format::Edn,
+            edn.replace(":process 0 :type \"invoke\"", ":type :invoke :process 0")
+                .replace(":value", "\"value\""),
+        ),
     ];
     for (format, text) in layouts {
         for line_end in ["\n", "\r\n", "\r"] {
-            let (found, history) = read(&text.replace('\n', line_end), ReadOptions::default()).unwrap_or_else(|e| panic!("{e}\n{text}"));
+            let (found, history) = read(&text.replace('\n', line_end), ReadOptions::default())
+                .unwrap_or_else(|e| panic!("{e}\n{text}"));
             assert_eq!((found, &history.calls), (format, &calls), "{text}");
         }
     }
@@ -104,7 +203,11 @@ fn edn_values_have_their_meaning() {
         ("#_ {gone 1} 4", int(4)),
     ];
     for (text, expected) in cases {
-        assert_eq!(inputs(&edn_writes(&[text])), std::slice::from_ref(&expected), "{text}");
+        assert_eq!(
+            inputs(&edn_writes(&[text])),
+            std::slice::from_ref(&expected),
+            "{text}"
+        );
         assert_eq!(inputs(&text_writes(&[text])), [expected], "{text}");
     }
 }
@@ -126,17 +229,36 @@ fn different_values_stay_different() {
         let values = inputs(&text.repeat(2));
         let (first, second) = values.split_at(values.len() / 2);
         assert_eq!(first, second);
-        assert_eq!(first.iter().collect::<std::collections::BTreeSet<_>>().len(), first.len(), "{first:?}");
+        assert_eq!(
+            first
+                .iter()
+                .collect::<std::collections::BTreeSet<_>>()
+                .len(),
+            first.len(),
+            "{first:?}"
+        );
         assert!(notes(&text).contains("more than one notation"));
     }
-    assert_eq!(inputs(&edn_writes(&[":a", "\"a\"", "\"r\"", ":r"])), [":a", "a", "\"r\"", "r"].map(Value::text));
+    assert_eq!(
+        inputs(&edn_writes(&[":a", "\"a\"", "\"r\"", ":r"])),
+        [":a", "a", "\"r\"", "r"].map(Value::text)
+    );
 }
 
 #[test]
 fn equal_numbers_are_equal_in_any_notation() {
-    assert_eq!(inputs(&json_writes(&["1.5", "1.50", "15e-1", "0.15E+1"])), ["1.5"; 4].map(Value::text));
-    assert_eq!(inputs(&json_writes(&["200", "200.0", "2e2", "-0.0"])), [200, 200, 200, 0].map(Value::Int));
-    assert_eq!(inputs(&edn_writes(&["2.0", "2.00M", "-0.0500", "1E3"])), ["2.0", "2.0", "-0.05", "1000.0"].map(Value::text));
+    assert_eq!(
+        inputs(&json_writes(&["1.5", "1.50", "15e-1", "0.15E+1"])),
+        ["1.5"; 4].map(Value::text)
+    );
+    assert_eq!(
+        inputs(&json_writes(&["200", "200.0", "2e2", "-0.0"])),
+        [200, 200, 200, 0].map(Value::Int)
+    );
+    assert_eq!(
+        inputs(&edn_writes(&["2.0", "2.00M", "-0.0500", "1E3"])),
+        ["2.0", "2.0", "-0.05", "1000.0"].map(Value::text)
+    );
 }
 
 #[test]
@@ -154,11 +276,23 @@ fn invalid_values_are_rejected() {
     ] {
         assert_rejected(edn_writes(&[value]), expected);
     }
-    assert_rejected(json_writes(&["[1,000]"]), "expected a JSON value, found `000");
-    assert_rejected(json_writes(&["1,5"]), "expected a field name in double quotes");
+    assert_rejected(
+        json_writes(&["[1,000]"]),
+        "expected a JSON value, found `000",
+    );
+    assert_rejected(
+        json_writes(&["1,5"]),
+        "expected a field name in double quotes",
+    );
     assert_rejected(json_writes(&["None"]), "expected a JSON value");
-    assert_rejected(text_writes(&["hello world"]), "line 1: unexpected `world` after the value");
-    assert_rejected(PLAIN.replace(":read\t1", ":read\t1,5"), "line 4: unexpected `,5`");
+    assert_rejected(
+        text_writes(&["hello world"]),
+        "line 1: unexpected `world` after the value",
+    );
+    assert_rejected(
+        PLAIN.replace(":read\t1", ":read\t1,5"),
+        "line 4: unexpected `,5`",
+    );
     assert_rejected(&JSON[..JSON.len() - 3], "line 6: unexpected end of input");
 }
 
@@ -166,19 +300,43 @@ fn invalid_values_are_rejected() {
 fn contradictory_events_are_rejected_with_their_line() {
     let write = "0 :invoke :write 1\n";
     for (rest, expected) in [
-        (write, "line 2: process 0 invokes `write` while its `write 1` (call 1) is open"),
-        ("0 :ok :read 9", "line 2: process 0 has `write 1` (call 1) open, but this event completes a `read`"),
-        ("0 :ok :write 2", "but this event acknowledges the value `2`"),
-        ("\r\r1 :ok :read 9", "line 4: process 1 completes a call, but has no open invocation"),
+        (
+            write,
+            "line 2: process 0 invokes `write` while its `write 1` (call 1) is open",
+        ),
+        (
+            "0 :ok :read 9",
+            "line 2: process 0 has `write 1` (call 1) open, but this event completes a `read`",
+        ),
+        (
+            "0 :ok :write 2",
+            "but this event acknowledges the value `2`",
+        ),
+        (
+            "\r\r1 :ok :read 9",
+            "line 4: process 1 completes a call, but has no open invocation",
+        ),
         ("0 :ok", "line 2: expected an operation"),
         ("hello", "line 2: expected an event of the form"),
-        ("0 :info :write 1 timeout\n1 :invok :read nil", "line 3: expected an event of the form"),
+        (
+            "0 :info :write 1 timeout\n1 :invok :read nil",
+            "line 3: expected an event of the form",
+        ),
     ] {
         assert_rejected(format!("{write}{rest}"), expected);
     }
-    assert_rejected(format!("0 :ok :write 1\n{write}"), "line 1: process 0 completes a call");
-    assert_rejected("jepsen.util: 0 :invoke :read nil\njepsen.util: 0 ok :read 1", "line 2: expected an event");
-    assert_rejected("jepsen.core: Running test a\njepsen.util: 0 :invoke :read nil\n".repeat(2), "line 3: a second test starts here");
+    assert_rejected(
+        format!("0 :ok :write 1\n{write}"),
+        "line 1: process 0 completes a call",
+    );
+    assert_rejected(
+        "jepsen.util: 0 :invoke :read nil\njepsen.util: 0 ok :read 1",
+        "line 2: expected an event",
+    );
+    assert_rejected(
+        "jepsen.core: Running test a\njepsen.util: 0 :invoke :read nil\n".repeat(2),
+        "line 3: a second test starts here",
+    );
     assert_rejected("{:process 0 :type :okay}", "unknown event type `okay`");
     assert_rejected("{:process 0 :type :invoke :value 9}", "has no `f`");
     assert_rejected("{:type :invoke :f :read}", "has no `process`");
@@ -192,15 +350,37 @@ fn contradictory_events_are_rejected_with_their_line() {
 #[test]
 fn values_under_other_names_are_not_read_as_nil() {
     let read = r#""f":"read","value":1"#;
-    assert_rejected(JSON.replace("value", "arg"), "line 1: the event has no value, but it has the unknown field `arg`");
-    assert_rejected(JSON.replace(read, r#""f":"read","vaule":1"#), "line 4: the event has no value");
-    assert_rejected(JSON.replace(read, r#""value":null,"result":1"#), "the unknown field `result` is set");
-    assert_rejected(JSON.replace(read, r#""value":1,"output":2"#), "both the value `1` and the output `2`");
-    assert_rejected(edn_writes(&["1"]).replace(":value", ":val"), "unknown field `val`");
-    assert_rejected(edn_writes(&[""]).replace(":value", ""), "no event has a `value`");
+    assert_rejected(
+        JSON.replace("value", "arg"),
+        "line 1: the event has no value, but it has the unknown field `arg`",
+    );
+    assert_rejected(
+        JSON.replace(read, r#""f":"read","vaule":1"#),
+        "line 4: the event has no value",
+    );
+    assert_rejected(
+        JSON.replace(read, r#""value":null,"result":1"#),
+        "the unknown field `result` is set",
+    );
+    assert_rejected(
+        JSON.replace(read, r#""value":1,"output":2"#),
+        "both the value `1` and the output `2`",
+    );
+    assert_rejected(
+        edn_writes(&["1"]).replace(":value", ":val"),
+        "unknown field `val`",
+    );
+    assert_rejected(
+        edn_writes(&[""]).replace(":value", ""),
+        "no event has a `value`",
+    );
     // A writer may omit nil, and add fields of its own.
-    let omitted = format!("{JSON}{}", JSON.replace(read, r#""f":"read""#)).replace("\"type", "\"shard\":7,\"type");
-    assert_eq!(loaded(&omitted).history.calls[4].end, RawEnd::Ok(Some(Value::Nil)));
+    let omitted = format!("{JSON}{}", JSON.replace(read, r#""f":"read""#))
+        .replace("\"type", "\"shard\":7,\"type");
+    assert_eq!(
+        loaded(&omitted).history.calls[4].end,
+        RawEnd::Ok(Some(Value::Nil))
+    );
     let expected = "1 event has no value, which was read as nil (first on line 10)\n\
                     12 events have unknown fields, which were ignored: `shard` (first on line 1)\n";
     assert_eq!(notes(&omitted), expected);
@@ -214,16 +394,31 @@ fn skipped_events_are_counted() {
                     1 `info` event was skipped because the process has no open call (first on line 4)\n\
                     1 event has an earlier time than a previous one; the order in the file is used, not the times (first on line 3)\n";
     assert_eq!(notes(text), expected);
-    assert!(notes(&format!("title\n{PLAIN}more of the error")).starts_with("1 line was skipped before the first event"));
+    assert!(
+        notes(&format!("title\n{PLAIN}more of the error"))
+            .starts_with("1 line was skipped before the first event")
+    );
 }
 
 #[test]
 fn only_a_bare_failed_cas_in_an_old_log_observed_a_mismatch() {
-    let end =
-        |prefix: &str, rest: &str| loaded(format!("{prefix}0 :invoke :cas [1 2]\n{prefix}0 :fail :cas {rest}")).history.calls.remove(0).end;
+    let end = |prefix: &str, rest: &str| {
+        loaded(format!(
+            "{prefix}0 :invoke :cas [1 2]\n{prefix}0 :fail :cas {rest}"
+        ))
+        .history
+        .calls
+        .remove(0)
+        .end
+    };
     let old = "INFO  jepsen.util - ";
     assert_eq!(end(old, "[1 2]"), RawEnd::Failed(Some(Value::Bool(false))));
-    for (prefix, rest) in [(old, "[1 2]\t:no-route"), (old, "[1 2] Connection reset"), (old, ":timed-out"), ("jepsen.util: ", "[1 2]")] {
+    for (prefix, rest) in [
+        (old, "[1 2]\t:no-route"),
+        (old, "[1 2] Connection reset"),
+        (old, ":timed-out"),
+        ("jepsen.util: ", "[1 2]"),
+    ] {
         assert_eq!(end(prefix, rest), RawEnd::Failed(None), "{rest}");
     }
 }
@@ -231,28 +426,61 @@ fn only_a_bare_failed_cas_in_an_old_log_observed_a_mismatch() {
 #[test]
 fn invalid_utf8_is_tolerated_only_where_nothing_is_compared() {
     let latin1 = |text: String| text.chars().map(|c| c as u8).collect::<Vec<u8>>();
-    for text in [format!("café\n{}", PLAIN.replace(":refused", "refusé")), JSON.replace("refused", "refusé")] {
-        assert_eq!(loaded(latin1(text)).history.calls, loaded(PLAIN).history.calls);
+    for text in [
+        format!("café\n{}", PLAIN.replace(":refused", "refusé")),
+        JSON.replace("refused", "refusé"),
+    ] {
+        assert_eq!(
+            loaded(latin1(text)).history.calls,
+            loaded(PLAIN).history.calls
+        );
     }
-    for text in [edn_writes(&[":é"]), text_writes(&["\"é\""]), json_writes(&["\"é\""]), "{:process é :type :info}".into()] {
+    for text in [
+        edn_writes(&[":é"]),
+        text_writes(&["\"é\""]),
+        json_writes(&["\"é\""]),
+        "{:process é :type :info}".into(),
+    ] {
         assert_rejected(latin1(text), "bytes that are not UTF-8");
     }
-    assert_eq!(inputs(&edn_writes(&["\"\u{fffd}\""])), [Value::text("\u{fffd}")]);
+    assert_eq!(
+        inputs(&edn_writes(&["\"\u{fffd}\""])),
+        [Value::text("\u{fffd}")]
+    );
 }
 
 #[test]
 fn independent_values_are_split() {
     let nemesis = "{:value :majority :type :info :f :start :process :nemesis}\n";
-    let tuples = ["[1 5]", "#jepsen.independent/tuple [1 5]", "#jepsen.independent.Tuple{:key 1, :value 5}"];
+    let tuples = [
+        "[1 5]",
+        "#jepsen.independent/tuple [1 5]",
+        "#jepsen.independent.Tuple{:key 1, :value 5}",
+    ];
     let edn = tuples.map(|tuple| format!("{nemesis}{}", edn_writes(&[tuple])));
-    let others = [text_writes(&tuples[..1]), json_writes(&["[1,5]"]), json_writes(&["[1,5]"]).replace("value", "input")];
+    let others = [
+        text_writes(&tuples[..1]),
+        json_writes(&["[1,5]"]),
+        json_writes(&["[1,5]"]).replace("value", "input"),
+    ];
     for text in edn.iter().chain(&others) {
         let call = read(text, INDEPENDENT).unwrap().1.calls.remove(0);
-        assert_eq!((call.key, call.input), (Some(Value::Int(1)), Value::Int(5)), "{text}");
+        assert_eq!(
+            (call.key, call.input),
+            (Some(Value::Int(1)), Value::Int(5)),
+            "{text}"
+        );
     }
     assert_rejected(&edn[1], "pass --independent");
-    let late_key = read("0 :invoke :read nil\n0 :ok :read [7 2]", INDEPENDENT).unwrap().1.calls.remove(0);
-    assert_eq!((late_key.key, late_key.end), (Some(Value::Int(7)), RawEnd::Ok(Some(Value::Int(2)))));
+    let late_key = read("0 :invoke :read nil\n0 :ok :read [7 2]", INDEPENDENT)
+        .unwrap()
+        .1
+        .calls
+        .remove(0);
+    assert_eq!(
+        (late_key.key, late_key.end),
+        (Some(Value::Int(7)), RawEnd::Ok(Some(Value::Int(2))))
+    );
 }
 
 #[test]
@@ -268,20 +496,54 @@ fn untagged_pairs_suggest_independent() {
 fn elle_histories_need_no_f_and_no_invocations() {
     let text = "{:process 0 :type :info :value [[:append :x 1]]}\n{:type :ok :value [[:r :x [1]]]}\n{:process 0 :type :fail :value []}";
     let found = loaded(text);
-    let summary: Vec<_> = found.history.calls.iter().map(|call| (&*call.kind, call.returned == NEVER)).collect();
-    assert_eq!((found.completions_only, summary), (true, vec![("txn", true), ("txn", false), ("txn", false)]));
-    assert!(read(text, ReadOptions::default()).is_err(), "`read` cannot report that there is no real-time order");
+    let summary: Vec<_> = found
+        .history
+        .calls
+        .iter()
+        .map(|call| (&*call.kind, call.returned == NEVER))
+        .collect();
+    assert_eq!(
+        (found.completions_only, summary),
+        (true, vec![("txn", true), ("txn", false), ("txn", false)])
+    );
+    assert!(
+        read(text, ReadOptions::default()).is_err(),
+        "`read` cannot report that there is no real-time order"
+    );
     let exported = convert_to_edn(&input(text), ReadOptions::default()).unwrap();
     assert_eq!(loaded(exported).history.calls.len(), 3);
-    assert!(!convert_to_edn(&input(text), ReadOptions::default()).unwrap().contains("invoke"));
+    assert!(
+        !convert_to_edn(&input(text), ReadOptions::default())
+            .unwrap()
+            .contains("invoke")
+    );
 }
 
 #[test]
 fn records_are_ordered_by_time() {
-    let record = |client, call, returned| format!(r#"{{"ClientId":{client},"Input":"i","Call":{call},"Output":"o","Return":{returned}}}"#);
+    let record = |client, call, returned| {
+        format!(
+            r#"{{"ClientId":{client},"Input":"i","Call":{call},"Output":"o","Return":{returned}}}"#
+        )
+    };
     let found = loaded([record(1, 9, 12), record(2, 5, 9), record(3, 20, 0)].concat());
-    let spans: Vec<_> = found.history.calls.iter().map(|call| (call.process.to_string(), call.invoked, call.returned)).collect();
-    assert_eq!((found.has_records, spans), (true, vec![("2".into(), 0, 2), ("1".into(), 1, 3), ("3".into(), 4, NEVER)]));
+    let spans: Vec<_> = found
+        .history
+        .calls
+        .iter()
+        .map(|call| (call.process.to_string(), call.invoked, call.returned))
+        .collect();
+    assert_eq!(
+        (found.has_records, spans),
+        (
+            true,
+            vec![
+                ("2".into(), 0, 2),
+                ("1".into(), 1, 3),
+                ("3".into(), 4, NEVER)
+            ]
+        )
+    );
     assert_rejected(record(1, 9, 8), "ascending order");
 }
 
@@ -298,24 +560,38 @@ fn deep_nesting_and_long_lines_give_short_errors() {
             assert_rejected(text, "nested more than 64 levels");
         }
     }
-    assert_rejected(json_writes(&[&"{\"a\":".repeat(20_000)]), "nested more than 64 levels");
+    assert_rejected(
+        json_writes(&[&"{\"a\":".repeat(20_000)]),
+        "nested more than 64 levels",
+    );
     let long = "x\u{1b}".repeat(20_000);
     assert_rejected(format!("0 :invoke :write 1\n{long}"), "x\\u001b…`");
-    assert_rejected(format!("[{{\"process\":0,\"type\":\"{}\"}}]", "x".repeat(20_000)), "xx…`");
+    assert_rejected(
+        format!("[{{\"process\":0,\"type\":\"{}\"}}]", "x".repeat(20_000)),
+        "xx…`",
+    );
 }
 
 #[test]
 fn export_keeps_the_notation() {
     let value = r#"[:red sym \a "s\u001b\n" #{1 :b} #{} #uuid "00" #my.Rec {:k [1 2]} [1 2] 1.5 2.0 1/3 "red"]"#;
     let exported = convert_to_edn(&input(text_writes(&[value])), ReadOptions::default()).unwrap();
-    assert_eq!(exported.lines().next().unwrap(), format!("{{:process 0, :type :invoke, :f :write, :value {value}, :time 0}}"));
+    assert_eq!(
+        exported.lines().next().unwrap(),
+        format!("{{:process 0, :type :invoke, :f :write, :value {value}, :time 0}}")
+    );
     let json = json_writes(&[r#"[["append","x",1]]"#]).replace("write", "txn");
-    assert!(convert_to_edn(&input(json), ReadOptions::default()).unwrap().contains(":value [[:append \"x\" 1]]"));
+    assert!(
+        convert_to_edn(&input(json), ReadOptions::default())
+            .unwrap()
+            .contains(":value [[:append \"x\" 1]]")
+    );
 }
 
 #[test]
 fn export_gives_overlapping_calls_their_own_processes() {
-    let mut history = loaded("0 :invoke :write 1\n1 :invoke :write 2\n0 :ok :write 1\n1 :ok :write 2").history;
+    let mut history =
+        loaded("0 :invoke :write 1\n1 :invoke :write 2\n0 :ok :write 1\n1 :ok :write 2").history;
     let expected = history.clone();
     history.calls[1].process = Value::Int(0);
     assert_eq!(loaded(write_edn(&history)).history, expected);
@@ -323,7 +599,13 @@ fn export_gives_overlapping_calls_their_own_processes() {
 
 #[test]
 fn initial_states_are_read_whole() {
-    assert_eq!(initial("x=0, y=:a"), Ok(Initial::Keys(vec![(Value::text("x"), Value::Int(0)), (Value::text("y"), Value::text("a"))])));
+    assert_eq!(
+        initial("x=0, y=:a"),
+        Ok(Initial::Keys(vec![
+            (Value::text("x"), Value::Int(0)),
+            (Value::text("y"), Value::text("a"))
+        ]))
+    );
     assert_eq!(initial("\"a=b\""), Ok(Initial::Value(Value::text("a=b"))));
     assert!(initial("1 2").is_err());
 }

@@ -43,7 +43,11 @@ pub(super) const NOBODY: u32 = u32::MAX;
 
 impl Default for Best {
     fn default() -> Best {
-        Best { all: vec![], last: [NOBODY; FIRST], by_state: FxMap::default() }
+        Best {
+            all: vec![],
+            last: [NOBODY; FIRST],
+            by_state: FxMap::default(),
+        }
     }
 }
 
@@ -58,7 +62,12 @@ impl Best {
     pub(super) fn insert(&mut self, config: Config, observers: &Bits, used: &Used) {
         let state = config.state as usize;
         if state >= FIRST && self.all.len() < FEW {
-            for other in self.all.iter_mut().rev().filter(|other| other.state == config.state) {
+            for other in self
+                .all
+                .iter_mut()
+                .rev()
+                .filter(|other| other.state == config.state)
+            {
                 if as_good(other, &config, observers, used) {
                     return;
                 }
@@ -103,8 +112,16 @@ impl Best {
             return *last;
         }
         if self.by_state.is_empty() {
-            for (at, config) in self.all.iter_mut().enumerate().filter(|(_, config)| config.state as usize >= FIRST) {
-                config.before = self.by_state.insert(config.state, at as u32).unwrap_or(NOBODY);
+            for (at, config) in self
+                .all
+                .iter_mut()
+                .enumerate()
+                .filter(|(_, config)| config.state as usize >= FIRST)
+            {
+                config.before = self
+                    .by_state
+                    .insert(config.state, at as u32)
+                    .unwrap_or(NOBODY);
             }
         }
         self.by_state.get(&state).copied().unwrap_or(NOBODY)

@@ -127,8 +127,18 @@ impl<M: Model> Engine<M> {
             seen: Best::default(),
             lists: Default::default(),
         };
-        let states: Vec<u32> = states.iter().map(|state| engine.states.id(state.clone())).collect();
-        let first = |state: u32| Config { state, done: Bits::default(), free: Bits::default(), used: 0, trace: NO_TRACE, before: NOBODY };
+        let states: Vec<u32> = states
+            .iter()
+            .map(|state| engine.states.id(state.clone()))
+            .collect();
+        let first = |state: u32| Config {
+            state,
+            done: Bits::default(),
+            free: Bits::default(),
+            used: 0,
+            trace: NO_TRACE,
+            before: NOBODY,
+        };
         engine.frontier = states.into_iter().map(first).collect();
         engine
     }
@@ -162,14 +172,24 @@ impl<M: Model> Engine<M> {
         refuse: impl FnOnce(&Self, &M::State) -> bool,
     ) -> Option<u32> {
         let (rows, row) = self.row(call);
-        let known = self.steps[rows][row].get(state as usize).copied().unwrap_or(UNASKED);
+        let known = self.steps[rows][row]
+            .get(state as usize)
+            .copied()
+            .unwrap_or(UNASKED);
         if known != UNASKED {
             return (known != ILLEGAL).then_some(known);
         }
         let asked = &context.calls[call as usize];
         // Of what never returned nobody saw an answer.
-        let output = if asked.returned == NEVER { None } else { asked.output.as_ref() };
-        let next = match context.model.step(&self.states[state], &asked.input, output) {
+        let output = if asked.returned == NEVER {
+            None
+        } else {
+            asked.output.as_ref()
+        };
+        let next = match context
+            .model
+            .step(&self.states[state], &asked.input, output)
+        {
             None => ILLEGAL,
             Some(_) if self.natures[call as usize] == Nature::Observes => state,
             Some(next) if refuse(self, &next) => return None,
@@ -186,7 +206,12 @@ impl<M: Model> Engine<M> {
     }
 
     /// A call is invoked. What becomes of it is known already.
-    pub(crate) fn invoke(&mut self, context: Context<'_, M>, call: u32, watchdog: Watchdog<'_>) -> Result<(), Halt<M::State>> {
+    pub(crate) fn invoke(
+        &mut self,
+        context: Context<'_, M>,
+        call: u32,
+        watchdog: Watchdog<'_>,
+    ) -> Result<(), Halt<M::State>> {
         self.tick(watchdog)?;
         let i = call as usize;
         if self.natures.len() <= i {
@@ -194,7 +219,10 @@ impl<M: Model> Engine<M> {
         }
         let asked = &context.calls[i];
         let lost = asked.returned == NEVER;
-        let nature = context.model.nature(&asked.input, if lost { None } else { asked.output.as_ref() });
+        let nature = context.model.nature(
+            &asked.input,
+            if lost { None } else { asked.output.as_ref() },
+        );
         self.natures[i] = nature;
         self.trace.invoked(call, self.event);
         if lost {
@@ -203,7 +231,8 @@ impl<M: Model> Engine<M> {
                 let class = match self.class_of_input.get(&asked.input) {
                     Some(class) => *class,
                     None => {
-                        self.class_of_input.insert(asked.input.clone(), self.classes.len());
+                        self.class_of_input
+                            .insert(asked.input.clone(), self.classes.len());
                         self.classes.push(vec![]);
                         self.steps[1].push([UNASKED; FIRST]);
                         if nature == Nature::Overwrites {
@@ -224,8 +253,12 @@ impl<M: Model> Engine<M> {
         });
         self.steps[0][slot as usize] = [UNASKED; FIRST];
         if slot < 64 {
-            self.asked.iter_mut().for_each(|slots| *slots &= !(1 << slot));
-            self.legal.iter_mut().for_each(|slots| *slots &= !(1 << slot));
+            self.asked
+                .iter_mut()
+                .for_each(|slots| *slots &= !(1 << slot));
+            self.legal
+                .iter_mut()
+                .for_each(|slots| *slots &= !(1 << slot));
         }
         self.slot_of[i] = slot;
         self.call_in.resize(self.slots as usize, NOBODY);
@@ -261,7 +294,11 @@ impl<M: Model> Engine<M> {
     /// happen first. In any order where it does not, the two can change places.
     pub(super) fn rank(&mut self, context: Context<'_, M>, slot: u32) {
         let call = |slot: u32| &context.calls[self.call_in[slot as usize] as usize];
-        let after = |call: &CallOf<M>| context.model.step(&self.states[0], &call.input, call.output.as_ref());
+        let after = |call: &CallOf<M>| {
+            context
+                .model
+                .step(&self.states[0], &call.input, call.output.as_ref())
+        };
         // Of two that return at one place, the one that stands first.
         let end = |slot: u32| (call(slot).returned, self.call_in[slot as usize]);
         let asked = call(slot);
@@ -286,7 +323,11 @@ impl<M: Model> Engine<M> {
     }
 
     pub(super) fn progress(&self) -> Progress {
-        Progress { visits: self.visits, bytes: self.bytes(), events: self.event }
+        Progress {
+            visits: self.visits,
+            bytes: self.bytes(),
+            events: self.event,
+        }
     }
 
     pub(super) fn close(&mut self, call: u32) {
@@ -297,18 +338,26 @@ impl<M: Model> Engine<M> {
         self.overwriters.remove(slot);
         self.delicate.remove(slot);
         if slot < 64 {
-            ones(0, self.overwriters.word(0)).for_each(|other| self.sooner[other as usize] &= !(1 << slot));
+            ones(0, self.overwriters.word(0))
+                .for_each(|other| self.sooner[other as usize] &= !(1 << slot));
         }
     }
 
     /// Whether nothing can go wrong any more from here: what is open and could has happened, and no more is asked.
     pub(super) fn is_sure(&self, config: &Config) -> bool {
-        self.all_asked && (0..self.delicate.words()).all(|w| self.delicate.word(w) & !config.done.word(w) == 0)
+        self.all_asked
+            && (0..self.delicate.words()).all(|w| self.delicate.word(w) & !config.done.word(w) == 0)
     }
 
     pub(super) fn bytes(&self) -> usize {
-        let states = self.states.len() * (size_of::<M::State>() + 8) + self.steps[1].len() * size_of::<[u32; FIRST]>() + self.used.bytes();
-        let used = self.seen.all.last().map_or(0, |c| c.done.bytes() + c.free.bytes());
+        let states = self.states.len() * (size_of::<M::State>() + 8)
+            + self.steps[1].len() * size_of::<[u32; FIRST]>()
+            + self.used.bytes();
+        let used = self
+            .seen
+            .all
+            .last()
+            .map_or(0, |c| c.done.bytes() + c.free.bytes());
         let configs = self.seen.all.len() + self.after.all.len() + self.frontier.len();
         states + configs * (size_of::<Config>() + used + 8) + self.trace.bytes()
     }

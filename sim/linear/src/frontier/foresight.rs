@@ -16,10 +16,20 @@ pub(super) struct Foresight {
 }
 
 impl Foresight {
-    pub(super) fn new<M: Model>(context: Context<'_, M>, events: &[(usize, bool, u32)]) -> Foresight {
+    pub(super) fn new<M: Model>(
+        context: Context<'_, M>,
+        events: &[(usize, bool, u32)],
+    ) -> Foresight {
         let nature = |i: u32| {
             let call = &context.calls[i as usize];
-            context.model.nature(&call.input, if call.returned == NEVER { None } else { call.output.as_ref() })
+            context.model.nature(
+                &call.input,
+                if call.returned == NEVER {
+                    None
+                } else {
+                    call.output.as_ref()
+                },
+            )
         };
         let (mut ahead, mut next) = (vec![None; events.len()], None);
         let (mut overwriters, mut number) = (Vec::with_capacity(events.len() + 1), 0);
@@ -34,10 +44,18 @@ impl Foresight {
         for (at, &(_, returns, i)) in events.iter().enumerate().rev() {
             ahead[at] = next;
             let call = &context.calls[i as usize];
-            if !returns && call.returned != NEVER && call.output.is_some() && nature(i) == Nature::Observes {
+            if !returns
+                && call.returned != NEVER
+                && call.output.is_some()
+                && nature(i) == Nature::Observes
+            {
                 next = Some(i);
             }
         }
-        Foresight { ahead, overwriters, returns: returned }
+        Foresight {
+            ahead,
+            overwriters,
+            returns: returned,
+        }
     }
 }

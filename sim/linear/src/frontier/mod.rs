@@ -48,7 +48,12 @@ use foresight::Foresight;
 ///
 /// Where a state is without hope ([`Model::hopeless`]), the search ends before the call that cannot be answered: [`where_stuck`]
 /// tells which one that is.
-pub fn decide<M: Model>(model: &M, calls: &[CallOf<M>], order: bool, watchdog: Watchdog<'_>) -> Decision<M::State> {
+pub fn decide<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    order: bool,
+    watchdog: Watchdog<'_>,
+) -> Decision<M::State> {
     decide_within(model, calls, order, Reach::Exact, watchdog)
 }
 
@@ -63,16 +68,43 @@ pub(crate) fn decide_within<M: Model>(
     if let Reach::ByNeed(width) = reach {
         return by_need(model, calls, width, watchdog);
     }
-    search(model, &[model.init()], calls, (order, true, reach), None, watchdog)
+    search(
+        model,
+        &[model.init()],
+        calls,
+        (order, true, reach),
+        None,
+        watchdog,
+    )
 }
 
 /// The same, from whichever of these states: an order exists if one does from any of them.
-pub fn decide_from<M: Model>(model: &M, states: &[M::State], calls: &[CallOf<M>], watchdog: Watchdog<'_>) -> Decision<M::State> {
-    let exact = search(model, states, calls, (false, true, Reach::Exact), None, watchdog);
-    if !matches!(exact, Decision::Unknown { .. }) || calls.iter().all(|call| call.returned != NEVER) {
+pub fn decide_from<M: Model>(
+    model: &M,
+    states: &[M::State],
+    calls: &[CallOf<M>],
+    watchdog: Watchdog<'_>,
+) -> Decision<M::State> {
+    let exact = search(
+        model,
+        states,
+        calls,
+        (false, true, Reach::Exact),
+        None,
+        watchdog,
+    );
+    if !matches!(exact, Decision::Unknown { .. }) || calls.iter().all(|call| call.returned != NEVER)
+    {
         return exact;
     }
-    match search(model, states, calls, (false, true, Reach::Endless), None, watchdog) {
+    match search(
+        model,
+        states,
+        calls,
+        (false, true, Reach::Endless),
+        None,
+        watchdog,
+    ) {
         Decision::Stuck(stuck) => Decision::Stuck(stuck),
         Decision::Linearizable(_) | Decision::Unknown { .. } => exact,
     }
@@ -80,7 +112,11 @@ pub fn decide_from<M: Model>(model: &M, states: &[M::State], calls: &[CallOf<M>]
 
 /// Of a history that has no order, the return that leaves none. `None` when the watchdog ends the search, which does not look
 /// ahead.
-pub fn where_stuck<M: Model>(model: &M, calls: &[CallOf<M>], watchdog: Watchdog<'_>) -> Option<Stuck<M::State>> {
+pub fn where_stuck<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    watchdog: Watchdog<'_>,
+) -> Option<Stuck<M::State>> {
     where_stuck_from(model, &[model.init()], calls, watchdog)
 }
 
@@ -90,8 +126,19 @@ pub(crate) fn where_stuck_from<M: Model>(
     calls: &[CallOf<M>],
     watchdog: Watchdog<'_>,
 ) -> Option<Stuck<M::State>> {
-    let decision = search(model, states, calls, (false, false, Reach::Exact), None, watchdog);
-    if let Decision::Stuck(stuck) = decision { Some(stuck) } else { None }
+    let decision = search(
+        model,
+        states,
+        calls,
+        (false, false, Reach::Exact),
+        None,
+        watchdog,
+    );
+    if let Decision::Stuck(stuck) = decision {
+        Some(stuck)
+    } else {
+        None
+    }
 }
 
 /// The returns of a history without an order, as places: what is told, where each is, and the states that were possible there, before
@@ -104,7 +151,14 @@ pub(crate) fn places<M: Model>(
     told: &mut dyn FnMut(usize, Vec<M::State>),
     watchdog: Watchdog<'_>,
 ) {
-    search(model, states, calls, (false, false, Reach::Exact), Some(told), watchdog);
+    search(
+        model,
+        states,
+        calls,
+        (false, false, Reach::Exact),
+        Some(told),
+        watchdog,
+    );
 }
 
 /// Places with more configurations are not told.
@@ -136,11 +190,15 @@ fn search<M: Model>(
         let call = &calls[i as usize];
         call.returned == NEVER || is_harmless(model.nature(&call.input, call.output.as_ref()))
     };
-    let all_asked = events.iter().rposition(|&(_, returns, i)| !returns && !harmless(i)).map_or(0, |last| last + 1);
+    let all_asked = events
+        .iter()
+        .rposition(|&(_, returns, i)| !returns && !harmless(i))
+        .map_or(0, |last| last + 1);
     if reach == Reach::Exact
         && !foresight
         && told.is_none()
-        && let Some(found) = compact::decide(context, states, (&events, all_asked), order, &mut *watchdog)
+        && let Some(found) =
+            compact::decide(context, states, (&events, all_asked), order, &mut *watchdog)
     {
         return found;
     }
@@ -164,20 +222,35 @@ fn search<M: Model>(
                     && engine.frontier.len() <= PLACE_MAX
                     && !engine.sure
                 {
-                    let mut states: Vec<u32> = engine.frontier.iter().map(|config| config.state).collect();
+                    let mut states: Vec<u32> =
+                        engine.frontier.iter().map(|config| config.state).collect();
                     states.sort_unstable();
                     states.dedup();
-                    told(events[at].0, states.into_iter().map(|state| engine.states[state].clone()).collect());
+                    told(
+                        events[at].0,
+                        states
+                            .into_iter()
+                            .map(|state| engine.states[state].clone())
+                            .collect(),
+                    );
                 }
             }
             Ok(()) => {}
-            Err(Halt::Stopped) => return Decision::Unknown { at: calls[call as usize].id, events: at },
+            Err(Halt::Stopped) => {
+                return Decision::Unknown {
+                    at: calls[call as usize].id,
+                    events: at,
+                };
+            }
             Err(Halt::Stuck(stuck)) => return Decision::Stuck(stuck),
         }
     }
     if reach == Reach::Endless {
         let last = calls.last().map_or(CallId(0), |call| call.id);
-        return Decision::Unknown { at: last, events: events.len() };
+        return Decision::Unknown {
+            at: last,
+            events: events.len(),
+        };
     }
     Decision::Linearizable(engine.order(context))
 }

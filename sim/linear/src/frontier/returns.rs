@@ -14,7 +14,12 @@ use std::collections::BTreeMap;
 
 impl<M: Model> Engine<M> {
     /// A call returns: it must have happened by now.
-    pub(crate) fn returns(&mut self, context: Context<'_, M>, call: u32, watchdog: Watchdog<'_>) -> Result<(), Halt<M::State>> {
+    pub(crate) fn returns(
+        &mut self,
+        context: Context<'_, M>,
+        call: u32,
+        watchdog: Watchdog<'_>,
+    ) -> Result<(), Halt<M::State>> {
         self.tick(watchdog)?;
         self.trace.returned(call, self.event);
         let slot = self.slot_of[call as usize];
@@ -24,11 +29,15 @@ impl<M: Model> Engine<M> {
             c.free.remove(slot);
             c
         };
-        if self.frontier.iter().all(|c| c.done.has(slot)) && !(self.all_asked && self.frontier.len() > 1) {
+        if self.frontier.iter().all(|c| c.done.has(slot))
+            && !(self.all_asked && self.frontier.len() > 1)
+        {
             // Most often it happened before: nothing to search.
             self.close(call);
             // Of two in the same state none becomes better than the other by that.
-            self.frontier.iter_mut().for_each(|config| config.done.remove(slot));
+            self.frontier
+                .iter_mut()
+                .for_each(|config| config.done.remove(slot));
             return Ok(());
         }
         self.after.clear();
@@ -42,7 +51,8 @@ impl<M: Model> Engine<M> {
                     self.sure = true;
                     return Ok(());
                 }
-                self.after.insert(without(config.clone()), &self.observers, &self.used);
+                self.after
+                    .insert(without(config.clone()), &self.observers, &self.used);
             }
             // What is free may count as done, and may as well be still to come: last moment.
             if !config.done.has(slot) {
@@ -63,24 +73,36 @@ impl<M: Model> Engine<M> {
             }
             let config = self.seen.all[at].clone();
             if !self.classes.is_empty() {
-                self.used.spread(config.used, self.classes.len(), &mut counts);
+                self.used
+                    .spread(config.used, self.classes.len(), &mut counts);
             }
             may.clear();
             for at in 0..self.open.words() {
                 for slot in ones(at, self.open.word(at) & !config.done.word(at)) {
-                    let is_late = at == 0 && self.overwriters.has(slot) && self.sooner[slot as usize] & !config.done.word(0) != 0;
+                    let is_late = at == 0
+                        && self.overwriters.has(slot)
+                        && self.sooner[slot as usize] & !config.done.word(0) != 0;
                     if !is_late {
                         may.push(self.call_in[slot as usize]);
                     }
                 }
             }
-            let left = |engine: &Self, class: usize| engine.classes[class].get(counts[class] as usize).copied();
+            let left = |engine: &Self, class: usize| {
+                engine.classes[class].get(counts[class] as usize).copied()
+            };
             reached.clear();
             leads.clear();
             for class in 0..self.classes.len() {
-                let Some(other) = left(self, class).filter(|other| self.natures[*other as usize] != Nature::Overwrites) else { continue };
+                let Some(other) = left(self, class)
+                    .filter(|other| self.natures[*other as usize] != Nature::Overwrites)
+                else {
+                    continue;
+                };
                 leads.push(other);
-                if let Some(next) = self.step(context, config.state, other).filter(|next| *next != config.state) {
+                if let Some(next) = self
+                    .step(context, config.state, other)
+                    .filter(|next| *next != config.state)
+                {
                     may.push(other);
                     if self.natures[other as usize] == Nature::Sets {
                         reached.push(next);
@@ -91,16 +113,24 @@ impl<M: Model> Engine<M> {
             let hides_some = self.hides_some(&config);
             self.at_once.clear();
             for at in 0..self.lost_overwriters.len() {
-                let Some(other) = left(self, self.lost_overwriters[at]) else { continue };
-                let Some(next) = self.step(context, config.state, other) else { continue };
+                let Some(other) = left(self, self.lost_overwriters[at]) else {
+                    continue;
+                };
+                let Some(next) = self.step(context, config.state, other) else {
+                    continue;
+                };
                 self.at_once.push(next);
-                if (hides_some || !reached.contains(&next)) && !self.is_spared(context, &config, other) {
+                if (hides_some || !reached.contains(&next))
+                    && !self.is_spared(context, &config, other)
+                {
                     may.push(other);
                 }
             }
             for &other in &may {
                 let lost = (other != call).then_some(&leads[..]);
-                let Some(next) = self.happen(context, &config, other, lost) else { continue };
+                let Some(next) = self.happen(context, &config, other, lost) else {
+                    continue;
+                };
                 // It happened itself, or was seen, or was overwritten unseen.
                 if may_count(&next) {
                     if self.is_sure(&next) {
@@ -110,10 +140,12 @@ impl<M: Model> Engine<M> {
                         return Ok(());
                     }
                     if next.done.has(slot) {
-                        self.after.insert(without(next), &self.observers, &self.used);
+                        self.after
+                            .insert(without(next), &self.observers, &self.used);
                         continue;
                     }
-                    self.after.insert(without(next.clone()), &self.observers, &self.used);
+                    self.after
+                        .insert(without(next.clone()), &self.observers, &self.used);
                 }
                 self.seen.insert(next, &self.observers, &self.used);
             }
@@ -156,7 +188,9 @@ impl<M: Model> Engine<M> {
         }
         let mut frontier = std::mem::take(&mut self.frontier);
         let old = std::mem::take(&mut self.states);
-        self.steps.iter_mut().for_each(|rows| rows.fill([UNASKED; FIRST]));
+        self.steps
+            .iter_mut()
+            .for_each(|rows| rows.fill([UNASKED; FIRST]));
         self.asked = [0; FIRST];
         self.legal = [0; FIRST];
         for config in &mut frontier {
@@ -168,21 +202,47 @@ impl<M: Model> Engine<M> {
     pub(super) fn stuck(&self, context: Context<'_, M>, call: u32) -> Stuck<M::State> {
         let mut ways: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for config in &self.frontier {
-            let slots = self.open.without(&NONE).filter(|slot| config.done.has(*slot)).map(|slot| self.call_in[slot as usize]);
-            let lost = self.classes.iter().enumerate().flat_map(|(class, calls)| &calls[..self.used.get(config.used, class) as usize]);
+            let slots = self
+                .open
+                .without(&NONE)
+                .filter(|slot| config.done.has(*slot))
+                .map(|slot| self.call_in[slot as usize]);
+            let lost =
+                self.classes.iter().enumerate().flat_map(|(class, calls)| {
+                    &calls[..self.used.get(config.used, class) as usize]
+                });
             let taken: Vec<u32> = slots.chain(lost.copied()).collect();
-            ways.entry(config.state).and_modify(|known| known.retain(|call| taken.contains(call))).or_insert(taken);
+            ways.entry(config.state)
+                .and_modify(|known| known.retain(|call| taken.contains(call)))
+                .or_insert(taken);
         }
-        let waiting = self.open.without(&NONE).map(|slot| self.call_in[slot as usize]);
-        let mut open: Vec<u32> = waiting.chain(self.classes.iter().flatten().copied()).collect();
+        let waiting = self
+            .open
+            .without(&NONE)
+            .map(|slot| self.call_in[slot as usize]);
+        let mut open: Vec<u32> = waiting
+            .chain(self.classes.iter().flatten().copied())
+            .collect();
         open.retain(|other| *other != call);
         open.sort_unstable();
         Stuck {
             call: context.calls[call as usize].id,
             states: ways.keys().map(|s| self.states[*s].clone()).collect(),
-            taken: ways.into_values().map(|taken| taken.into_iter().map(|c| context.calls[c as usize].id).collect()).collect(),
-            open: open.into_iter().map(|c| context.calls[c as usize].id).collect(),
-            ahead: (self.ahead.get() != NOBODY).then(|| context.calls[self.ahead.get() as usize].id),
+            taken: ways
+                .into_values()
+                .map(|taken| {
+                    taken
+                        .into_iter()
+                        .map(|c| context.calls[c as usize].id)
+                        .collect()
+                })
+                .collect(),
+            open: open
+                .into_iter()
+                .map(|c| context.calls[c as usize].id)
+                .collect(),
+            ahead: (self.ahead.get() != NOBODY)
+                .then(|| context.calls[self.ahead.get() as usize].id),
         }
     }
 
@@ -190,7 +250,14 @@ impl<M: Model> Engine<M> {
     pub(super) fn order(&self, context: Context<'_, M>) -> Vec<CallId> {
         let calls = context.calls;
         let overwrites = |call: u32| self.natures[call as usize] == Nature::Overwrites;
-        let order = self.trace.order(self.frontier[0].trace, overwrites, |call| calls[call as usize].returned != NEVER);
-        order.into_iter().map(|call| calls[call as usize].id).collect()
+        let order = self
+            .trace
+            .order(self.frontier[0].trace, overwrites, |call| {
+                calls[call as usize].returned != NEVER
+            });
+        order
+            .into_iter()
+            .map(|call| calls[call as usize].id)
+            .collect()
     }
 }

@@ -59,19 +59,32 @@ impl Model for Backwards {
     }
 
     fn init(&self) -> Needs {
-        Needs { held: Held::new(), invoked: self.lost.len() }
+        Needs {
+            held: Held::new(),
+            invoked: self.lost.len(),
+        }
     }
 
     fn step(&self, state: &Needs, input: &Ask, _: Option<&()>) -> Option<Needs> {
-        let Needs { mut held, mut invoked } = state.clone();
+        let Needs {
+            mut held,
+            mut invoked,
+        } = state.clone();
         match input {
             Ask::Expires => invoked -= 1,
-            Ask::Begins => return held.iter().all(|(key, value)| self.of.at_first(key) == value).then(|| state.clone()),
+            Ask::Begins => {
+                return held
+                    .iter()
+                    .all(|(key, value)| self.of.at_first(key) == value)
+                    .then(|| state.clone());
+            }
             Ask::Steps(steps) => {
                 for step in steps {
                     let (value, needed) = match step {
                         Step::Read(_, None) => continue,
-                        Step::Read(key, Some(seen)) => (seen, held.insert(key.clone(), seen.clone())),
+                        Step::Read(key, Some(seen)) => {
+                            (seen, held.insert(key.clone(), seen.clone()))
+                        }
                         Step::Write(key, value) => (value, held.remove(key)),
                     };
                     if needed.is_some_and(|needed| needed != *value) {
@@ -83,7 +96,10 @@ impl Model for Backwards {
         loop {
             let many = held.len();
             for left in &self.lost[..invoked] {
-                if left.iter().all(|(key, value)| held.get(key).is_none_or(|needed| needed == value)) {
+                if left
+                    .iter()
+                    .all(|(key, value)| held.get(key).is_none_or(|needed| needed == value))
+                {
                     left.keys().for_each(|key| _ = held.remove(key));
                 }
             }
@@ -110,9 +126,14 @@ pub(super) fn without_order(
     watchdog: Watchdog<'_>,
 ) -> Option<Outright> {
     let end = calls.iter().find(|call| call.id == last)?.returned;
-    let mut before: Vec<&CallOf<MultiRegister>> = calls.iter().filter(|call| call.invoked < end).collect();
+    let mut before: Vec<&CallOf<MultiRegister>> =
+        calls.iter().filter(|call| call.invoked < end).collect();
     before.tiny_sort_by_key(|call| call.invoked);
-    let returned: Vec<&CallOf<MultiRegister>> = before.iter().copied().filter(|call| call.returned <= end).collect();
+    let returned: Vec<&CallOf<MultiRegister>> = before
+        .iter()
+        .copied()
+        .filter(|call| call.returned <= end)
+        .collect();
     let mut kept = returned[returned.len().saturating_sub(CALLS_MAX)..].to_vec();
     let begins = kept.len() == returned.len();
     let mut why = stuck(model, &before, &kept, begins, watchdog)?;
@@ -139,7 +160,13 @@ pub(super) fn without_order(
         }
     }
     let call = kept.iter().max_by_key(|call| call.returned)?.id;
-    Some(Outright { calls: kept.iter().map(|call| call.id).collect(), call, possible: String::new(), why, minimal })
+    Some(Outright {
+        calls: kept.iter().map(|call| call.id).collect(),
+        call,
+        possible: String::new(),
+        why,
+        minimal,
+    })
 }
 
 /// Whether these calls have no order, whatever became of the others: and why, for people. `begins`: the history begins with the first.
@@ -150,13 +177,25 @@ fn stuck(
     begins: bool,
     watchdog: Watchdog<'_>,
 ) -> Option<String> {
-    let (from, end) = (kept.first()?.invoked, kept.iter().map(|call| call.returned).max()?);
+    let (from, end) = (
+        kept.first()?.invoked,
+        kept.iter().map(|call| call.returned).max()?,
+    );
     let from = if begins { 0 } else { from };
     let certain: BTreeSet<CallId> = kept.iter().map(|call| call.id).collect_tree();
-    let (mut lost, mut known, mut expire): (Vec<Held>, BTreeSet<Held>, Vec<usize>) = Default::default();
-    for call in all.iter().filter(|call| call.invoked < end && call.returned > from && !certain.contains(&call.id)) {
-        let writes =
-            call.input.iter().filter_map(|step| if let Step::Write(key, value) = step { Some((key.clone(), value.clone())) } else { None });
+    let (mut lost, mut known, mut expire): (Vec<Held>, BTreeSet<Held>, Vec<usize>) =
+        Default::default();
+    for call in all
+        .iter()
+        .filter(|call| call.invoked < end && call.returned > from && !certain.contains(&call.id))
+    {
+        let writes = call.input.iter().filter_map(|step| {
+            if let Step::Write(key, value) = step {
+                Some((key.clone(), value.clone()))
+            } else {
+                None
+            }
+        });
         let left: Held = writes.collect_tree();
         // Of several that leave the same, the one that was invoked first can do all that the others can.
         if !left.is_empty() && known.insert(left.clone()) {
@@ -164,25 +203,69 @@ fn stuck(
             expire.push(call.invoked);
         }
     }
-    let turned = |id, input, invoked: usize, returned: usize| Call { id, input, output: Some(()), invoked, returned };
+    let turned = |id, input, invoked: usize, returned: usize| Call {
+        id,
+        input,
+        output: Some(()),
+        invoked,
+        returned,
+    };
     let of = |call: &&CallOf<MultiRegister>| {
         let steps = call.input.iter().rev().cloned().collect();
-        turned(call.id, Ask::Steps(steps), 2 * (end - call.returned), 2 * (end - call.invoked))
+        turned(
+            call.id,
+            Ask::Steps(steps),
+            2 * (end - call.returned),
+            2 * (end - call.invoked),
+        )
     };
     let mut calls: Vec<Call<Ask, ()>> = kept.iter().map(of).collect();
-    calls.extend(expire.iter().map(|place| turned(CallId(u64::MAX), Ask::Expires, 2 * (end - place), 2 * (end - place) + 1)));
+    calls.extend(expire.iter().map(|place| {
+        turned(
+            CallId(u64::MAX),
+            Ask::Expires,
+            2 * (end - place),
+            2 * (end - place) + 1,
+        )
+    }));
     if begins {
-        calls.push(turned(CallId(u64::MAX), Ask::Begins, 2 * end + 2, 2 * end + 3));
+        calls.push(turned(
+            CallId(u64::MAX),
+            Ask::Begins,
+            2 * end + 2,
+            2 * end + 3,
+        ));
     }
-    let Decision::Stuck(stuck) = decide(&Backwards { lost, of: model.clone() }, &calls, false, watchdog) else { return None };
-    let mut needs: Vec<String> = stuck.states.iter().take(4).map(|needs| model.show_state(&needs.held)).collect();
+    let Decision::Stuck(stuck) = decide(
+        &Backwards {
+            lost,
+            of: model.clone(),
+        },
+        &calls,
+        false,
+        watchdog,
+    ) else {
+        return None;
+    };
+    let mut needs: Vec<String> = stuck
+        .states
+        .iter()
+        .take(4)
+        .map(|needs| model.show_state(&needs.held))
+        .collect();
     needs.tiny_sort();
     let needs = needs.join(" or ");
     Some(match stuck.call {
-        call if stuck.states.iter().any(|needs| needs.held.is_empty()) => format!("the steps of call {call} contradict each other"),
-        CallId(u64::MAX) => {
-            format!("later reads need {needs}, which is not the initial state, and no call can have written it")
+        call if stuck.states.iter().any(|needs| needs.held.is_empty()) => {
+            format!("the steps of call {call} contradict each other")
         }
-        call => format!("later reads need {needs} after call {call}, but neither that call nor a later one can have written it"),
+        CallId(u64::MAX) => {
+            format!(
+                "later reads need {needs}, which is not the initial state, and no call can have written it"
+            )
+        }
+        call => format!(
+            "later reads need {needs} after call {call}, but neither that call nor a later one can have written it"
+        ),
     })
 }

@@ -54,7 +54,12 @@ impl Model for Bank {
         self.0.clone()
     }
 
-    fn step(&self, state: &Accounts, input: &Ask, output: Option<&Option<Accounts>>) -> Option<Accounts> {
+    fn step(
+        &self,
+        state: &Accounts,
+        input: &Ask,
+        output: Option<&Option<Accounts>>,
+    ) -> Option<Accounts> {
         match (input, output) {
             (Ask::Transfer { from, to, amount }, _) => {
                 let mut next = state.clone();
@@ -67,27 +72,52 @@ impl Model for Bank {
     }
 
     fn nature(&self, input: &Ask, _: Option<&Option<Accounts>>) -> Nature {
-        if *input == Ask::Read { Nature::Observes } else { Nature::Adds }
+        if *input == Ask::Read {
+            Nature::Observes
+        } else {
+            Nature::Adds
+        }
     }
 
     /// Money moves, and is neither made nor lost.
     fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
         let total = |accounts: &Accounts| accounts.values().map(|n| i128::from(*n)).sum::<i128>();
         let all = total(&self.0);
-        let shown = |call: &CallOf<Self>| if call.returned == NEVER { None } else { call.output.clone().flatten() };
-        let read = calls.iter().find(|call| shown(call).is_some_and(|seen| total(&seen) != all))?;
+        let shown = |call: &CallOf<Self>| {
+            if call.returned == NEVER {
+                None
+            } else {
+                call.output.clone().flatten()
+            }
+        };
+        let read = calls
+            .iter()
+            .find(|call| shown(call).is_some_and(|seen| total(&seen) != all))?;
         let seen = total(&shown(read)?);
         let why = format!("the balances sum to {seen}, but transfers keep the total at {all}");
-        Some(Outright { calls: vec![read.id], call: read.id, possible: format!("a total of {all}"), why, minimal: true })
+        Some(Outright {
+            calls: vec![read.id],
+            call: read.id,
+            possible: format!("a total of {all}"),
+            why,
+            minimal: true,
+        })
     }
 
     fn show_state(&self, state: &Accounts) -> String {
-        Value::map(state.iter().map(|(account, n)| (account.clone(), Value::Int(*n)))).to_string()
+        Value::map(
+            state
+                .iter()
+                .map(|(account, n)| (account.clone(), Value::Int(*n))),
+        )
+        .to_string()
     }
 
     fn show_call(&self, input: &Ask, output: Option<&Option<Accounts>>) -> String {
         match (input, output) {
-            (Ask::Transfer { from, to, amount }, _) => format!("transfer {amount} from {from} to {to}"),
+            (Ask::Transfer { from, to, amount }, _) => {
+                format!("transfer {amount} from {from} to {to}")
+            }
             (Ask::Read, Some(Some(seen))) => format!("read: {}", self.show_state(seen)),
             (Ask::Read, _) => "read".into(),
         }
@@ -105,7 +135,15 @@ fn transfer(accounts: &mut Accounts, from: &Value, to: &Value, amount: i64) -> O
 
 fn accounts(value: &Value) -> Option<Accounts> {
     let Value::Map(all) = value else { return None };
-    all.iter().map(|(account, n)| if let Value::Int(n) = n { Some((account.clone(), *n)) } else { None }).collect()
+    all.iter()
+        .map(|(account, n)| {
+            if let Value::Int(n) = n {
+                Some((account.clone(), *n))
+            } else {
+                None
+            }
+        })
+        .collect()
 }
 
 fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Accounts>> {
@@ -114,15 +152,26 @@ fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Accounts>> {
     }
     Ok(Some(match &*call.kind {
         "transfer" => {
-            let Value::Map(fields) = &call.input else { return bad_input(call, "{:from :to :amount}") };
-            let field = |name: &str| fields.iter().find(|(key, _)| *key == Value::text(name)).map(|(_, value)| value.clone());
-            let (Some(from), Some(to), Some(Value::Int(amount))) = (field("from"), field("to"), field("amount")) else {
+            let Value::Map(fields) = &call.input else {
+                return bad_input(call, "{:from :to :amount}");
+            };
+            let field = |name: &str| {
+                fields
+                    .iter()
+                    .find(|(key, _)| *key == Value::text(name))
+                    .map(|(_, value)| value.clone())
+            };
+            let (Some(from), Some(to), Some(Value::Int(amount))) =
+                (field("from"), field("to"), field("amount"))
+            else {
                 return bad_input(call, "{:from :to :amount}");
             };
             (Ask::Transfer { from, to, amount }, Some(None))
         }
         "read" => match &call.end {
-            RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => (Ask::Read, Some(None)),
+            RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => {
+                (Ask::Read, Some(None))
+            }
             RawEnd::Ok(Some(value)) => match accounts(value) {
                 Some(seen) => (Ask::Read, Some(Some(seen))),
                 None => return bad_answer(call, "a map of accounts to whole numbers"),
@@ -137,16 +186,26 @@ impl Bank {
     ///
     /// # Errors
     /// If a call is not a transfer or a read of balances, or an initial balance is not an integer.
-    pub fn check_allowing_negative_balances(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+    pub fn check_allowing_negative_balances(
+        history: &RawHistory,
+        options: &mut Options<'_>,
+    ) -> Result<Judged, Unreadable> {
         check(history, options, true)
     }
 }
 
-pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub(super) fn judge_all(
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable> {
     check(history, options, false)
 }
 
-fn check(history: &RawHistory, options: &mut Options<'_>, allow_negative: bool) -> Result<Judged, Unreadable> {
+fn check(
+    history: &RawHistory,
+    options: &mut Options<'_>,
+    allow_negative: bool,
+) -> Result<Judged, Unreadable> {
     let given = match &options.initial {
         Initial::Keys(all) => Some(Value::map(all.iter().cloned())),
         Initial::Value(value) => Some(value.clone()),
@@ -154,15 +213,33 @@ fn check(history: &RawHistory, options: &mut Options<'_>, allow_negative: bool) 
     };
     let known = given.as_ref().and_then(accounts);
     if let (Some(given), None, Some(call)) = (&given, &known, history.calls.first()) {
-        let what = format!("the initial state must give each account an integer balance, as in `a=10,b=10`, not {given}");
-        return Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what });
+        let what = format!(
+            "the initial state must give each account an integer balance, as in `a=10,b=10`, not {given}"
+        );
+        return Err(Unreadable {
+            kind: call.kind.to_string(),
+            process: call.process.clone(),
+            what,
+        });
     }
     let mut banks: BTreeMap<Option<&Value>, Vec<&RawCall>> = BTreeMap::new();
-    for call in history.calls.iter().filter(|call| !matches!(call.end, RawEnd::Failed(_))) {
+    for call in history
+        .calls
+        .iter()
+        .filter(|call| !matches!(call.end, RawEnd::Failed(_)))
+    {
         banks.entry(call.key.as_ref()).or_default().push(call);
     }
-    let judged = |verdict| Judged { calls: banks.values().map(Vec::len).sum(), keys: banks.len().max(1), verdict, remarks: vec![] };
-    if let Some(found) = banks.iter().find_map(|(key, calls)| broken_invariant(*key, calls, known.as_ref(), allow_negative)) {
+    let judged = |verdict| Judged {
+        calls: banks.values().map(Vec::len).sum(),
+        keys: banks.len().max(1),
+        verdict,
+        remarks: vec![],
+    };
+    if let Some(found) = banks
+        .iter()
+        .find_map(|(key, calls)| broken_invariant(*key, calls, known.as_ref(), allow_negative))
+    {
         return Ok(judged(Found::Not(Box::new(found))));
     }
     let mut starts: BTreeMap<Option<Value>, Vec<Accounts>> = BTreeMap::new();
@@ -170,41 +247,75 @@ fn check(history: &RawHistory, options: &mut Options<'_>, allow_negative: bool) 
         match initial_states(calls, known.as_ref())? {
             Ok(states) => _ = starts.insert(key.cloned(), states),
             Err(why) => {
-                return Ok(judged(Found::Unknown(format!("every read has the right total, but linearizability was not checked: {why}"))));
+                return Ok(judged(Found::Unknown(format!(
+                    "every read has the right total, but linearizability was not checked: {why}"
+                ))));
             }
         }
     }
-    judge(|key, _| starts[&key.cloned()].iter().cloned().map(Bank).collect(), parse, true, history, options)
+    judge(
+        |key, _| starts[&key.cloned()].iter().cloned().map(Bank).collect(),
+        parse,
+        true,
+        history,
+        options,
+    )
 }
 
 /// The balances that a successful read returned.
 fn balances(call: &RawCall) -> Option<&[(Value, Value)]> {
     match (&*call.kind, &call.end) {
-        ("read", RawEnd::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => Some(balances),
+        ("read", RawEnd::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => {
+            Some(balances)
+        }
         _ => None,
     }
 }
 
 /// Finds the first read with a nil or negative balance, or with a wrong total.
-fn broken_invariant(key: Option<&Value>, calls: &[&RawCall], known: Option<&Accounts>, allow_negative: bool) -> Option<Counterexample> {
+fn broken_invariant(
+    key: Option<&Value>,
+    calls: &[&RawCall],
+    known: Option<&Accounts>,
+    allow_negative: bool,
+) -> Option<Counterexample> {
     // The total, and the read that it was taken from.
-    let mut expected: Option<(i128, Option<&RawCall>)> = known.map(|known| (known.values().map(|n| i128::from(*n)).sum(), None));
-    for (read, balances) in calls.iter().filter_map(|call| Some((*call, balances(call)?))) {
+    let mut expected: Option<(i128, Option<&RawCall>)> =
+        known.map(|known| (known.values().map(|n| i128::from(*n)).sum(), None));
+    for (read, balances) in calls
+        .iter()
+        .filter_map(|call| Some((*call, balances(call)?)))
+    {
         let violation = |other: Option<&RawCall>, why: String| {
-            let span = |call: &RawCall| Call { id: call.id, input: (), output: Some(()), invoked: call.invoked, returned: call.returned };
+            let span = |call: &RawCall| Call {
+                id: call.id,
+                input: (),
+                output: Some(()),
+                invoked: call.invoked,
+                returned: call.returned,
+            };
             let spans: Vec<_> = other.into_iter().chain([read]).map(span).collect();
-            let found =
-                Outright { calls: spans.iter().map(|call| call.id).collect(), call: read.id, possible: String::new(), why, minimal: true };
+            let found = Outright {
+                calls: spans.iter().map(|call| call.id).collect(),
+                call: read.id,
+                possible: String::new(),
+                why,
+                minimal: true,
+            };
             Some(Counterexample::outright(key.cloned(), &spans, &found))
         };
         let mut total = 0;
         for (account, balance) in balances {
             match balance {
-                Value::Nil => return violation(None, format!("account {account} has a nil balance")),
+                Value::Nil => {
+                    return violation(None, format!("account {account} has a nil balance"));
+                }
                 Value::Int(n) if *n < 0 && !allow_negative => {
                     return violation(
                         None,
-                        format!("account {account} has the negative balance {n} (--allow-negative-balances permits that)"),
+                        format!(
+                            "account {account} has the negative balance {n} (--allow-negative-balances permits that)"
+                        ),
                     );
                 }
                 Value::Int(n) => total += i128::from(*n),
@@ -214,15 +325,24 @@ fn broken_invariant(key: Option<&Value>, calls: &[&RawCall], known: Option<&Acco
         }
         let (expected, other) = *expected.get_or_insert((total, Some(read)));
         if total != expected {
-            return violation(other, format!("the balances sum to {total}, but transfers keep the total at {expected}"));
+            return violation(
+                other,
+                format!("the balances sum to {total}, but transfers keep the total at {expected}"),
+            );
         }
     }
     None
 }
 
 /// The possible initial balances, or the reason why the search cannot run.
-fn initial_states(calls: &[&RawCall], known: Option<&Accounts>) -> Result<Result<Vec<Accounts>, String>, Unreadable> {
-    let first = calls.iter().filter(|call| balances(call).is_some()).min_by_key(|call| call.returned);
+fn initial_states(
+    calls: &[&RawCall],
+    known: Option<&Accounts>,
+) -> Result<Result<Vec<Accounts>, String>, Unreadable> {
+    let first = calls
+        .iter()
+        .filter(|call| balances(call).is_some())
+        .min_by_key(|call| call.returned);
     let (mut seen, mut early, mut moved) = (None, vec![], 0_u128);
     for call in calls {
         match parse(call, Reads::NilIsSeen)? {
@@ -232,12 +352,21 @@ fn initial_states(calls: &[&RawCall], known: Option<&Accounts>) -> Result<Result
                     early.push((from, to, amount));
                 }
             }
-            Some((Ask::Read, read)) if first.is_some_and(|first| first.id == call.id) => seen = read.flatten(),
+            Some((Ask::Read, read)) if first.is_some_and(|first| first.id == call.id) => {
+                seen = read.flatten()
+            }
             Some((Ask::Read, _)) | None => {}
         }
     }
     let mut states = vec![known.cloned().or(seen).unwrap_or_default()];
-    if states[0].values().map(|n| u128::from(n.unsigned_abs())).max().unwrap_or(0) + 2 * moved > u128::from(i64::MAX.unsigned_abs()) {
+    if states[0]
+        .values()
+        .map(|n| u128::from(n.unsigned_abs()))
+        .max()
+        .unwrap_or(0)
+        + 2 * moved
+        > u128::from(i64::MAX.unsigned_abs())
+    {
         return Ok(Err("a balance could overflow 64 bits".to_string()));
     }
     if early.len() > EARLY_TRANSFERS_MAX {

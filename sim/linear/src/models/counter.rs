@@ -41,11 +41,18 @@ impl Model for Counter {
     }
 
     fn step(&self, state: &i64, input: &Ask, output: Option<&Option<i64>>) -> Option<i64> {
-        Unbounded(self.0).step(&i128::from(*state), input, output)?.try_into().ok()
+        Unbounded(self.0)
+            .step(&i128::from(*state), input, output)?
+            .try_into()
+            .ok()
     }
 
     fn nature(&self, input: &Ask, _: Option<&Option<i64>>) -> Nature {
-        if *input == Ask::Read { Nature::Observes } else { Nature::Changes }
+        if *input == Ask::Read {
+            Nature::Observes
+        } else {
+            Nature::Changes
+        }
     }
 
     fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
@@ -87,7 +94,11 @@ impl Model for Unbounded {
     }
 
     fn nature(&self, input: &Ask, _: Option<&Option<i64>>) -> Nature {
-        if *input == Ask::Read { Nature::Observes } else { Nature::Adds }
+        if *input == Ask::Read {
+            Nature::Observes
+        } else {
+            Nature::Adds
+        }
     }
 
     /// At each read, it is at the least what must have been added by then, and at the most what may have been.
@@ -109,11 +120,19 @@ impl Model for Unbounded {
             bounds.push((last.0 + least, last.1 + most));
         }
         let until = |place: usize| bounds[moves.partition_point(|(at, ..)| *at < place)];
-        for read in calls.iter().filter(|call| call.input == Ask::Read && call.returned != NEVER) {
-            let Some(Some(seen)) = read.output else { continue };
+        for read in calls
+            .iter()
+            .filter(|call| call.input == Ask::Read && call.returned != NEVER)
+        {
+            let Some(Some(seen)) = read.output else {
+                continue;
+            };
             // What was open when it was asked may happen before or after; so may what was asked while it was open.
             let (mut least, mut most) = until(read.invoked);
-            let (from, to) = (moves.partition_point(|(at, ..)| *at < read.invoked), moves.partition_point(|(at, ..)| *at < read.returned));
+            let (from, to) = (
+                moves.partition_point(|(at, ..)| *at < read.invoked),
+                moves.partition_point(|(at, ..)| *at < read.returned),
+            );
             for (_, less, more) in &moves[from..to] {
                 (least, most) = (least + (*less).min(0), most + (*more).max(0));
             }
@@ -121,24 +140,53 @@ impl Model for Unbounded {
                 // It can be as far from there as all go that may; those that go back for certain are needed until that is too little.
                 let above = i128::from(seen) > most;
                 let back = |n: i64| if above { n < 0 } else { n > 0 };
-                let may = |call: &&CallOf<Self>| call.invoked < read.returned && added(call) != 0 && !back(added(call));
-                let mut far = i128::from(self.0) + calls.iter().filter(may).map(|call| i128::from(added(call))).sum::<i128>();
-                let mut certain: Vec<&CallOf<Self>> =
-                    calls.iter().filter(|call| call.returned < read.invoked && back(added(call))).collect();
-                certain.tiny_sort_by_key(|call| (std::cmp::Reverse(added(call).unsigned_abs()), call.invoked));
+                let may = |call: &&CallOf<Self>| {
+                    call.invoked < read.returned && added(call) != 0 && !back(added(call))
+                };
+                let mut far = i128::from(self.0)
+                    + calls
+                        .iter()
+                        .filter(may)
+                        .map(|call| i128::from(added(call)))
+                        .sum::<i128>();
+                let mut certain: Vec<&CallOf<Self>> = calls
+                    .iter()
+                    .filter(|call| call.returned < read.invoked && back(added(call)))
+                    .collect();
+                certain.tiny_sort_by_key(|call| {
+                    (std::cmp::Reverse(added(call).unsigned_abs()), call.invoked)
+                });
                 let mut needed: Vec<&CallOf<Self>> = vec![read];
                 for call in certain {
-                    if if above { far < i128::from(seen) } else { far > i128::from(seen) } {
+                    if if above {
+                        far < i128::from(seen)
+                    } else {
+                        far > i128::from(seen)
+                    } {
                         break;
                     }
                     far += i128::from(added(call));
                     needed.push(call);
                 }
                 needed.tiny_sort_by_key(|call| call.invoked);
-                let possible = if least == most { least.to_string() } else { format!("{least} to {most}") };
-                let (limit, bound) = if above { ("at most", most) } else { ("at least", least) };
+                let possible = if least == most {
+                    least.to_string()
+                } else {
+                    format!("{least} to {most}")
+                };
+                let (limit, bound) = if above {
+                    ("at most", most)
+                } else {
+                    ("at least", least)
+                };
                 let why = format!("`read: {seen}` is impossible: the counter was {limit} {bound}");
-                return Some(Outright { calls: needed.iter().map(|call| call.id).collect(), call: read.id, possible, why, minimal: true });
+                return Some(Outright {
+                    calls: needed.iter().map(|call| call.id).collect(),
+                    call: read.id,
+                    possible,
+                    why,
+                    minimal: true,
+                });
             }
         }
         None
@@ -157,16 +205,38 @@ impl Model for Unbounded {
     }
 }
 
-pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub(super) fn judge_all(
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable> {
     let initial = options.initial.clone();
     for call in &history.calls {
-        if let Some(value) = initial.of(call.key.as_ref()).filter(|value| !matches!(value, Value::Int(_))) {
+        if let Some(value) = initial
+            .of(call.key.as_ref())
+            .filter(|value| !matches!(value, Value::Int(_)))
+        {
             let what = format!("the initial value of a counter must be an integer, not {value}");
-            return Err(Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what });
+            return Err(Unreadable {
+                kind: call.kind.to_string(),
+                process: call.process.clone(),
+                what,
+            });
         }
     }
-    let start = |key: Option<&Value>| if let Some(Value::Int(n)) = initial.of(key) { *n } else { 0 };
-    judge(|key, _| vec![Unbounded(start(key))], parse, true, history, options)
+    let start = |key: Option<&Value>| {
+        if let Some(Value::Int(n)) = initial.of(key) {
+            *n
+        } else {
+            0
+        }
+    };
+    judge(
+        |key, _| vec![Unbounded(start(key))],
+        parse,
+        true,
+        history,
+        options,
+    )
 }
 
 fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
@@ -183,8 +253,12 @@ fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
         },
         ("read" | "get", _) => match &call.end {
             RawEnd::Ok(Some(Value::Int(n))) => (Ask::Read, Some(Some(*n))),
-            RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsSeen => return bad_answer(call, "a number"),
-            RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => (Ask::Read, Some(None)),
+            RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsSeen => {
+                return bad_answer(call, "a number");
+            }
+            RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => {
+                (Ask::Read, Some(None))
+            }
             RawEnd::Ok(Some(_)) => return bad_answer(call, "a number"),
         },
         ("add", _) => return bad_input(call, "a number to add"),

@@ -33,7 +33,12 @@ impl Model for FencedMutex {
         (None, None)
     }
 
-    fn step(&self, (holder, highest): &Self::State, input: &Ask, output: Option<&Option<i64>>) -> Option<Self::State> {
+    fn step(
+        &self,
+        (holder, highest): &Self::State,
+        input: &Ask,
+        output: Option<&Option<i64>>,
+    ) -> Option<Self::State> {
         match (input, holder) {
             (Ask::Acquire(who), None) => match output.copied().flatten() {
                 Some(token) if highest.is_some_and(|highest| highest >= token) => None,
@@ -44,27 +49,41 @@ impl Model for FencedMutex {
         }
     }
 
-    fn goes_with(&self, gone: (&Ask, Option<&Option<i64>>), other: (&Ask, Option<&Option<i64>>)) -> bool {
-        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) = (gone.0, other.0);
+    fn goes_with(
+        &self,
+        gone: (&Ask, Option<&Option<i64>>),
+        other: (&Ask, Option<&Option<i64>>),
+    ) -> bool {
+        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) =
+            (gone.0, other.0);
         a == b
     }
 
     fn show_state(&self, (holder, highest): &Self::State) -> String {
-        let token = highest.map_or(String::new(), |highest| format!(", highest token {highest}"));
+        let token = highest.map_or(String::new(), |highest| {
+            format!(", highest token {highest}")
+        });
         format!("{}{token}", super::Mutex.show_state(holder))
     }
 
     fn show_call(&self, input: &Ask, output: Option<&Option<i64>>) -> String {
-        let token = output.copied().flatten().map_or(String::new(), |token| format!(": {token}"));
+        let token = output
+            .copied()
+            .flatten()
+            .map_or(String::new(), |token| format!(": {token}"));
         format!("{}{token}", super::Mutex.show_call(input, None))
     }
 }
 
 pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
-    let Some((input, _)) = mutex::parse(call, reads)? else { return Ok(None) };
+    let Some((input, _)) = mutex::parse(call, reads)? else {
+        return Ok(None);
+    };
     let token = match (&input, &call.end) {
         (Ask::Acquire(_), RawEnd::Ok(Some(Value::Int(token)))) => Some(*token),
-        (Ask::Acquire(_), RawEnd::Ok(Some(other))) if *other != Value::Nil => return bad_answer(call, "a whole number, the token"),
+        (Ask::Acquire(_), RawEnd::Ok(Some(other))) if *other != Value::Nil => {
+            return bad_answer(call, "a whole number, the token");
+        }
         _ => None,
     };
     Ok(Some((input, Some(token))))

@@ -73,7 +73,13 @@ pub static MODELS: &[Named] = &[
         initial: true,
         judge: |history, options| {
             let initial = options.initial.clone();
-            judge(move |_, _| vec![MultiRegister::new(initial.clone())], multi_register::parse, false, history, options)
+            judge(
+                move |_, _| vec![MultiRegister::new(initial.clone())],
+                multi_register::parse,
+                false,
+                history,
+                options,
+            )
         },
     },
     Named {
@@ -81,8 +87,17 @@ pub static MODELS: &[Named] = &[
         about: "String values with get, put and append. They start empty. Keys are checked separately",
         initial: false,
         judge: |history, options| {
-            let grows = !history.calls.iter().any(|call| matches!(&*call.kind, "put" | "write"));
-            judge(move |_, _| vec![AppendKv { grows }], append_kv::parse, true, history, options)
+            let grows = !history
+                .calls
+                .iter()
+                .any(|call| matches!(&*call.kind, "put" | "write"));
+            judge(
+                move |_, _| vec![AppendKv { grows }],
+                append_kv::parse,
+                true,
+                history,
+                options,
+            )
         },
     },
     Named {
@@ -102,14 +117,26 @@ pub static MODELS: &[Named] = &[
         name: "queue",
         about: "A FIFO queue with enqueue, dequeue and drain. Starts empty. Keys are checked separately",
         initial: false,
-        judge: |history, options| queue::drained(history, |history| judge(|_, _| vec![Queue], queue::parse, true, history, options)),
+        judge: |history, options| {
+            queue::drained(history, |history| {
+                judge(|_, _| vec![Queue], queue::parse, true, history, options)
+            })
+        },
     },
     Named {
         name: "unordered-queue",
         about: "Like queue, but a dequeue may return any element",
         initial: false,
         judge: |history, options| {
-            queue::drained(history, |history| judge(|_, _| vec![UnorderedQueue], unordered_queue::parse, true, history, options))
+            queue::drained(history, |history| {
+                judge(
+                    |_, _| vec![UnorderedQueue],
+                    unordered_queue::parse,
+                    true,
+                    history,
+                    options,
+                )
+            })
         },
     },
     Named {
@@ -117,7 +144,15 @@ pub static MODELS: &[Named] = &[
         about: "Like queue, but a dequeue returns the smallest element",
         initial: false,
         judge: |history, options| {
-            queue::drained(history, |history| judge(|_, _| vec![PriorityQueue], priority_queue::parse, true, history, options))
+            queue::drained(history, |history| {
+                judge(
+                    |_, _| vec![PriorityQueue],
+                    priority_queue::parse,
+                    true,
+                    history,
+                    options,
+                )
+            })
         },
     },
     Named {
@@ -150,19 +185,43 @@ pub static MODELS: &[Named] = &[
         name: "mutex-without-owners",
         about: "A lock that any process may release, as Knossos's mutex. Starts free",
         initial: false,
-        judge: |history, options| judge(|_, _| vec![Semaphore { permits: 1 }], semaphore::parse, true, history, options),
+        judge: |history, options| {
+            judge(
+                |_, _| vec![Semaphore { permits: 1 }],
+                semaphore::parse,
+                true,
+                history,
+                options,
+            )
+        },
     },
     Named {
         name: "reentrant-mutex",
         about: "Like mutex, but the holder may acquire it again and must release it as many times",
         initial: false,
-        judge: |history, options| judge(|_, _| vec![ReentrantMutex], reentrant_mutex::parse, true, history, options),
+        judge: |history, options| {
+            judge(
+                |_, _| vec![ReentrantMutex],
+                reentrant_mutex::parse,
+                true,
+                history,
+                options,
+            )
+        },
     },
     Named {
         name: "fenced-mutex",
         about: "Like mutex, but acquire returns a fencing token greater than all earlier ones",
         initial: false,
-        judge: |history, options| judge(|_, _| vec![FencedMutex], fenced_mutex::parse, true, history, options),
+        judge: |history, options| {
+            judge(
+                |_, _| vec![FencedMutex],
+                fenced_mutex::parse,
+                true,
+                history,
+                options,
+            )
+        },
     },
     Named {
         name: "semaphore",
@@ -175,13 +234,27 @@ pub static MODELS: &[Named] = &[
         about: "Elle's transactions of [append k v] and [r k [v ...]], checked at an --isolation level. Lists start empty, and the \
                 values of a key must be unique",
         initial: false,
-        judge: |history, options| txn::check(history, Workload::ListAppend, options.isolation.into(), options),
+        judge: |history, options| {
+            txn::check(
+                history,
+                Workload::ListAppend,
+                options.isolation.into(),
+                options,
+            )
+        },
     },
     Named {
         name: "rw-register",
         about: "Elle's transactions of [w k v] and [r k v], checked at an --isolation level. Registers start as nil, and the values of \
                 a key must be unique",
         initial: false,
-        judge: |history, options| txn::check(history, Workload::RwRegister, options.isolation.into(), options),
+        judge: |history, options| {
+            txn::check(
+                history,
+                Workload::RwRegister,
+                options.isolation.into(),
+                options,
+            )
+        },
     },
 ];

@@ -35,12 +35,18 @@ pub struct MultiRegister {
 /// marked deprecated because the warning would also hit every import of the type.
 #[doc(hidden)]
 #[allow(non_upper_case_globals, reason = "it stands in for a unit struct")]
-pub const MultiRegister: MultiRegister = MultiRegister { initial: Initial::Default, only: None };
+pub const MultiRegister: MultiRegister = MultiRegister {
+    initial: Initial::Default,
+    only: None,
+};
 
 impl MultiRegister {
     /// Registers that hold this at first.
     pub fn new(initial: Initial) -> Self {
-        MultiRegister { initial, only: None }
+        MultiRegister {
+            initial,
+            only: None,
+        }
     }
 
     fn held<'s>(&'s self, state: &'s BTreeMap<Value, Value>, key: &Value) -> &'s Value {
@@ -67,11 +73,20 @@ impl Model for MultiRegister {
         BTreeMap::new()
     }
 
-    fn step(&self, state: &BTreeMap<Value, Value>, input: &Vec<Step>, output: Option<&()>) -> Option<BTreeMap<Value, Value>> {
+    fn step(
+        &self,
+        state: &BTreeMap<Value, Value>,
+        input: &Vec<Step>,
+        output: Option<&()>,
+    ) -> Option<BTreeMap<Value, Value>> {
         let mut next = state.clone();
         for step in input {
             match step {
-                Step::Read(key, Some(seen)) if output.is_some() && self.held(&next, key) != seen => return None,
+                Step::Read(key, Some(seen))
+                    if output.is_some() && self.held(&next, key) != seen =>
+                {
+                    return None;
+                }
                 Step::Read(..) => {}
                 Step::Write(key, value) => _ = next.insert(key.clone(), value.clone()),
             }
@@ -84,29 +99,55 @@ impl Model for MultiRegister {
         let seen = |step: &Step| output.is_some() || matches!(step, Step::Write(..));
         let input: Vec<&Step> = input.iter().filter(|step| seen(step)).collect();
         let reads = |step: &&Step| matches!(step, Step::Read(..));
-        let writes = |key: &Value| input.iter().any(|step| matches!(step, Step::Write(written, _) if written == key));
+        let writes = |key: &Value| {
+            input
+                .iter()
+                .any(|step| matches!(step, Step::Write(written, _) if written == key))
+        };
         match (input.iter().all(reads), input.iter().any(reads)) {
             (true, _) => Nature::Observes,
-            (_, false) if self.only.as_ref().is_some_and(|all| all.iter().all(writes)) => Nature::Overwrites,
+            (_, false) if self.only.as_ref().is_some_and(|all| all.iter().all(writes)) => {
+                Nature::Overwrites
+            }
             (_, false) => Nature::Adds,
             _ => Nature::Changes,
         }
     }
 
     fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Self> {
-        Some(MultiRegister { initial: self.initial.clone(), only: Some(kept.clone()) })
+        Some(MultiRegister {
+            initial: self.initial.clone(),
+            only: Some(kept.clone()),
+        })
     }
 
     fn goes_with(&self, gone: (&Vec<Step>, Option<&()>), other: (&Vec<Step>, Option<&()>)) -> bool {
-        let left = |key: &Value, seen: &Value| gone.0.iter().any(|s| matches!(s, Step::Write(k, v) if k == key && v == seen));
-        other.0.iter().any(|step| matches!(step, Step::Read(key, Some(seen)) if left(key, seen)))
+        let left = |key: &Value, seen: &Value| {
+            gone.0
+                .iter()
+                .any(|s| matches!(s, Step::Write(k, v) if k == key && v == seen))
+        };
+        other
+            .0
+            .iter()
+            .any(|step| matches!(step, Step::Read(key, Some(seen)) if left(key, seen)))
     }
 
     fn parts(&self, input: &Vec<Step>, _: Option<&()>) -> Option<Vec<Value>> {
-        Some(input.iter().map(|(Step::Read(key, _) | Step::Write(key, _))| key.clone()).collect())
+        Some(
+            input
+                .iter()
+                .map(|(Step::Read(key, _) | Step::Write(key, _))| key.clone())
+                .collect(),
+        )
     }
 
-    fn restrict(&self, input: &Vec<Step>, output: Option<&()>, kept: &BTreeSet<Value>) -> Option<(Vec<Step>, Option<()>)> {
+    fn restrict(
+        &self,
+        input: &Vec<Step>,
+        output: Option<&()>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Vec<Step>, Option<()>)> {
         let left = |step: &&Step| match step {
             Step::Read(key, _) => output.is_some() && kept.contains(key),
             Step::Write(key, _) => kept.contains(key),
@@ -115,7 +156,12 @@ impl Model for MultiRegister {
         (!left.is_empty()).then(|| (left, output.copied()))
     }
 
-    fn without_order(&self, calls: &[CallOf<Self>], last: CallId, watchdog: Watchdog<'_>) -> Option<Outright> {
+    fn without_order(
+        &self,
+        calls: &[CallOf<Self>],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright> {
         super::backwards::without_order(self, calls, last, watchdog)
     }
 
@@ -123,7 +169,11 @@ impl Model for MultiRegister {
         if state.is_empty() {
             return "the initial state".into();
         }
-        state.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>().join(" ")
+        state
+            .iter()
+            .map(|(k, v)| format!("{k}={v}"))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     fn show_call(&self, input: &Vec<Step>, output: Option<&()>) -> String {
@@ -139,12 +189,20 @@ impl Model for MultiRegister {
 fn steps(value: &Value, reads: Reads) -> Option<Vec<Step>> {
     let Value::List(all) = value else { return None };
     let step = |step: &Value| {
-        let Value::List(words) = step else { return None };
-        let (Value::Text(kind), key, value) = (words.first()?, words.get(1)?.clone(), words.get(2).cloned().unwrap_or(Value::Nil)) else {
+        let Value::List(words) = step else {
+            return None;
+        };
+        let (Value::Text(kind), key, value) = (
+            words.first()?,
+            words.get(1)?.clone(),
+            words.get(2).cloned().unwrap_or(Value::Nil),
+        ) else {
             return None;
         };
         match &**kind {
-            "r" | "read" if value == Value::Nil && reads == Reads::NilIsUnknown => Some(Step::Read(key, None)),
+            "r" | "read" if value == Value::Nil && reads == Reads::NilIsUnknown => {
+                Some(Step::Read(key, None))
+            }
             "r" | "read" => Some(Step::Read(key, Some(value))),
             "w" | "write" => Some(Step::Write(key, value)),
             _ => None,
@@ -159,14 +217,33 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Vec<Step>, ()> {
     }
     let asked = match (&*call.kind, &call.key) {
         ("read" | "get", Some(key)) => {
-            let seen = if let RawEnd::Ok(Some(value)) = &call.end { Some(value.clone()) } else { None };
-            return Ok(Some((vec![Step::Read(key.clone(), seen.filter(|v| *v != Value::Nil || reads == Reads::NilIsSeen))], Some(()))));
+            let seen = if let RawEnd::Ok(Some(value)) = &call.end {
+                Some(value.clone())
+            } else {
+                None
+            };
+            return Ok(Some((
+                vec![Step::Read(
+                    key.clone(),
+                    seen.filter(|v| *v != Value::Nil || reads == Reads::NilIsSeen),
+                )],
+                Some(()),
+            )));
         }
-        ("write" | "put", Some(key)) => return Ok(Some((vec![Step::Write(key.clone(), call.input.clone())], Some(())))),
+        ("write" | "put", Some(key)) => {
+            return Ok(Some((
+                vec![Step::Write(key.clone(), call.input.clone())],
+                Some(()),
+            )));
+        }
         ("txn" | "read" | "write", _) => &call.input,
         _ => return bad_input(call, "txn, read or write"),
     };
-    let seen = if let RawEnd::Ok(Some(value)) = &call.end { value } else { asked };
+    let seen = if let RawEnd::Ok(Some(value)) = &call.end {
+        value
+    } else {
+        asked
+    };
     match (steps(seen, reads), steps(asked, reads)) {
         (Some(steps), Some(_)) => Ok(Some((steps, Some(())))),
         (None, Some(_)) => bad_answer(call, "a list of `[read k v]` and `[write k v]`"),
@@ -185,7 +262,12 @@ mod tests {
 
     #[test]
     fn many_writes_at_once_of_the_same_registers_hide_no_wrong_read() {
-        let write = |value: i64| vec![Step::Write(Value::Int(0), Value::Int(value)), Step::Write(Value::Int(value), Value::Int(value))];
+        let write = |value: i64| {
+            vec![
+                Step::Write(Value::Int(0), Value::Int(value)),
+                Step::Write(Value::Int(value), Value::Int(value)),
+            ]
+        };
         let read = |value| vec![Step::Read(Value::Int(0), Some(Value::Int(value)))];
         let history = |last: i64| {
             let mut all = vec![(write(1), 0, 1)];
@@ -193,13 +275,20 @@ mod tests {
             all.extend([(read(2), 4, 5), (read(last), 6, 7)]);
             let call = |(at, (input, invoked, returned)): (usize, (Vec<Step>, usize, usize))| {
                 let place = 100 * invoked + at;
-                Call { id: CallId(at as u64), input, output: Some(()), invoked: place, returned: 100 * returned + at }
+                Call {
+                    id: CallId(at as u64),
+                    input,
+                    output: Some(()),
+                    invoked: place,
+                    returned: 100 * returned + at,
+                }
             };
             all.into_iter().enumerate().map(call).collect::<Vec<_>>()
         };
         let model = MultiRegister::default();
         assert!(by_parts(&model, &history(2), &mut unlimited).is_none());
-        let found = by_parts(&model, &history(1), &mut unlimited).expect("1 is overwritten by then");
+        let found =
+            by_parts(&model, &history(1), &mut unlimited).expect("1 is overwritten by then");
         assert_eq!(found.kept, [Value::Int(0)]);
     }
 
@@ -219,11 +308,23 @@ mod tests {
         };
         let model = MultiRegister::default();
         let calls = |of_x| {
-            let call = |(at, (input, invoked, returned))| Call { id: CallId(at), input, output: Some(()), invoked, returned };
+            let call = |(at, (input, invoked, returned))| Call {
+                id: CallId(at),
+                input,
+                output: Some(()),
+                invoked,
+                returned,
+            };
             (0..).zip(history(of_x)).map(call).collect::<Vec<_>>()
         };
-        assert!(by_parts(&model, &calls(0), &mut unlimited).is_none(), "each register by itself has an order");
-        assert_eq!(by_pairs(&model, &calls(0), u64::MAX, &mut unlimited).map(|found| found.kept), Some(vec![x.clone(), y.clone()]));
+        assert!(
+            by_parts(&model, &calls(0), &mut unlimited).is_none(),
+            "each register by itself has an order"
+        );
+        assert_eq!(
+            by_pairs(&model, &calls(0), u64::MAX, &mut unlimited).map(|found| found.kept),
+            Some(vec![x.clone(), y.clone()])
+        );
         assert!(by_pairs(&model, &calls(1), u64::MAX, &mut unlimited).is_none());
     }
 }

@@ -51,7 +51,8 @@ impl Model for Mutex {
 
     /// Taking one owner out, whole, leaves the others' turns as they are.
     fn goes_with(&self, gone: (&Ask, Option<&()>), other: (&Ask, Option<&()>)) -> bool {
-        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) = (gone.0, other.0);
+        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) =
+            (gone.0, other.0);
         a == b
     }
 
@@ -65,7 +66,10 @@ impl Model for Mutex {
         let mut busy: BTreeMap<&Value, usize> = BTreeMap::new();
         for i in order {
             let (Ask::Acquire(who) | Ask::Release(who)) = &calls[i].input;
-            if busy.insert(who, calls[i].returned).is_some_and(|until| until > calls[i].invoked) {
+            if busy
+                .insert(who, calls[i].returned)
+                .is_some_and(|until| until > calls[i].invoked)
+            {
                 return None;
             }
             let open = turns.remove(who);
@@ -85,7 +89,9 @@ impl Model for Mutex {
     }
 
     fn show_state(&self, state: &Option<Value>) -> String {
-        state.as_ref().map_or("free".into(), |who| format!("held by {who}"))
+        state
+            .as_ref()
+            .map_or("free".into(), |who| format!("held by {who}"))
     }
 
     fn show_call(&self, input: &Ask, _: Option<&()>) -> String {

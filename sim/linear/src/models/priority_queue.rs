@@ -32,13 +32,22 @@ impl Model for PriorityQueue {
         BTreeMap::new()
     }
 
-    fn step(&self, state: &Self::State, input: &Ask, output: Option<&Value>) -> Option<Self::State> {
+    fn step(
+        &self,
+        state: &Self::State,
+        input: &Ask,
+        output: Option<&Value>,
+    ) -> Option<Self::State> {
         let mut next = state.clone();
         match (input, output) {
-            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => *next.entry(value.clone()).or_default() += 1,
+            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => {
+                *next.entry(value.clone()).or_default() += 1
+            }
             (Ask::Dequeue, Some(Value::Nil)) => return state.is_empty().then_some(next),
             (Ask::Dequeue | Ask::Lose(_), seen) => {
-                let Some(mut least) = next.first_entry() else { return seen.is_none().then_some(next) };
+                let Some(mut least) = next.first_entry() else {
+                    return seen.is_none().then_some(next);
+                };
                 if seen.is_some_and(|seen| seen != least.key()) {
                     return None;
                 }
@@ -64,12 +73,20 @@ impl Model for PriorityQueue {
     }
 
     /// Of such a queue, some of the values are one.
-    fn restrict(&self, input: &Ask, output: Option<&Value>, kept: &BTreeSet<Value>) -> Option<(Ask, Option<Value>)> {
+    fn restrict(
+        &self,
+        input: &Ask,
+        output: Option<&Value>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Ask, Option<Value>)> {
         super::Queue.restrict(input, output, kept)
     }
 
     fn show_state(&self, state: &Self::State) -> String {
-        let all: Vec<String> = state.iter().flat_map(|(value, n)| (0..*n).map(move |_| value.to_string())).collect();
+        let all: Vec<String> = state
+            .iter()
+            .flat_map(|(value, n)| (0..*n).map(move |_| value.to_string()))
+            .collect();
         format!("{{{}}}", all.join(" "))
     }
 

@@ -56,13 +56,17 @@ impl Model for Queue {
     fn step(&self, state: &Fifo, input: &Ask, output: Option<&Value>) -> Option<Fifo> {
         match (input, output) {
             (Ask::Enqueue(value), _) => Some(state.with(value)),
-            (Ask::EnqueueBehind(value, going), _) => {
-                state.last().is_none_or(|last| going.may_go_before(last, value)).then(|| state.with(value))
-            }
+            (Ask::EnqueueBehind(value, going), _) => state
+                .last()
+                .is_none_or(|last| going.may_go_before(last, value))
+                .then(|| state.with(value)),
             (Ask::Dequeue, Some(Value::Nil)) => state.is_empty().then(Fifo::default),
             (Ask::Dequeue, Some(value)) => (state.first() == Some(value)).then(|| state.rest()),
             (Ask::Dequeue, None) => Some(state.rest()),
-            (Ask::Lose(of), _) => state.first().is_some_and(|first| of.contains(first)).then(|| state.rest()),
+            (Ask::Lose(of), _) => state
+                .first()
+                .is_some_and(|first| of.contains(first))
+                .then(|| state.rest()),
         }
     }
 
@@ -76,12 +80,15 @@ impl Model for Queue {
 
     fn goes_with(&self, gone: (&Ask, Option<&Value>), other: (&Ask, Option<&Value>)) -> bool {
         match (gone, other) {
-            ((Ask::Enqueue(a), _), (Ask::Dequeue, Some(b))) | ((Ask::Dequeue, Some(a)), (Ask::Enqueue(b), _)) => a == b,
+            ((Ask::Enqueue(a), _), (Ask::Dequeue, Some(b)))
+            | ((Ask::Dequeue, Some(a)), (Ask::Enqueue(b), _)) => a == b,
             // Never asked of what is taken apart: whatever is right.
             ((Ask::EnqueueBehind(..), _), _) | (_, (Ask::EnqueueBehind(..), _)) => true,
             // Of equal values nobody knows which was handed out; and nobody knows what an unanswered one took.
-            ((Ask::Dequeue, Some(a)), (Ask::Dequeue, Some(b))) | ((Ask::Enqueue(a), _), (Ask::Enqueue(b), _)) => a == b,
-            (_, (Ask::Dequeue, None) | (Ask::Lose(_), _)) | ((Ask::Dequeue, None) | (Ask::Lose(_), _), _) => true,
+            ((Ask::Dequeue, Some(a)), (Ask::Dequeue, Some(b)))
+            | ((Ask::Enqueue(a), _), (Ask::Enqueue(b), _)) => a == b,
+            (_, (Ask::Dequeue, None) | (Ask::Lose(_), _))
+            | ((Ask::Dequeue, None) | (Ask::Lose(_), _), _) => true,
         }
     }
 
@@ -95,11 +102,22 @@ impl Model for Queue {
 
     /// Of a queue, some of the values are a queue. What an unanswered dequeue took may be among them or not: it may have happened or
     /// not, as before; and one that returned without telling what it took may take none of them, which only a lost one may.
-    fn restrict(&self, input: &Ask, output: Option<&Value>, kept: &BTreeSet<Value>) -> Option<(Ask, Option<Value>)> {
+    fn restrict(
+        &self,
+        input: &Ask,
+        output: Option<&Value>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Ask, Option<Value>)> {
         match (input, output) {
-            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => kept.contains(value).then(|| (input.clone(), output.cloned())),
-            (Ask::Dequeue, Some(Value::Nil) | None) | (Ask::Lose(_), _) => Some((input.clone(), output.cloned())),
-            (Ask::Dequeue, Some(value)) => kept.contains(value).then(|| (Ask::Dequeue, output.cloned())),
+            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => kept
+                .contains(value)
+                .then(|| (input.clone(), output.cloned())),
+            (Ask::Dequeue, Some(Value::Nil) | None) | (Ask::Lose(_), _) => {
+                Some((input.clone(), output.cloned()))
+            }
+            (Ask::Dequeue, Some(value)) => kept
+                .contains(value)
+                .then(|| (Ask::Dequeue, output.cloned())),
         }
     }
 
@@ -108,7 +126,9 @@ impl Model for Queue {
     }
 
     fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
-        let mut settled = settled::<Self>(calls, Goes::Oldest, does, |of| Ask::Lose(Arc::new(of.clone())))?;
+        let mut settled = settled::<Self>(calls, Goes::Oldest, does, |of| {
+            Ask::Lose(Arc::new(of.clone()))
+        })?;
         let going = Going::of(&settled, does);
         for call in &mut settled.calls {
             if let Ask::Enqueue(value) = &call.input {
@@ -122,16 +142,33 @@ impl Model for Queue {
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
         let stays = stays::<Self>(
             calls,
-            |call| if let Ask::Enqueue(value) = &call.input { Some(value) } else { None },
-            |call| call.output.as_ref().filter(|value| call.input == Ask::Dequeue && call.returned != NEVER && **value != Value::Nil),
+            |call| {
+                if let Ask::Enqueue(value) = &call.input {
+                    Some(value)
+                } else {
+                    None
+                }
+            },
+            |call| {
+                call.output.as_ref().filter(|value| {
+                    call.input == Ask::Dequeue && call.returned != NEVER && **value != Value::Nil
+                })
+            },
         );
-        let mut by_return: Vec<&Stay<'_>> = stays.iter().filter(|stay| stay.comes.1 != NEVER).collect();
+        let mut by_return: Vec<&Stay<'_>> =
+            stays.iter().filter(|stay| stay.comes.1 != NEVER).collect();
         by_return.tiny_sort_by_key(|stay| stay.comes.1);
         // Of those that had certainly come before: the one that goes last.
-        let (mut last, mut next, mut found): (Option<&Stay<'_>>, _, Vec<(usize, Vec<Value>)>) = (None, 0, vec![]);
+        let (mut last, mut next, mut found): (Option<&Stay<'_>>, _, Vec<(usize, Vec<Value>)>) =
+            (None, 0, vec![]);
         for stay in stays.iter().filter(|stay| stay.goes.1 != NEVER) {
-            while let Some(before) = by_return.get(next).filter(|before| before.comes.1 < stay.comes.0) {
-                last = last.filter(|last| last.goes.0 >= before.goes.0).or(Some(before));
+            while let Some(before) = by_return
+                .get(next)
+                .filter(|before| before.comes.1 < stay.comes.0)
+            {
+                last = last
+                    .filter(|last| last.goes.0 >= before.goes.0)
+                    .or(Some(before));
                 next += 1;
             }
             if let Some(last) = last.filter(|last| last.goes.0 > stay.goes.1) {
@@ -139,7 +176,14 @@ impl Model for Queue {
             }
         }
         found.tiny_sort();
-        Suspects { parts: found.into_iter().take(SUSPECTS_MAX).map(|(_, pair)| pair).collect(), others: true }
+        Suspects {
+            parts: found
+                .into_iter()
+                .take(SUSPECTS_MAX)
+                .map(|(_, pair)| pair)
+                .collect(),
+            others: true,
+        }
     }
 
     fn show_state(&self, state: &Fifo) -> String {
@@ -166,11 +210,20 @@ pub(super) fn does(call: &Call<Ask, Value>) -> Does<'_> {
 
 /// A drain takes one after the other: it is judged as a number of dequeues, each somewhere between its beginning and its end, in whichever
 /// order.
-pub(super) fn drained(history: &RawHistory, judge: impl FnOnce(&RawHistory) -> Result<Judged, Unreadable>) -> Result<Judged, Unreadable> {
+pub(super) fn drained(
+    history: &RawHistory,
+    judge: impl FnOnce(&RawHistory) -> Result<Judged, Unreadable>,
+) -> Result<Judged, Unreadable> {
     if !history.calls.iter().any(|call| &*call.kind == "drain") {
         return judge(history);
     }
-    let mut next = history.calls.iter().map(|call| call.id.0).max().unwrap_or(0) + 1;
+    let mut next = history
+        .calls
+        .iter()
+        .map(|call| call.id.0)
+        .max()
+        .unwrap_or(0)
+        + 1;
     let (mut calls, mut drains): (Vec<RawCall>, BTreeMap<CallId, CallId>) = Default::default();
     for call in &history.calls {
         if &*call.kind != "drain" {
@@ -179,7 +232,10 @@ pub(super) fn drained(history: &RawHistory, judge: impl FnOnce(&RawHistory) -> R
         }
         let mut push = |dequeue: RawCall| {
             drains.insert(CallId(next), call.id);
-            calls.push(RawCall { id: CallId(next), ..dequeue });
+            calls.push(RawCall {
+                id: CallId(next),
+                ..dequeue
+            });
             next += 1;
         };
         let taken = match &call.end {
@@ -188,17 +244,27 @@ pub(super) fn drained(history: &RawHistory, judge: impl FnOnce(&RawHistory) -> R
             // It may have taken all that ever came.
             RawEnd::Unknown => {
                 for _ in history.calls.iter().filter(|call| &*call.kind == "enqueue") {
-                    push(RawCall { kind: "dequeue".into(), ..call.clone() });
+                    push(RawCall {
+                        kind: "dequeue".into(),
+                        ..call.clone()
+                    });
                 }
                 continue;
             }
             RawEnd::Ok(_) => return bad_answer(call, "a list of what it took"),
         };
         for value in taken {
-            push(RawCall { kind: "dequeue".into(), end: RawEnd::Ok(Some(value.clone())), ..call.clone() });
+            push(RawCall {
+                kind: "dequeue".into(),
+                end: RawEnd::Ok(Some(value.clone())),
+                ..call.clone()
+            });
         }
     }
-    let judged = judge(&RawHistory { calls, remarks: history.remarks.clone() })?;
+    let judged = judge(&RawHistory {
+        calls,
+        remarks: history.remarks.clone(),
+    })?;
     Ok(judged.named(|id| drains.get(&id).copied().unwrap_or(id)))
 }
 
@@ -211,7 +277,9 @@ pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Value> {
             RawEnd::Ok(Some(value)) => (Ask::Dequeue, Some(value.clone())),
             RawEnd::Ok(None) | RawEnd::Unknown => (Ask::Dequeue, None),
             // "Empty" is an observation where it is told as one.
-            RawEnd::Failed(Some(Value::Text(why))) if &**why == "empty" => (Ask::Dequeue, Some(Value::Nil)),
+            RawEnd::Failed(Some(Value::Text(why))) if &**why == "empty" => {
+                (Ask::Dequeue, Some(Value::Nil))
+            }
             RawEnd::Failed(_) => return Ok(None),
         },
         _ => return bad_input(call, "enqueue or dequeue"),

@@ -34,16 +34,21 @@ impl Model for ReentrantMutex {
     fn step(&self, state: &Self::State, input: &Ask, _: Option<&()>) -> Option<Self::State> {
         match (input, state) {
             (Ask::Acquire(who), None) => Some(Some((who.clone(), 1))),
-            (Ask::Acquire(who), Some((holder, times))) if who == holder => Some(Some((who.clone(), times + 1))),
+            (Ask::Acquire(who), Some((holder, times))) if who == holder => {
+                Some(Some((who.clone(), times + 1)))
+            }
             (Ask::Release(who), Some((holder, 1))) if who == holder => Some(None),
-            (Ask::Release(who), Some((holder, times))) if who == holder => Some(Some((who.clone(), times - 1))),
+            (Ask::Release(who), Some((holder, times))) if who == holder => {
+                Some(Some((who.clone(), times - 1)))
+            }
             _ => None,
         }
     }
 
     /// Taking one owner out, whole, leaves the others' turns as they are.
     fn goes_with(&self, gone: (&Ask, Option<&()>), other: (&Ask, Option<&()>)) -> bool {
-        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) = (gone.0, other.0);
+        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) =
+            (gone.0, other.0);
         a == b
     }
 

@@ -65,9 +65,17 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
             (Ask::Read, Some(Answer::Holds(value))) => (value == state).then(|| state.clone()),
             (Ask::Read, None) => Some(state.clone()),
             (Ask::Write(value), Some(Answer::Written) | None) => Some(value.clone()),
-            (Ask::Cas { from, to }, Some(Answer::Swapped(true))) => (from == state).then(|| to.clone()),
-            (Ask::Cas { from, .. }, Some(Answer::Swapped(false))) => (from != state).then(|| state.clone()),
-            (Ask::Cas { from, to }, None) => Some(if from == state { to.clone() } else { state.clone() }),
+            (Ask::Cas { from, to }, Some(Answer::Swapped(true))) => {
+                (from == state).then(|| to.clone())
+            }
+            (Ask::Cas { from, .. }, Some(Answer::Swapped(false))) => {
+                (from != state).then(|| state.clone())
+            }
+            (Ask::Cas { from, to }, None) => Some(if from == state {
+                to.clone()
+            } else {
+                state.clone()
+            }),
             // An answer of another kind than the question is never right.
             _ => None,
         }
@@ -76,7 +84,9 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
     fn nature(&self, input: &Ask<V>, output: Option<&Answer<V>>) -> Nature {
         match (input, output) {
             (Ask::Read, _) | (Ask::Cas { .. }, Some(Answer::Swapped(false))) => Nature::Observes,
-            (Ask::Cas { from, to }, Some(Answer::Swapped(true)) | None) if from == to => Nature::Observes,
+            (Ask::Cas { from, to }, Some(Answer::Swapped(true)) | None) if from == to => {
+                Nature::Observes
+            }
             (Ask::Write(_), Some(Answer::Written) | None) => Nature::Overwrites,
             (Ask::Cas { .. }, Some(Answer::Swapped(true)) | None) => Nature::Sets,
             _ => Nature::Changes,
@@ -87,8 +97,14 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
         one == other
     }
 
-    fn goes_with(&self, gone: (&Ask<V>, Option<&Answer<V>>), other: (&Ask<V>, Option<&Answer<V>>)) -> bool {
-        let (Ask::Write(left) | Ask::Cas { to: left, .. }, _) = gone else { return false };
+    fn goes_with(
+        &self,
+        gone: (&Ask<V>, Option<&Answer<V>>),
+        other: (&Ask<V>, Option<&Answer<V>>),
+    ) -> bool {
+        let (Ask::Write(left) | Ask::Cas { to: left, .. }, _) = gone else {
+            return false;
+        };
         match other {
             (Ask::Read, Some(Answer::Holds(seen))) => seen == left,
             // One that nobody saw an answer of may have found it, too, and others what it left.
@@ -108,7 +124,9 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
             (Ask::Read, Some(Answer::Holds(value))) => format!("read: {value}"),
             (Ask::Read, _) => "read".into(),
             (Ask::Write(value), _) => format!("write {value}"),
-            (Ask::Cas { from, to }, Some(Answer::Swapped(false))) => format!("cas {from} to {to}: failed"),
+            (Ask::Cas { from, to }, Some(Answer::Swapped(false))) => {
+                format!("cas {from} to {to}: failed")
+            }
             (Ask::Cas { from, to }, _) => format!("cas {from} to {to}"),
         }
     }
@@ -128,8 +146,12 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<V
         "write" | "put" if failed => return Ok(None),
         "write" | "put" => (Ask::Write(call.input.clone()), Some(Answer::Written)),
         "cas" => {
-            let Value::List(pair) = &call.input else { return bad_input(call, "`[from to]`") };
-            let [from, to] = &pair[..] else { return bad_input(call, "`[from to]`") };
+            let Value::List(pair) = &call.input else {
+                return bad_input(call, "`[from to]`");
+            };
+            let [from, to] = &pair[..] else {
+                return bad_input(call, "`[from to]`");
+            };
             let output = match &call.end {
                 RawEnd::Ok(None) => Answer::Swapped(true),
                 RawEnd::Ok(Some(Value::Bool(yes))) => Answer::Swapped(*yes),
@@ -140,7 +162,13 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<V
                 RawEnd::Failed(_) => return Ok(None),
                 RawEnd::Unknown => Answer::Swapped(true),
             };
-            (Ask::Cas { from: from.clone(), to: to.clone() }, Some(output))
+            (
+                Ask::Cas {
+                    from: from.clone(),
+                    to: to.clone(),
+                },
+                Some(output),
+            )
         }
         _ => return bad_input(call, "read, write or cas"),
     };
@@ -148,23 +176,38 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<V
 }
 
 /// Judges a history: the object begins with nil, with what is said, or with whatever some read may have seen first.
-pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub(super) fn judge_all(
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable> {
     let initial = options.initial.clone();
     let models = move |key: Option<&Value>, calls: &[OpaqueCall]| match &initial {
-        Initial::Unknown => beginnings(&typed(calls)).into_iter().map(|value| Erased::plain(Register(value))).collect(),
-        initial => vec![Erased::plain(Register(initial.of(key).cloned().unwrap_or(Value::Nil)))],
+        Initial::Unknown => beginnings(&typed(calls))
+            .into_iter()
+            .map(|value| Erased::plain(Register(value)))
+            .collect(),
+        initial => vec![Erased::plain(Register(
+            initial.of(key).cloned().unwrap_or(Value::Nil),
+        ))],
     };
     // Register histories are the longest, so they avoid the copies and allocations of the generic `judge`.
     let (mut inputs, mut outputs) = (Recent::new(), Recent::new());
     let mut parse = |call: &RawCall, reads| {
-        Ok(parse(call, reads)?.map(|(input, output)| (inputs.input(input), output.map(|output| outputs.answer(output)))))
+        Ok(parse(call, reads)?.map(|(input, output)| {
+            (
+                inputs.input(input),
+                output.map(|output| outputs.answer(output)),
+            )
+        }))
     };
     judge_erased(&models, &mut parse, true, history, options)
 }
 
 /// What it may have held before: something that nobody names, or what was read, or swapped from, before any write had certainly happened.
 fn beginnings(calls: &[CallOf<Register<Value>>]) -> Vec<Value> {
-    let writes = calls.iter().filter(|c| matches!(c.output, Some(Answer::Written | Answer::Swapped(true))));
+    let writes = calls
+        .iter()
+        .filter(|c| matches!(c.output, Some(Answer::Written | Answer::Swapped(true))));
     let first = writes.map(|c| c.returned).min().unwrap_or(NEVER);
     let mut all = vec![Value::text("something else")];
     for call in calls.iter().filter(|c| c.invoked < first) {

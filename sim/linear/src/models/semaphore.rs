@@ -76,15 +76,37 @@ pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, ()> {
 }
 
 /// How many permits there are, `--initial` says: nothing in a history does.
-pub(super) fn judge_all(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub(super) fn judge_all(
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable> {
     let permits = |initial: &Initial| match initial {
         Initial::Value(Value::Int(n)) => u64::try_from(*n).ok().filter(|n| *n > 0),
         Initial::Default | Initial::Value(_) | Initial::Keys(_) | Initial::Unknown => None,
     };
     let Some(permits) = permits(&options.initial) else {
-        let Some(first) = history.calls.first() else { return judge(|_, _| vec![Semaphore { permits: 1 }], parse, true, history, options) };
-        let what = "the number of permits is missing; give it with --initial, as in `--initial 3`".to_string();
-        return Err(Unreadable { kind: first.kind.to_string(), process: first.process.clone(), what });
+        let Some(first) = history.calls.first() else {
+            return judge(
+                |_, _| vec![Semaphore { permits: 1 }],
+                parse,
+                true,
+                history,
+                options,
+            );
+        };
+        let what = "the number of permits is missing; give it with --initial, as in `--initial 3`"
+            .to_string();
+        return Err(Unreadable {
+            kind: first.kind.to_string(),
+            process: first.process.clone(),
+            what,
+        });
     };
-    judge(move |_, _| vec![Semaphore { permits }], parse, true, history, options)
+    judge(
+        move |_, _| vec![Semaphore { permits }],
+        parse,
+        true,
+        history,
+        options,
+    )
 }

@@ -63,10 +63,12 @@ impl Model for Set {
         match (input, output) {
             (Ask::Add(value), Some(Answer::Done) | None) => Some(state.with(value)),
             (Ask::Remove(value), Some(Answer::Done) | None) => Some(state.without(value)),
-            (Ask::Contains(value), Some(Answer::Has(yes))) => (state.has(value) == *yes).then(|| state.clone()),
-            (Ask::Read, Some(Answer::Members(members))) => {
-                (members.len() == state.len() && members.iter().all(|member| state.has(member))).then(|| state.clone())
+            (Ask::Contains(value), Some(Answer::Has(yes))) => {
+                (state.has(value) == *yes).then(|| state.clone())
             }
+            (Ask::Read, Some(Answer::Members(members))) => (members.len() == state.len()
+                && members.iter().all(|member| state.has(member)))
+            .then(|| state.clone()),
             (Ask::Contains(_) | Ask::Read, None) => Some(state.clone()),
             _ => None,
         }
@@ -81,7 +83,9 @@ impl Model for Set {
     }
 
     fn goes_with(&self, gone: (&Ask, Option<&Answer>), other: (&Ask, Option<&Answer>)) -> bool {
-        let (Ask::Add(value) | Ask::Remove(value)) = gone.0 else { return false };
+        let (Ask::Add(value) | Ask::Remove(value)) = gone.0 else {
+            return false;
+        };
         match other {
             // Whoever changed or looked at that member.
             (Ask::Add(v) | Ask::Remove(v) | Ask::Contains(v), _) => v == value,
@@ -97,14 +101,24 @@ impl Model for Set {
         })
     }
 
-    fn restrict(&self, input: &Ask, output: Option<&Answer>, kept: &BTreeSet<Value>) -> Option<(Ask, Option<Answer>)> {
+    fn restrict(
+        &self,
+        input: &Ask,
+        output: Option<&Answer>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Ask, Option<Answer>)> {
         match (input, output) {
-            (Ask::Add(value) | Ask::Remove(value) | Ask::Contains(value), _) => {
-                kept.contains(value).then(|| (input.clone(), output.cloned()))
-            }
+            (Ask::Add(value) | Ask::Remove(value) | Ask::Contains(value), _) => kept
+                .contains(value)
+                .then(|| (input.clone(), output.cloned())),
             (Ask::Read, Some(Answer::Members(members))) => Some((
                 Ask::Read,
-                Some(Answer::Members(kept.iter().filter(|member| members.binary_search(member).is_ok()).cloned().collect())),
+                Some(Answer::Members(
+                    kept.iter()
+                        .filter(|member| members.binary_search(member).is_ok())
+                        .cloned()
+                        .collect(),
+                )),
             )),
             (Ask::Read, _) => None,
         }
@@ -113,8 +127,14 @@ impl Model for Set {
     /// Members by which there is no order. Where nothing is ever removed that can be told of all of them at once: a member comes once, after
     /// it was first added, and before it is in for certain, which is when that add returned, or a read that shows it.
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
-        if calls.iter().any(|call| matches!(call.input, Ask::Remove(_))) {
-            return Suspects { parts: vec![], others: true };
+        if calls
+            .iter()
+            .any(|call| matches!(call.input, Ask::Remove(_)))
+        {
+            return Suspects {
+                parts: vec![],
+                others: true,
+            };
         }
         // Of each member: when it was first added, and from when on it is in for certain.
         let mut known: FxHashMap<&Value, (usize, usize)> = FxHashMap::default();
@@ -126,7 +146,9 @@ impl Model for Set {
             match (&call.input, &call.output) {
                 (Ask::Add(member), _) => is_in(member, call.invoked),
                 (Ask::Contains(member), Some(Answer::Has(true))) => is_in(member, NEVER),
-                (Ask::Read, Some(Answer::Members(members))) => members.iter().for_each(|member| is_in(member, NEVER)),
+                (Ask::Read, Some(Answer::Members(members))) => {
+                    members.iter().for_each(|member| is_in(member, NEVER))
+                }
                 _ => {}
             }
         }
@@ -135,16 +157,34 @@ impl Model for Set {
         let mut found: Vec<(usize, &Value)> = vec![];
         for call in calls.iter().filter(|call| call.returned != NEVER) {
             let is_certain = |(_, certain): &(usize, usize)| *certain < call.invoked;
-            let too_early = |member: &&Value| known.get(*member).is_some_and(|(first, _)| *first > call.returned);
+            let too_early = |member: &&Value| {
+                known
+                    .get(*member)
+                    .is_some_and(|(first, _)| *first > call.returned)
+            };
             let wrong = match (&call.input, &call.output) {
                 (Ask::Contains(member), Some(Answer::Has(true))) => Some(member).filter(too_early),
-                (Ask::Contains(member), Some(Answer::Has(false))) => known.get(member).filter(|times| is_certain(times)).map(|_| member),
+                (Ask::Contains(member), Some(Answer::Has(false))) => known
+                    .get(member)
+                    .filter(|times| is_certain(times))
+                    .map(|_| member),
                 (Ask::Read, Some(Answer::Members(members))) => {
-                    let shown = members.iter().filter(|member| known.get(*member).is_some_and(is_certain)).count();
-                    let missing = || known.iter().filter(|(member, times)| is_certain(times) && members.binary_search(member).is_err());
+                    let shown = members
+                        .iter()
+                        .filter(|member| known.get(*member).is_some_and(is_certain))
+                        .count();
+                    let missing = || {
+                        known.iter().filter(|(member, times)| {
+                            is_certain(times) && members.binary_search(member).is_err()
+                        })
+                    };
                     // The one that was added first, wherever the map has it.
                     let lost = (shown < times.partition_point(|certain| *certain < call.invoked))
-                        .then(|| missing().min_by_key(|(member, (first, _))| (*first, **member)).map(|(member, _)| *member));
+                        .then(|| {
+                            missing()
+                                .min_by_key(|(member, (first, _))| (*first, **member))
+                                .map(|(member, _)| *member)
+                        });
                     lost.flatten().or_else(|| members.iter().find(too_early))
                 }
                 _ => None,
@@ -155,7 +195,13 @@ impl Model for Set {
             }
         }
         found.tiny_sort();
-        Suspects { parts: found.into_iter().map(|(_, member)| vec![member.clone()]).collect(), others: false }
+        Suspects {
+            parts: found
+                .into_iter()
+                .map(|(_, member)| vec![member.clone()])
+                .collect(),
+            others: false,
+        }
     }
 
     fn show_state(&self, state: &Members) -> String {
@@ -204,7 +250,11 @@ pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Answer> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
-    let answer = if let RawEnd::Ok(Some(value)) = &call.end { Some(value) } else { None };
+    let answer = if let RawEnd::Ok(Some(value)) = &call.end {
+        Some(value)
+    } else {
+        None
+    };
     let value = call.input.clone();
     Ok(Some(match (&*call.kind, answer) {
         ("add", _) => (Ask::Add(value), Some(Answer::Done)),
@@ -243,19 +293,62 @@ mod tests {
     #[test]
     fn members_that_are_lost_or_seen_too_early_are_found_at_a_glance() {
         let add = |n, from, to| (Ask::Add(Value::Int(n)), Some(Answer::Done), from, to);
-        let read = |all: &[i64], from, to| (Ask::Read, Some(Answer::Members(all.iter().map(|n| Value::Int(*n)).collect())), from, to);
-        let has = |n, yes, from, to| (Ask::Contains(Value::Int(n)), Some(Answer::Has(yes)), from, to);
+        let read = |all: &[i64], from, to| {
+            (
+                Ask::Read,
+                Some(Answer::Members(
+                    all.iter().map(|n| Value::Int(*n)).collect(),
+                )),
+                from,
+                to,
+            )
+        };
+        let has = |n, yes, from, to| {
+            (
+                Ask::Contains(Value::Int(n)),
+                Some(Answer::Has(yes)),
+                from,
+                to,
+            )
+        };
         let one = |n| (vec![vec![Value::Int(n)]], false);
         let none = (vec![], false);
-        assert_eq!(suspects(&[add(1, 0, 1), add(2, 2, 3), read(&[2], 4, 5)]), one(1));
-        assert_eq!(suspects(&[add(1, 0, 1), add(2, 2, 5), read(&[1], 4, 6), read(&[1, 2], 3, 7)]), none, "it may have come late");
-        assert_eq!(suspects(&[add(1, 0, NEVER), read(&[1], 1, 2), read(&[], 3, 4)]), one(1), "it was seen");
-        assert_eq!(suspects(&[add(1, 0, NEVER), read(&[], 1, 2), read(&[1], 3, 4)]), none);
-        assert_eq!(suspects(&[read(&[1], 0, 1), add(1, 2, 3)]), one(1), "before it was added");
+        assert_eq!(
+            suspects(&[add(1, 0, 1), add(2, 2, 3), read(&[2], 4, 5)]),
+            one(1)
+        );
+        assert_eq!(
+            suspects(&[
+                add(1, 0, 1),
+                add(2, 2, 5),
+                read(&[1], 4, 6),
+                read(&[1, 2], 3, 7)
+            ]),
+            none,
+            "it may have come late"
+        );
+        assert_eq!(
+            suspects(&[add(1, 0, NEVER), read(&[1], 1, 2), read(&[], 3, 4)]),
+            one(1),
+            "it was seen"
+        );
+        assert_eq!(
+            suspects(&[add(1, 0, NEVER), read(&[], 1, 2), read(&[1], 3, 4)]),
+            none
+        );
+        assert_eq!(
+            suspects(&[read(&[1], 0, 1), add(1, 2, 3)]),
+            one(1),
+            "before it was added"
+        );
         assert_eq!(suspects(&[read(&[7], 0, 1)]), one(7), "nobody added it");
         assert_eq!(suspects(&[add(1, 0, 1), has(1, false, 2, 3)]), one(1));
         assert_eq!(suspects(&[has(1, true, 0, 1), add(1, 2, 3)]), one(1));
         let removed = (Ask::Remove(Value::Int(1)), Some(Answer::Done), 2, 3);
-        assert_eq!(suspects(&[add(1, 0, 1), removed, read(&[], 4, 5)]), (vec![], true), "nothing is said of these");
+        assert_eq!(
+            suspects(&[add(1, 0, 1), removed, read(&[], 4, 5)]),
+            (vec![], true),
+            "nothing is said of these"
+        );
     }
 }

@@ -31,7 +31,10 @@ struct Element<'h> {
 
 impl<'h> Element<'h> {
     fn confirm(&mut self, call: &'h RawCall) {
-        if self.known.is_none_or(|known| call.returned < known.returned) {
+        if self
+            .known
+            .is_none_or(|known| call.returned < known.returned)
+        {
             self.known = Some(call);
         }
     }
@@ -48,9 +51,21 @@ struct Summary {
 
 pub(super) fn judge_all(history: &RawHistory, _: &mut Options<'_>) -> Result<Judged, Unreadable> {
     let mut keys: BTreeMap<Option<&Value>, Vec<&RawCall>> = BTreeMap::new();
-    history.calls.iter().for_each(|call| keys.entry(call.key.as_ref()).or_default().push(call));
-    let calls = history.calls.iter().filter(|call| !matches!(call.end, RawEnd::Failed(_))).count();
-    let mut judged = Judged { calls, keys: keys.len().max(1), verdict: Found::Linearizable(vec![]), remarks: vec![] };
+    history
+        .calls
+        .iter()
+        .for_each(|call| keys.entry(call.key.as_ref()).or_default().push(call));
+    let calls = history
+        .calls
+        .iter()
+        .filter(|call| !matches!(call.end, RawEnd::Failed(_)))
+        .count();
+    let mut judged = Judged {
+        calls,
+        keys: keys.len().max(1),
+        verdict: Found::Linearizable(vec![]),
+        remarks: vec![],
+    };
     let mut unexpected = 0;
     for (key, calls) in &keys {
         let summary = summarize(*key, calls)?;
@@ -61,13 +76,18 @@ pub(super) fn judge_all(history: &RawHistory, _: &mut Options<'_>) -> Result<Jud
         }
         if summary.stable == 0 {
             let of = key.map_or(String::new(), |key| format!(" of key {key}"));
-            judged.verdict = Found::Unknown(format!("no element{of} was lost, but no final read confirmed one either"));
+            judged.verdict = Found::Unknown(format!(
+                "no element{of} was lost, but no final read confirmed one either"
+            ));
         }
     }
     if unexpected > 0 {
-        let what =
-            "elements were read although no add can have inserted them; like Jepsen, set-full allows that (the model `set` does not)";
-        judged.remarks.push(Remark { what: what.to_string(), count: unexpected, line: None });
+        let what = "elements were read although no add can have inserted them; like Jepsen, set-full allows that (the model `set` does not)";
+        judged.remarks.push(Remark {
+            what: what.to_string(),
+            count: unexpected,
+            line: None,
+        });
     }
     Ok(crate::judge::require_success(history, judged))
 }
@@ -78,7 +98,12 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
     for &call in calls {
         match (&*call.kind, &call.end) {
             ("add", end) => {
-                let element = elements.entry(&call.input).or_insert(Element { add: call, known: None, present: None, failed: true });
+                let element = elements.entry(&call.input).or_insert(Element {
+                    add: call,
+                    known: None,
+                    present: None,
+                    failed: true,
+                });
                 element.add = call;
                 element.failed &= matches!(end, RawEnd::Failed(_));
             }
@@ -89,7 +114,10 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
             _ => return bad_input(call, "add or read"),
         }
     }
-    for &add in calls.iter().filter(|call| &*call.kind == "add" && matches!(call.end, RawEnd::Ok(_))) {
+    for &add in calls
+        .iter()
+        .filter(|call| &*call.kind == "add" && matches!(call.end, RawEnd::Ok(_)))
+    {
         elements
             .get_mut(&add.input)
             .filter(|element| element.add.invoked < add.returned)
@@ -103,7 +131,11 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
         let mut listed = LookupSet::default();
         for member in members {
             if !listed.insert(member) {
-                summary.violation = Some(violation(key, &[read], format!("the read contains {member} more than once")));
+                summary.violation = Some(violation(
+                    key,
+                    &[read],
+                    format!("the read contains {member} more than once"),
+                ));
                 return Ok(summary);
             }
             let element = elements.get_mut(member);
@@ -125,17 +157,34 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
     }
     let mut lost = vec![];
     for (value, element) in &elements {
-        let Some(&last) = finals.get(reads.partition_point(|(read, _)| read.returned <= element.add.invoked)) else { continue };
+        let Some(&last) =
+            finals.get(reads.partition_point(|(read, _)| read.returned <= element.add.invoked))
+        else {
+            continue;
+        };
         if element.present == Some(last.invoked) {
             summary.stable += 1;
         } else if let Some(known) = element.known.filter(|known| known.returned < last.invoked) {
             lost.push((known, *value, last));
         }
     }
-    if let Some(&(known, value, last)) = lost.iter().min_by_key(|(known, value, _)| (known.returned, *value)) {
-        let more = if lost.len() > 1 { format!("; {} elements are lost in total", lost.len()) } else { String::new() };
-        let how = if &*known.kind == "add" { "acknowledged" } else { "read" };
-        let why = format!("{value} was {how} before the final read was invoked, but that read does not contain it{more}");
+    if let Some(&(known, value, last)) = lost
+        .iter()
+        .min_by_key(|(known, value, _)| (known.returned, *value))
+    {
+        let more = if lost.len() > 1 {
+            format!("; {} elements are lost in total", lost.len())
+        } else {
+            String::new()
+        };
+        let how = if &*known.kind == "add" {
+            "acknowledged"
+        } else {
+            "read"
+        };
+        let why = format!(
+            "{value} was {how} before the final read was invoked, but that read does not contain it{more}"
+        );
         summary.violation = Some(violation(key, &[known, last], why));
     }
     Ok(summary)
@@ -143,8 +192,24 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
 
 /// A counterexample of these calls, of which the last is the offending read.
 fn violation(key: Option<&Value>, calls: &[&RawCall], why: String) -> Counterexample {
-    let span = |call: &&RawCall| Call { id: call.id, input: (), output: Some(()), invoked: call.invoked, returned: call.returned };
+    let span = |call: &&RawCall| Call {
+        id: call.id,
+        input: (),
+        output: Some(()),
+        invoked: call.invoked,
+        returned: call.returned,
+    };
     let ids: Vec<_> = calls.iter().map(|call| call.id).collect();
-    let found = Outright { call: ids[ids.len() - 1], calls: ids, possible: String::new(), why, minimal: true };
-    Counterexample::outright(key.cloned(), &calls.iter().map(span).collect::<Vec<_>>(), &found)
+    let found = Outright {
+        call: ids[ids.len() - 1],
+        calls: ids,
+        possible: String::new(),
+        why,
+        minimal: true,
+    };
+    Counterexample::outright(
+        key.cloned(),
+        &calls.iter().map(span).collect::<Vec<_>>(),
+        &found,
+    )
 }

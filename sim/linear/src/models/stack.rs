@@ -52,11 +52,17 @@ impl Model for Stack {
     fn step(&self, state: &Lifo, input: &Ask, output: Option<&Value>) -> Option<Lifo> {
         match (input, output) {
             (Ask::Push(value), _) => Some(state.with(value)),
-            (Ask::PushOver(value, going), _) => state.top().is_none_or(|top| going.may_go_before(value, top)).then(|| state.with(value)),
+            (Ask::PushOver(value, going), _) => state
+                .top()
+                .is_none_or(|top| going.may_go_before(value, top))
+                .then(|| state.with(value)),
             (Ask::Pop, Some(Value::Nil)) => state.is_empty().then(Lifo::default),
             (Ask::Pop, Some(value)) => (state.top() == Some(value)).then(|| state.rest()),
             (Ask::Pop, None) => Some(state.rest()),
-            (Ask::Lose(of), _) => state.top().is_some_and(|top| of.contains(top)).then(|| state.rest()),
+            (Ask::Lose(of), _) => state
+                .top()
+                .is_some_and(|top| of.contains(top))
+                .then(|| state.rest()),
         }
     }
 
@@ -77,16 +83,27 @@ impl Model for Stack {
     }
 
     /// Of a stack, some of the values are a stack.
-    fn restrict(&self, input: &Ask, output: Option<&Value>, kept: &BTreeSet<Value>) -> Option<(Ask, Option<Value>)> {
+    fn restrict(
+        &self,
+        input: &Ask,
+        output: Option<&Value>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Ask, Option<Value>)> {
         match (input, output) {
-            (Ask::Push(value) | Ask::PushOver(value, _), _) => kept.contains(value).then(|| (input.clone(), output.cloned())),
-            (Ask::Pop, Some(Value::Nil) | None) | (Ask::Lose(_), _) => Some((input.clone(), output.cloned())),
+            (Ask::Push(value) | Ask::PushOver(value, _), _) => kept
+                .contains(value)
+                .then(|| (input.clone(), output.cloned())),
+            (Ask::Pop, Some(Value::Nil) | None) | (Ask::Lose(_), _) => {
+                Some((input.clone(), output.cloned()))
+            }
             (Ask::Pop, Some(value)) => kept.contains(value).then(|| (Ask::Pop, output.cloned())),
         }
     }
 
     fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
-        let mut settled = settled::<Self>(calls, Goes::Newest, does, |of| Ask::Lose(Arc::new(of.clone())))?;
+        let mut settled = settled::<Self>(calls, Goes::Newest, does, |of| {
+            Ask::Lose(Arc::new(of.clone()))
+        })?;
         let going = Going::of(&settled, does);
         for call in &mut settled.calls {
             if let Ask::Push(value) = &call.input {
@@ -100,8 +117,18 @@ impl Model for Stack {
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
         let stays = stays::<Self>(
             calls,
-            |call| if let Ask::Push(value) = &call.input { Some(value) } else { None },
-            |call| call.output.as_ref().filter(|value| call.input == Ask::Pop && call.returned != NEVER && **value != Value::Nil),
+            |call| {
+                if let Ask::Push(value) = &call.input {
+                    Some(value)
+                } else {
+                    None
+                }
+            },
+            |call| {
+                call.output.as_ref().filter(|value| {
+                    call.input == Ask::Pop && call.returned != NEVER && **value != Value::Nil
+                })
+            },
         );
         // In order of their coming: of the values that came certainly between one's coming and its going, one that goes after that.
         let leaf = stays.len().next_power_of_two();
@@ -109,10 +136,19 @@ impl Model for Stack {
         let goes = |at: usize| stays.get(at).map_or(0, |stay| stay.goes.0);
         let pick = |a: usize, b: usize| if goes(a) >= goes(b) { a } else { b };
         (0..leaf).for_each(|at| last[leaf + at] = at);
-        (1..leaf).rev().for_each(|at| last[at] = pick(last[2 * at], last[2 * at + 1]));
+        (1..leaf)
+            .rev()
+            .for_each(|at| last[at] = pick(last[2 * at], last[2 * at + 1]));
         let mut found: Vec<(usize, Vec<Value>)> = vec![];
-        for (at, stay) in stays.iter().enumerate().filter(|(_, stay)| stay.goes.1 != NEVER) {
-            let (mut from, mut to) = (leaf + at + 1, leaf + stays.partition_point(|other| other.comes.0 < stay.goes.0));
+        for (at, stay) in stays
+            .iter()
+            .enumerate()
+            .filter(|(_, stay)| stay.goes.1 != NEVER)
+        {
+            let (mut from, mut to) = (
+                leaf + at + 1,
+                leaf + stays.partition_point(|other| other.comes.0 < stay.goes.0),
+            );
             let mut best = None;
             while from < to {
                 if from % 2 == 1 {
@@ -126,13 +162,24 @@ impl Model for Stack {
                 (from, to) = (from / 2, to / 2);
             }
             let above = best.and_then(|best| stays.get(best));
-            let wrong = |other: &&Stay<'_>| other.comes.0 > stay.comes.1 && other.comes.1 < stay.goes.0 && other.goes.0 > stay.goes.1;
+            let wrong = |other: &&Stay<'_>| {
+                other.comes.0 > stay.comes.1
+                    && other.comes.1 < stay.goes.0
+                    && other.goes.0 > stay.goes.1
+            };
             if let Some(above) = above.filter(wrong) {
                 found.push((stay.goes.1, vec![stay.value.clone(), above.value.clone()]));
             }
         }
         found.tiny_sort();
-        Suspects { parts: found.into_iter().take(SUSPECTS_MAX).map(|(_, pair)| pair).collect(), others: true }
+        Suspects {
+            parts: found
+                .into_iter()
+                .take(SUSPECTS_MAX)
+                .map(|(_, pair)| pair)
+                .collect(),
+            others: true,
+        }
     }
 
     fn show_state(&self, state: &Lifo) -> String {

@@ -33,13 +33,20 @@ impl Model for UnorderedQueue {
         (BTreeMap::new(), 0)
     }
 
-    fn step(&self, (state, taken): &Self::State, input: &Ask, output: Option<&Value>) -> Option<Self::State> {
+    fn step(
+        &self,
+        (state, taken): &Self::State,
+        input: &Ask,
+        output: Option<&Value>,
+    ) -> Option<Self::State> {
         let mut next = state.clone();
         let in_all = || state.values().sum::<u64>();
         match (input, output) {
             (Ask::Enqueue(value), _) => *next.entry(value.clone()).or_default() += 1,
             // Those that took nobody knows what may have taken all that is left.
-            (Ask::Dequeue, Some(Value::Nil)) => return (in_all() <= *taken).then(|| (BTreeMap::new(), 0)),
+            (Ask::Dequeue, Some(Value::Nil)) => {
+                return (in_all() <= *taken).then(|| (BTreeMap::new(), 0));
+            }
             (Ask::Dequeue, Some(value)) => {
                 let left = next.get_mut(value)?;
                 *left -= 1;
@@ -61,7 +68,9 @@ impl Model for UnorderedQueue {
 
     fn nature(&self, input: &Ask, output: Option<&Value>) -> Nature {
         match (input, output) {
-            (Ask::Enqueue(_), _) | (Ask::Dequeue, None) | (Ask::EnqueueBehind(..) | Ask::Lose(_), _) => Nature::Adds,
+            (Ask::Enqueue(_), _)
+            | (Ask::Dequeue, None)
+            | (Ask::EnqueueBehind(..) | Ask::Lose(_), _) => Nature::Adds,
             (Ask::Dequeue, Some(_)) => Nature::Changes,
         }
     }
@@ -70,7 +79,12 @@ impl Model for UnorderedQueue {
         super::Queue.parts(input, output)
     }
 
-    fn restrict(&self, input: &Ask, output: Option<&Value>, kept: &BTreeSet<Value>) -> Option<(Ask, Option<Value>)> {
+    fn restrict(
+        &self,
+        input: &Ask,
+        output: Option<&Value>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Ask, Option<Value>)> {
         super::Queue.restrict(input, output, kept)
     }
 
@@ -79,8 +93,15 @@ impl Model for UnorderedQueue {
     }
 
     fn show_state(&self, (state, taken): &Self::State) -> String {
-        let all: Vec<String> = state.iter().flat_map(|(value, n)| (0..*n).map(move |_| value.to_string())).collect();
-        let but = if *taken > 0 { format!(", but for {taken} that somebody took") } else { String::new() };
+        let all: Vec<String> = state
+            .iter()
+            .flat_map(|(value, n)| (0..*n).map(move |_| value.to_string()))
+            .collect();
+        let but = if *taken > 0 {
+            format!(", but for {taken} that somebody took")
+        } else {
+            String::new()
+        };
         format!("{{{}}}{but}", all.join(" "))
     }
 

@@ -38,31 +38,55 @@ const CLASSES: [Class; 5] = [
     Class {
         names: ["G0", "G0-process", "G0-realtime"],
         forbidden_from: Strength::Uncommitted,
-        wanted: Wanted { first: Kind::Ww, rest: WW, apart: false },
+        wanted: Wanted {
+            first: Kind::Ww,
+            rest: WW,
+            apart: false,
+        },
         anti_dependencies: 0,
     },
     Class {
         names: ["G1c", "G1c-process", "G1c-realtime"],
         forbidden_from: Strength::Committed,
-        wanted: Wanted { first: Kind::Wr, rest: WW | WR, apart: false },
+        wanted: Wanted {
+            first: Kind::Wr,
+            rest: WW | WR,
+            apart: false,
+        },
         anti_dependencies: 0,
     },
     Class {
         names: ["G-single", "G-single-process", "G-single-realtime"],
         forbidden_from: Strength::Snapshot,
-        wanted: Wanted { first: Kind::Rw, rest: WW | WR, apart: false },
+        wanted: Wanted {
+            first: Kind::Rw,
+            rest: WW | WR,
+            apart: false,
+        },
         anti_dependencies: 1,
     },
     Class {
-        names: ["G-nonadjacent", "G-nonadjacent-process", "G-nonadjacent-realtime"],
+        names: [
+            "G-nonadjacent",
+            "G-nonadjacent-process",
+            "G-nonadjacent-realtime",
+        ],
         forbidden_from: Strength::Snapshot,
-        wanted: Wanted { first: Kind::Rw, rest: WW | WR | RW, apart: true },
+        wanted: Wanted {
+            first: Kind::Rw,
+            rest: WW | WR | RW,
+            apart: true,
+        },
         anti_dependencies: 2,
     },
     Class {
         names: ["G2-item", "G2-item-process", "G2-item-realtime"],
         forbidden_from: Strength::Serial,
-        wanted: Wanted { first: Kind::Rw, rest: WW | WR | RW, apart: false },
+        wanted: Wanted {
+            first: Kind::Rw,
+            rest: WW | WR | RW,
+            apart: false,
+        },
         anti_dependencies: 2,
     },
 ];
@@ -77,19 +101,34 @@ pub(super) fn classify(
 ) -> Vec<Anomaly> {
     let mut builder = Builder::new(txns.len());
     dependencies::emit(txns, versions, rules, &mut builder);
-    let conflicting = inferences.first().into_iter().flat_map(|found| [found.before, found.after]);
-    let direct: Vec<Inference> = conflicting.filter_map(|head| first_overwrite(txns, versions, rules.precedence, head)).collect();
+    let conflicting = inferences
+        .first()
+        .into_iter()
+        .flat_map(|found| [found.before, found.after]);
+    let direct: Vec<Inference> = conflicting
+        .filter_map(|head| first_overwrite(txns, versions, rules.precedence, head))
+        .collect();
     let mut inferred: Vec<(Why, &[u32])> = vec![];
     for found in direct.iter().chain(inferences) {
-        let why = Why { before: versions.tail(found.before), after: found.after };
+        let why = Why {
+            before: versions.tail(found.before),
+            after: found.after,
+        };
         if inferred.iter().all(|(known, _)| *known != why) {
             inferred.push((why, &found.evidence));
         }
     }
     for (why, _) in &inferred {
-        let (earlier, later) = (versions.writes[why.before as usize].txn, versions.writes[why.after as usize].txn);
+        let (earlier, later) = (
+            versions.writes[why.before as usize].txn,
+            versions.writes[why.after as usize].txn,
+        );
         builder.edge(earlier, later, Kind::Ww, *why);
-        versions.reads.iter().filter(|read| read.version == why.before).for_each(|read| builder.edge(read.txn, later, Kind::Rw, *why));
+        versions
+            .reads
+            .iter()
+            .filter(|read| read.version == why.before)
+            .for_each(|read| builder.edge(read.txn, later, Kind::Rw, *why));
     }
     let graph = builder.finish();
     let with_precedence = match rules.precedence {
@@ -98,18 +137,38 @@ pub(super) fn classify(
         Precedence::Realtime => Some((2, Kind::Realtime as Mask)),
     };
     let mut anomalies = vec![];
-    for class in CLASSES.iter().filter(|class| class.forbidden_from <= rules.strength) {
+    for class in CLASSES
+        .iter()
+        .filter(|class| class.forbidden_from <= rules.strength)
+    {
         let accept = |cycle: &Cycle| {
             // A walk that passes a transaction twice is only a detour from a cycle that has been reported.
             let mut visited = LookupSet::default();
-            cycle.iter().filter(|(_, kind, _)| *kind == Kind::Rw).count() >= class.anti_dependencies
+            cycle
+                .iter()
+                .filter(|(_, kind, _)| *kind == Kind::Rw)
+                .count()
+                >= class.anti_dependencies
                 && (anomalies.is_empty() || cycle.iter().all(|(txn, ..)| visited.insert(*txn)))
         };
-        let found = [(0, 0)].into_iter().chain(with_precedence).find_map(|(name, extra)| {
-            let wanted = Wanted { rest: class.wanted.rest | extra, ..class.wanted };
-            Some((class.names[name], graph.cycle(wanted, accept, VISITS_MAX + 16 * u64::from(txns.len()))?))
-        });
-        anomalies.extend(found.as_ref().map(|(name, cycle)| describe(txns, versions, name, cycle, &inferred)));
+        let found = [(0, 0)]
+            .into_iter()
+            .chain(with_precedence)
+            .find_map(|(name, extra)| {
+                let wanted = Wanted {
+                    rest: class.wanted.rest | extra,
+                    ..class.wanted
+                };
+                Some((
+                    class.names[name],
+                    graph.cycle(wanted, accept, VISITS_MAX + 16 * u64::from(txns.len()))?,
+                ))
+            });
+        anomalies.extend(
+            found
+                .as_ref()
+                .map(|(name, cycle)| describe(txns, versions, name, cycle, &inferred)),
+        );
         // A G-nonadjacent cycle would be found again as G2-item.
         if (found.is_some() && class.wanted.apart) || !watchdog(Progress::default()) {
             break;
@@ -120,59 +179,133 @@ pub(super) fn classify(
 
 /// The first chain that follows the one at `head` by process or real-time order alone. It gives a stale read its shortest explanation,
 /// whereas the solver may have reached the conflict through many other writes.
-fn first_overwrite(txns: &Txns<'_>, versions: &Versions, precedence: Precedence, head: u32) -> Option<Inference> {
+fn first_overwrite(
+    txns: &Txns<'_>,
+    versions: &Versions,
+    precedence: Precedence,
+    head: u32,
+) -> Option<Inference> {
     let (tail, key) = (versions.tail(head), versions.key(head));
-    let readers = versions.reads.iter().filter(|read| read.version == tail).map(|read| read.txn);
-    let witnesses: Vec<u32> = versions.writer(head).into_iter().chain(readers).filter(|txn| txns.is_ok(*txn)).take(CALLS_MAX).collect();
+    let readers = versions
+        .reads
+        .iter()
+        .filter(|read| read.version == tail)
+        .map(|read| read.txn);
+    let witnesses: Vec<u32> = versions
+        .writer(head)
+        .into_iter()
+        .chain(readers)
+        .filter(|txn| txns.is_ok(*txn))
+        .take(CALLS_MAX)
+        .collect();
     let precedes = |a: u32, b: u32| match precedence {
         Precedence::None => false,
         Precedence::Process => a < b && txns.call(a).process == txns.call(b).process,
         Precedence::Realtime => txns.call(a).returned < txns.call(b).invoked,
     };
-    let later = versions.heads().filter(|other| *other != head && versions.key(*other) == key).filter_map(|other| {
-        let writer = versions.writer(other)?;
-        Some((writer, other, *witnesses.iter().find(|witness| precedes(**witness, writer))?))
-    });
+    let later = versions
+        .heads()
+        .filter(|other| *other != head && versions.key(*other) == key)
+        .filter_map(|other| {
+            let writer = versions.writer(other)?;
+            Some((
+                writer,
+                other,
+                *witnesses
+                    .iter()
+                    .find(|witness| precedes(**witness, writer))?,
+            ))
+        });
     let (writer, after, witness) = later.min_by_key(|(writer, ..)| txns.call(*writer).returned)?;
     let mut evidence = vec![versions.writer(head)?, witness, writer];
     evidence.dedup();
-    Some(Inference { before: head, after, evidence })
+    Some(Inference {
+        before: head,
+        after,
+        evidence,
+    })
 }
 
 /// Reports a cycle that is known to exist but has not been classified.
 pub(super) fn unclassified(txns: &Txns<'_>, members: &[u32]) -> Anomaly {
-    let steps = vec![format!("the dependencies of calls {} form a cycle that this level forbids", list(txns, members))];
-    Anomaly { kind: "cycle", steps, calls: members.iter().take(CALLS_MAX).map(|txn| txns.id(*txn)).collect() }
+    let steps = vec![format!(
+        "the dependencies of calls {} form a cycle that this level forbids",
+        list(txns, members)
+    )];
+    Anomaly {
+        kind: "cycle",
+        steps,
+        calls: members
+            .iter()
+            .take(CALLS_MAX)
+            .map(|txn| txns.id(*txn))
+            .collect(),
+    }
 }
 
 fn list(txns: &Txns<'_>, members: &[u32]) -> String {
-    let ids: Vec<String> = members.iter().take(CALLS_MAX).map(|txn| txns.id(*txn).to_string()).collect();
-    ids.join(", ") + if members.len() > CALLS_MAX { ", …" } else { "" }
+    let ids: Vec<String> = members
+        .iter()
+        .take(CALLS_MAX)
+        .map(|txn| txns.id(*txn).to_string())
+        .collect();
+    ids.join(", ")
+        + if members.len() > CALLS_MAX {
+            ", …"
+        } else {
+            ""
+        }
 }
 
-fn describe(txns: &Txns<'_>, versions: &Versions, kind: &'static str, cycle: &Cycle, inferred: &[(Why, &[u32])]) -> Anomaly {
-    let parts =
-        |why: &Why| (txns.keys[versions.key(why.after) as usize], versions.value(txns, why.before), versions.value(txns, why.after));
+fn describe(
+    txns: &Txns<'_>,
+    versions: &Versions,
+    kind: &'static str,
+    cycle: &Cycle,
+    inferred: &[(Why, &[u32])],
+) -> Anomaly {
+    let parts = |why: &Why| {
+        (
+            txns.keys[versions.key(why.after) as usize],
+            versions.value(txns, why.before),
+            versions.value(txns, why.after),
+        )
+    };
     let (mut steps, mut calls) = (vec![], vec![]);
     for (at, (txn, edge, why)) in cycle.iter().enumerate() {
-        let (a, b, wrote) = (txns.id(*txn), txns.id(cycle[(at + 1) % cycle.len()].0), txns.workload.wrote());
+        let (a, b, wrote) = (
+            txns.id(*txn),
+            txns.id(cycle[(at + 1) % cycle.len()].0),
+            txns.workload.wrote(),
+        );
         let reason = match edge {
             Kind::Realtime | Kind::Pass => format!("it completed before call {b} was invoked"),
             Kind::Process => format!("process {} ran them in this order", txns.call(*txn).process),
             Kind::Ww | Kind::Wr | Kind::Rw => {
                 let (key, before, after) = parts(why);
                 match (edge, txns.workload) {
-                    (Kind::Ww, _) => format!("it {wrote} {before} to key {key} before call {b} {wrote} {after}"),
-                    (Kind::Wr, _) => format!("it {wrote} {after} to key {key}, which call {b} read"),
-                    (_, Workload::ListAppend) => format!("it did not observe {after} in key {key}, which call {b} appended"),
-                    (_, Workload::RwRegister) => format!("it read {before} from key {key} before call {b} wrote {after}"),
+                    (Kind::Ww, _) => {
+                        format!("it {wrote} {before} to key {key} before call {b} {wrote} {after}")
+                    }
+                    (Kind::Wr, _) => {
+                        format!("it {wrote} {after} to key {key}, which call {b} read")
+                    }
+                    (_, Workload::ListAppend) => {
+                        format!("it did not observe {after} in key {key}, which call {b} appended")
+                    }
+                    (_, Workload::RwRegister) => {
+                        format!("it read {before} from key {key} before call {b} wrote {after}")
+                    }
                 }
             }
         };
         steps.push(format!("call {a} comes before call {b}: {reason}"));
         calls.push(a);
     }
-    for (why, evidence) in inferred.iter().filter(|(why, _)| cycle.iter().any(|(_, _, used)| used == why)) {
+    for (why, evidence) in inferred
+        .iter()
+        .filter(|(why, _)| cycle.iter().any(|(_, _, used)| used == why))
+    {
         let ((key, before, after), members) = (parts(why), list(txns, evidence));
         steps.push(format!("{before} precedes {after} in key {key}: the opposite order leads to a cycle involving calls {members}"));
         for id in evidence.iter().map(|txn| txns.id(*txn)) {

@@ -43,20 +43,35 @@ impl Dag {
     ///
     /// The initial order places `eager` nodes as early as possible. The others follow the earliest deadline of themselves and their
     /// descendants.
-    pub(super) fn new(edges: Vec<(u32, u32)>, mut deadlines: Vec<u32>, eager: &[bool]) -> Result<Dag, Vec<u32>> {
+    pub(super) fn new(
+        edges: Vec<(u32, u32)>,
+        mut deadlines: Vec<u32>,
+        eager: &[bool],
+    ) -> Result<Dag, Vec<u32>> {
         let nodes = deadlines.len();
-        let (mut starts, mut targets, mut degrees) = (vec![0_u32; nodes + 1], vec![0; edges.len()], vec![0_u32; nodes]);
-        edges.iter().for_each(|(from, _)| starts[*from as usize] += 1);
+        let (mut starts, mut targets, mut degrees) = (
+            vec![0_u32; nodes + 1],
+            vec![0; edges.len()],
+            vec![0_u32; nodes],
+        );
+        edges
+            .iter()
+            .for_each(|(from, _)| starts[*from as usize] += 1);
         (1..=nodes).for_each(|node| starts[node] += starts[node - 1]);
         for (from, to) in edges.into_iter().rev() {
             starts[from as usize] -= 1;
             targets[starts[from as usize] as usize] = to;
             degrees[to as usize] += 1;
         }
-        let successors = |node: u32| &targets[starts[node as usize] as usize..starts[node as usize + 1] as usize];
+        let successors = |node: u32| {
+            &targets[starts[node as usize] as usize..starts[node as usize + 1] as usize]
+        };
         let sort = |priority: &dyn Fn(u32) -> u32, degrees: &mut [u32]| {
             let entry = |node: u32| Reverse(u64::from(priority(node)) << 32 | u64::from(node));
-            let mut ready: BinaryHeap<_> = (0..nodes as u32).filter(|node| degrees[*node as usize] == 0).map(entry).collect();
+            let mut ready: BinaryHeap<_> = (0..nodes as u32)
+                .filter(|node| degrees[*node as usize] == 0)
+                .map(entry)
+                .collect();
             let mut order = Vec::with_capacity(nodes);
             while let Some(Reverse(next)) = ready.pop() {
                 order.push(next as u32);
@@ -75,11 +90,26 @@ impl Dag {
             return Err(find_cycle(&remaining, &successors));
         }
         for node in order.into_iter().rev() {
-            deadlines[node as usize] = successors(node).iter().fold(deadlines[node as usize], |min, to| min.min(deadlines[*to as usize]));
+            deadlines[node as usize] = successors(node)
+                .iter()
+                .fold(deadlines[node as usize], |min, to| {
+                    min.min(deadlines[*to as usize])
+                });
         }
-        let order = sort(&|node| if eager[node as usize] { 0 } else { deadlines[node as usize] }, &mut degrees);
+        let order = sort(
+            &|node| {
+                if eager[node as usize] {
+                    0
+                } else {
+                    deadlines[node as usize]
+                }
+            },
+            &mut degrees,
+        );
         let mut position = deadlines;
-        (0..).zip(&order).for_each(|(at, node)| position[*node as usize] = at);
+        (0..)
+            .zip(&order)
+            .for_each(|(at, node)| position[*node as usize] = at);
         // Both counters are zero for every node by now.
         let (reached, mut first_added) = (degrees, remaining);
         first_added.fill(NONE);
@@ -107,7 +137,10 @@ impl Dag {
             self.mark_descendants(to, from)?;
             self.move_marked(low, high);
         }
-        let next = std::mem::replace(&mut self.first_added[from as usize], self.added.len() as u32);
+        let next = std::mem::replace(
+            &mut self.first_added[from as usize],
+            self.added.len() as u32,
+        );
         self.added.push(Added { to, label, next });
         Ok(())
     }
@@ -141,7 +174,9 @@ impl Dag {
             if near.is_empty() {
                 std::mem::swap(near, far);
             }
-            let Some((node, parent)) = near.pop_front() else { return Ok(()) };
+            let Some((node, parent)) = near.pop_front() else {
+                return Ok(());
+            };
             if std::mem::replace(&mut self.reached[node as usize], self.search) == self.search {
                 continue;
             }
@@ -149,10 +184,18 @@ impl Dag {
             if node == goal {
                 break;
             }
-            let is_open = |to: u32| self.position[to as usize] <= limit && self.reached[to as usize] != self.search;
-            let fixed = &self.targets[self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize];
+            let is_open = |to: u32| {
+                self.position[to as usize] <= limit && self.reached[to as usize] != self.search
+            };
+            let fixed = &self.targets
+                [self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize];
             self.work += 1 + fixed.len() as u64;
-            near.extend(fixed.iter().filter(|to| is_open(**to)).map(|to| (*to, (node, NONE))));
+            near.extend(
+                fixed
+                    .iter()
+                    .filter(|to| is_open(**to))
+                    .map(|to| (*to, (node, NONE))),
+            );
             let mut at = self.first_added[node as usize];
             while let Some(edge) = self.added.get(at as usize) {
                 self.work += 1;
@@ -195,8 +238,13 @@ impl Dag {
 fn find_cycle<'g>(degrees: &[u32], successors: &dyn Fn(u32) -> &'g [u32]) -> Vec<u32> {
     let mut predecessors = vec![NONE; degrees.len()];
     let mut node = NONE;
-    for from in (0..degrees.len() as u32).rev().filter(|node| degrees[*node as usize] > 0) {
-        successors(from).iter().for_each(|to| predecessors[*to as usize] = from);
+    for from in (0..degrees.len() as u32)
+        .rev()
+        .filter(|node| degrees[*node as usize] > 0)
+    {
+        successors(from)
+            .iter()
+            .for_each(|to| predecessors[*to as usize] = from);
         node = from;
     }
     // Every such node has a predecessor among them, so a walk backwards must repeat a node.
@@ -205,5 +253,7 @@ fn find_cycle<'g>(degrees: &[u32], successors: &dyn Fn(u32) -> &'g [u32]) -> Vec
         walk.push(node);
         node = std::mem::replace(&mut predecessors[node as usize], NONE);
     }
-    walk.into_iter().skip_while(|other| *other != node).collect()
+    walk.into_iter()
+        .skip_while(|other| *other != node)
+        .collect()
 }

@@ -30,7 +30,12 @@ pub(super) fn emit(txns: &Txns<'_>, versions: &Versions, rules: Rules, sink: &mu
 fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
     for ((before, write), &after) in (0..).zip(&versions.writes).zip(&versions.next) {
         if after != NONE {
-            sink.edge(write.txn, versions.writes[after as usize].txn, Kind::Ww, Why { before, after });
+            sink.edge(
+                write.txn,
+                versions.writes[after as usize].txn,
+                Kind::Ww,
+                Why { before, after },
+            );
         }
     }
     for read in &versions.reads {
@@ -40,44 +45,103 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
         }
         if let Some(writer) = writer {
             if strength >= Strength::Committed {
-                sink.edge(writer, read.txn, Kind::Wr, Why { before, after: before });
+                sink.edge(
+                    writer,
+                    read.txn,
+                    Kind::Wr,
+                    Why {
+                        before,
+                        after: before,
+                    },
+                );
             }
             // At these levels updates are not chained, because another write may come in between.
             if strength < Strength::Snapshot && read.update != NONE {
-                sink.edge(writer, read.txn, Kind::Ww, Why { before, after: read.update });
+                sink.edge(
+                    writer,
+                    read.txn,
+                    Kind::Ww,
+                    Why {
+                        before,
+                        after: read.update,
+                    },
+                );
             }
         }
         let after = versions.next[before as usize];
         if strength >= Strength::Snapshot && after != NONE {
-            sink.edge(read.txn, versions.writes[after as usize].txn, Kind::Rw, Why { before, after });
+            sink.edge(
+                read.txn,
+                versions.writes[after as usize].txn,
+                Kind::Rw,
+                Why { before, after },
+            );
         }
     }
 }
 
 /// The chain that starts with a key's initial version precedes all its other chains.
-fn after_initial_chains(txns: &Txns<'_>, versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
-    let tails: Vec<u32> = (0..txns.keys.len() as u32).map(|key| versions.tail(versions.initial(key))).collect();
+fn after_initial_chains(
+    txns: &Txns<'_>,
+    versions: &Versions,
+    strength: Strength,
+    sink: &mut dyn Sink,
+) {
+    let tails: Vec<u32> = (0..txns.keys.len() as u32)
+        .map(|key| versions.tail(versions.initial(key)))
+        .collect();
     // For each key, a hub that follows the writer of that chain's last version, and one that follows its readers.
     let mut hubs = vec![[NONE; 2]; tails.len()];
     for (hubs, &before) in hubs.iter_mut().zip(&tails) {
         if let Some(writer) = versions.writer(before) {
             hubs[0] = sink.hub(Kind::Ww);
-            sink.edge(writer, hubs[0], Kind::Ww, Why { before, after: NONE });
+            sink.edge(
+                writer,
+                hubs[0],
+                Kind::Ww,
+                Why {
+                    before,
+                    after: NONE,
+                },
+            );
         }
     }
-    for read in versions.reads.iter().filter(|_| strength >= Strength::Snapshot) {
+    for read in versions
+        .reads
+        .iter()
+        .filter(|_| strength >= Strength::Snapshot)
+    {
         let key = versions.key(read.version) as usize;
         if read.version == tails[key] && versions.writer(read.version) != Some(read.txn) {
             if hubs[key][1] == NONE {
                 hubs[key][1] = sink.hub(Kind::Rw);
             }
-            sink.edge(read.txn, hubs[key][1], Kind::Rw, Why { before: read.version, after: NONE });
+            sink.edge(
+                read.txn,
+                hubs[key][1],
+                Kind::Rw,
+                Why {
+                    before: read.version,
+                    after: NONE,
+                },
+            );
         }
     }
     for after in versions.heads() {
         let write = &versions.writes[after as usize];
-        for hub in hubs[write.key as usize].into_iter().filter(|hub| *hub != NONE) {
-            sink.edge(hub, write.txn, Kind::Pass, Why { before: NONE, after });
+        for hub in hubs[write.key as usize]
+            .into_iter()
+            .filter(|hub| *hub != NONE)
+        {
+            sink.edge(
+                hub,
+                write.txn,
+                Kind::Pass,
+                Why {
+                    before: NONE,
+                    after,
+                },
+            );
         }
     }
 }
@@ -100,8 +164,12 @@ pub(super) fn process_order(txns: &Txns<'_>, committed: &[bool], sink: &mut dyn 
 pub(super) fn realtime_order(txns: &Txns<'_>, includes: &dyn Fn(u32) -> bool, sink: &mut dyn Sink) {
     let mut invoked: Vec<u32> = (0..txns.len()).filter(|txn| includes(*txn)).collect();
     invoked.tiny_sort_by_key(|txn| txns.call(*txn).invoked);
-    let mut completed: Vec<(usize, u32)> =
-        invoked.iter().copied().filter(|txn| txns.is_ok(*txn)).map(|txn| (txns.call(txn).returned, txn)).collect();
+    let mut completed: Vec<(usize, u32)> = invoked
+        .iter()
+        .copied()
+        .filter(|txn| txns.is_ok(*txn))
+        .map(|txn| (txns.call(txn).returned, txn))
+        .collect();
     completed.tiny_sort();
     let (mut completed, mut now) = (completed.into_iter().peekable(), None);
     for txn in invoked {

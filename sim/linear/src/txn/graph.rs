@@ -31,7 +31,10 @@ pub(super) struct Why {
 }
 
 impl Why {
-    pub(super) const NONE: Why = Why { before: NONE, after: NONE };
+    pub(super) const NONE: Why = Why {
+        before: NONE,
+        after: NONE,
+    };
 }
 
 /// Receives the edges of a graph. Hubs are numbered after the transactions.
@@ -72,22 +75,39 @@ impl Sink for Builder {
 
 impl Builder {
     pub(super) fn new(transactions: u32) -> Builder {
-        Builder { transactions, nodes: transactions, edges: vec![] }
+        Builder {
+            transactions,
+            nodes: transactions,
+            edges: vec![],
+        }
     }
 
     pub(super) fn finish(self) -> Graph {
         let mut starts = vec![0_u32; self.nodes as usize + 1];
-        self.edges.iter().for_each(|(from, _)| starts[*from as usize + 1] += 1);
+        self.edges
+            .iter()
+            .for_each(|(from, _)| starts[*from as usize + 1] += 1);
         for at in 1..starts.len() {
             starts[at] += starts[at - 1];
         }
         let mut next = starts.clone();
-        let mut edges = vec![Edge { to: 0, kind: Kind::Pass, why: Why::NONE }; self.edges.len()];
+        let mut edges = vec![
+            Edge {
+                to: 0,
+                kind: Kind::Pass,
+                why: Why::NONE
+            };
+            self.edges.len()
+        ];
         for (from, edge) in self.edges {
             edges[next[from as usize] as usize] = edge;
             next[from as usize] += 1;
         }
-        Graph { transactions: self.transactions, starts, edges }
+        Graph {
+            transactions: self.transactions,
+            starts,
+            edges,
+        }
     }
 }
 
@@ -125,7 +145,8 @@ impl Graph {
     fn components(&self, mask: Mask) -> Vec<u32> {
         const UNSEEN: u32 = u32::MAX;
         let n = self.len();
-        let (mut index, mut low, mut component) = (vec![UNSEEN; n], vec![0_u32; n], vec![UNSEEN; n]);
+        let (mut index, mut low, mut component) =
+            (vec![UNSEEN; n], vec![0_u32; n], vec![UNSEEN; n]);
         let (mut stack, mut path, mut next, mut found) = (Vec::new(), Vec::new(), 0, 0);
         for root in 0..n as u32 {
             if index[root as usize] != UNSEEN {
@@ -172,27 +193,44 @@ impl Graph {
 
     /// The edges of one kind that lie on a cycle. Those that point furthest back in the history come first: they are the likely culprits.
     fn candidates(&self, kind: Kind, component: &[u32]) -> Vec<(u32, &Edge)> {
-        let on_cycle = |from: u32, edge: &Edge| component[edge.to as usize] == component[from as usize];
+        let on_cycle =
+            |from: u32, edge: &Edge| component[edge.to as usize] == component[from as usize];
         let mut candidates = vec![];
         for from in 0..self.transactions {
-            candidates.extend(self.of(from).iter().filter(|edge| edge.kind == kind && on_cycle(from, edge)).map(|edge| (from, edge)));
+            candidates.extend(
+                self.of(from)
+                    .iter()
+                    .filter(|edge| edge.kind == kind && on_cycle(from, edge))
+                    .map(|edge| (from, edge)),
+            );
         }
         candidates.tiny_sort_by_key(|(from, edge)| {
-            let to = if edge.to < self.transactions { edge.to } else { self.of(edge.to)[0].to };
+            let to = if edge.to < self.transactions {
+                edge.to
+            } else {
+                self.of(edge.to)[0].to
+            };
             i64::from(to) - i64::from(*from)
         });
         candidates
     }
 
     /// The shortest cycle of this shape that `accept` allows, among those found within `budget` visits.
-    pub(super) fn cycle(&self, wanted: Wanted, accept: impl Fn(&Cycle) -> bool, mut budget: u64) -> Option<Cycle> {
+    pub(super) fn cycle(
+        &self,
+        wanted: Wanted,
+        accept: impl Fn(&Cycle) -> bool,
+        mut budget: u64,
+    ) -> Option<Cycle> {
         let component = self.components(wanted.rest | wanted.first as Mask | Kind::Pass as Mask);
         let candidates = self.candidates(wanted.first, &component);
         if candidates.is_empty() {
             return None;
         }
         // A state is a node and whether an `Rw` edge led to it.
-        let state = |node: u32, kind: Kind| 2 * node as usize + usize::from(wanted.apart && kind == Kind::Rw);
+        let state = |node: u32, kind: Kind| {
+            2 * node as usize + usize::from(wanted.apart && kind == Kind::Rw)
+        };
         let mut seen = vec![0_u32; 2 * self.len()];
         let mut from: Vec<(u32, &Edge)> = vec![(0, candidates[0].1); 2 * self.len()];
         let mut queue = VecDeque::new();
@@ -214,13 +252,21 @@ impl Graph {
                 }
                 let by_rw = at % 2 == 1;
                 for edge in self.of((at / 2) as u32) {
-                    let allowed = edge.kind as Mask & (wanted.rest | Kind::Pass as Mask) != 0 && !(by_rw && edge.kind == Kind::Rw);
+                    let allowed = edge.kind as Mask & (wanted.rest | Kind::Pass as Mask) != 0
+                        && !(by_rw && edge.kind == Kind::Rw);
                     if !allowed || component[edge.to as usize] != component[origin as usize] {
                         continue;
                     }
-                    let to = if edge.kind == Kind::Pass { 2 * edge.to as usize + usize::from(by_rw) } else { state(edge.to, edge.kind) };
+                    let to = if edge.kind == Kind::Pass {
+                        2 * edge.to as usize + usize::from(by_rw)
+                    } else {
+                        state(edge.to, edge.kind)
+                    };
                     // A hub does not order a transaction before itself, and the last edge is adjacent to the first.
-                    if seen[to] == walk || (edge.to == origin && (others == 0 || (first.kind == Kind::Rw && to % 2 == 1))) {
+                    if seen[to] == walk
+                        || (edge.to == origin
+                            && (others == 0 || (first.kind == Kind::Rw && to % 2 == 1)))
+                    {
                         continue;
                     }
                     seen[to] = walk;
@@ -230,7 +276,11 @@ impl Graph {
                         break 'walk;
                     }
                     // Paths through hubs go first, because hubs do not lengthen a cycle.
-                    if edge.to < self.transactions { queue.push_back((to, others + 1)) } else { queue.push_front((to, others)) }
+                    if edge.to < self.transactions {
+                        queue.push_back((to, others + 1))
+                    } else {
+                        queue.push_front((to, others))
+                    }
                 }
             }
             let Some(mut at) = end else { continue };
@@ -259,7 +309,11 @@ impl Graph {
         for (node, edge) in steps {
             match cycle.last_mut() {
                 Some((_, _, why)) if *node >= self.transactions => {
-                    why.after = if edge.why.after == NONE { why.after } else { edge.why.after };
+                    why.after = if edge.why.after == NONE {
+                        why.after
+                    } else {
+                        edge.why.after
+                    };
                 }
                 _ => cycle.push((*node, edge.kind, edge.why)),
             }

@@ -57,15 +57,24 @@ impl Level {
         (Level::ReadCommitted, "read-committed"),
         (Level::RepeatableRead, "repeatable-read"),
         (Level::SnapshotIsolation, "snapshot-isolation"),
-        (Level::StrongSessionSnapshotIsolation, "strong-session-snapshot-isolation"),
+        (
+            Level::StrongSessionSnapshotIsolation,
+            "strong-session-snapshot-isolation",
+        ),
         (Level::Serializable, "serializable"),
-        (Level::StrongSessionSerializable, "strong-session-serializable"),
+        (
+            Level::StrongSessionSerializable,
+            "strong-session-serializable",
+        ),
         (Level::StrictSerializable, "strict-serializable"),
     ];
 
     /// Looks up a level by its name in [`Level::ALL`].
     pub fn from_name(name: &str) -> Option<Level> {
-        Self::ALL.iter().find(|(_, known)| *known == name).map(|(level, _)| *level)
+        Self::ALL
+            .iter()
+            .find(|(_, known)| *known == name)
+            .map(|(level, _)| *level)
     }
 
     pub(super) fn rules(self) -> Rules {
@@ -78,7 +87,10 @@ impl Level {
             Level::StrongSessionSerializable => (Strength::Serial, Precedence::Process),
             Level::StrictSerializable => (Strength::Serial, Precedence::Realtime),
         };
-        Rules { strength, precedence }
+        Rules {
+            strength,
+            precedence,
+        }
     }
 
     /// The anomalies that a valid verdict does not rule out, for the levels below serializability.
@@ -88,20 +100,32 @@ impl Level {
                 "aborted, intermediate and circular reads (G1), consistency within a transaction, lost updates, read and write skew, \
                  process order, real-time order",
             ),
-            Level::ReadCommitted => {
-                Some("consistency within a transaction, lost updates, read and write skew, process order, real-time order")
+            Level::ReadCommitted => Some(
+                "consistency within a transaction, lost updates, read and write skew, process order, real-time order",
+            ),
+            Level::RepeatableRead => {
+                Some("predicate reads (phantoms), process order, real-time order")
             }
-            Level::RepeatableRead => Some("predicate reads (phantoms), process order, real-time order"),
-            Level::SnapshotIsolation => Some("write skew (G2-item), process order, real-time order"),
+            Level::SnapshotIsolation => {
+                Some("write skew (G2-item), process order, real-time order")
+            }
             Level::StrongSessionSnapshotIsolation => Some("write skew (G2-item), real-time order"),
-            Level::Serializable | Level::StrongSessionSerializable | Level::StrictSerializable => None,
+            Level::Serializable | Level::StrongSessionSerializable | Level::StrictSerializable => {
+                None
+            }
         }
     }
 }
 
 impl fmt::Display for Level {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(Self::ALL.iter().find(|(level, _)| level == self).expect("every level is listed").1)
+        f.write_str(
+            Self::ALL
+                .iter()
+                .find(|(level, _)| level == self)
+                .expect("every level is listed")
+                .1,
+        )
     }
 }
 

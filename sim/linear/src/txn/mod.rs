@@ -57,25 +57,60 @@ use solver::{Budget, Failure};
 ///
 /// # Errors
 /// If a call is not a transaction of this workload, or a value is written to the same key twice.
-pub fn check(history: &RawHistory, workload: Workload, level: Level, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub fn check(
+    history: &RawHistory,
+    workload: Workload,
+    level: Level,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable> {
     let txns = Txns::parse(history, workload)?;
-    Ok(require_success(history, check_within(&txns, level, schedule::budget(&txns), options)?))
+    Ok(require_success(
+        history,
+        check_within(&txns, level, schedule::budget(&txns), options)?,
+    ))
 }
 
-fn check_within(txns: &Txns<'_>, level: Level, budget: Budget, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+fn check_within(
+    txns: &Txns<'_>,
+    level: Level,
+    budget: Budget,
+    options: &mut Options<'_>,
+) -> Result<Judged, Unreadable> {
     let rules = level.rules();
     let (versions, findings) = reads::resolve(txns, rules.strength)?;
-    let calls = versions.committed.iter().filter(|committed| **committed).count();
+    let calls = versions
+        .committed
+        .iter()
+        .filter(|committed| **committed)
+        .count();
     let mut remarks = vec![];
     if findings.omitted > 0 {
-        remarks.push(Remark { what: "more anomalies of the same kinds are not shown".to_string(), count: findings.omitted, line: None });
+        remarks.push(Remark {
+            what: "more anomalies of the same kinds are not shown".to_string(),
+            count: findings.omitted,
+            line: None,
+        });
     }
-    let judged = |verdict| Judged { calls, keys: txns.keys.len().max(1), verdict, remarks: remarks.clone() };
+    let judged = |verdict| Judged {
+        calls,
+        keys: txns.keys.len().max(1),
+        verdict,
+        remarks: remarks.clone(),
+    };
     let mut anomalies = findings.anomalies;
-    let (cycle, inferences) = match anomalies.is_empty().then(|| schedule::find(txns, &versions, rules, budget, &mut *options.watchdog)) {
+    let (cycle, inferences) = match anomalies
+        .is_empty()
+        .then(|| schedule::find(txns, &versions, rules, budget, &mut *options.watchdog))
+    {
         None => (None, vec![]),
-        Some(Err(Failure::Cycle { nodes, inferences })) => (Some(cycles::unclassified(txns, &nodes)), inferences),
-        Some(Err(Failure::Stopped)) => return Ok(judged(Found::Unknown("stopped while searching for an order of the writes".to_string()))),
+        Some(Err(Failure::Cycle { nodes, inferences })) => {
+            (Some(cycles::unclassified(txns, &nodes)), inferences)
+        }
+        Some(Err(Failure::Stopped)) => {
+            return Ok(judged(Found::Unknown(
+                "stopped while searching for an order of the writes".to_string(),
+            )));
+        }
         Some(Err(Failure::Exhausted)) => {
             let why = "no anomaly was found, but the search for an order of the writes reached its bound; \
                        shorter histories, or reading each key before writing it, make the search easier";
@@ -83,17 +118,36 @@ fn check_within(txns: &Txns<'_>, level: Level, budget: Budget, options: &mut Opt
         }
         Some(Ok(events)) => {
             let mut judged = judged(confirm(txns, &events, rules, options.order));
-            if let (Found::Linearizable(_), Some(unchecked), 1..) = (&judged.verdict, level.unchecked(), calls) {
-                let noun = if calls == 1 { "transaction" } else { "transactions" };
-                let what = format!("{noun} checked at {level}; not checked at this level: {unchecked}");
-                judged.remarks.push(Remark { what, count: calls as u64, line: None });
+            if let (Found::Linearizable(_), Some(unchecked), 1..) =
+                (&judged.verdict, level.unchecked(), calls)
+            {
+                let noun = if calls == 1 {
+                    "transaction"
+                } else {
+                    "transactions"
+                };
+                let what =
+                    format!("{noun} checked at {level}; not checked at this level: {unchecked}");
+                judged.remarks.push(Remark {
+                    what,
+                    count: calls as u64,
+                    line: None,
+                });
             }
             return Ok(judged);
         }
     };
     // The verdict is certain by now, even if a limit ends the classification.
-    (options.found)(&judged(Found::Anomalies(anomalies.iter().chain(&cycle).cloned().collect())));
-    anomalies.extend(cycles::classify(txns, &versions, rules, &inferences, &mut *options.watchdog));
+    (options.found)(&judged(Found::Anomalies(
+        anomalies.iter().chain(&cycle).cloned().collect(),
+    )));
+    anomalies.extend(cycles::classify(
+        txns,
+        &versions,
+        rules,
+        &inferences,
+        &mut *options.watchdog,
+    ));
     if anomalies.is_empty() {
         anomalies.extend(cycle);
     }
@@ -105,8 +159,21 @@ fn confirm(txns: &Txns<'_>, events: &[Event], rules: Rules, with_order: bool) ->
     if rules.strength >= Strength::Snapshot
         && let Err(txn) = replay::replay(txns, events, rules)
     {
-        return Found::Unknown(format!("the order that was found fails its replay at call {}; please report this as a bug", txns.id(txn)));
+        return Found::Unknown(format!(
+            "the order that was found fails its replay at call {}; please report this as a bug",
+            txns.id(txn)
+        ));
     }
-    let commits = events.iter().filter_map(|event| if let Event::Commit(txn) = event { Some(txns.id(*txn)) } else { None });
-    Found::Linearizable(if with_order { vec![(None, commits.collect())] } else { vec![] })
+    let commits = events.iter().filter_map(|event| {
+        if let Event::Commit(txn) = event {
+            Some(txns.id(*txn))
+        } else {
+            None
+        }
+    });
+    Found::Linearizable(if with_order {
+        vec![(None, commits.collect())]
+    } else {
+        vec![]
+    })
 }

@@ -54,10 +54,16 @@ impl Workload {
 
     /// Splits a step into whether it writes, its key and its value.
     fn step(self, step: &Value) -> Option<(bool, &Value, &Value)> {
-        let Value::List(words) = step else { return None };
+        let Value::List(words) = step else {
+            return None;
+        };
         match &words[..] {
-            [Value::Text(name), key] if matches!(&**name, "r" | "read") => Some((false, key, &Value::Nil)),
-            [Value::Text(name), key, value] if matches!(&**name, "r" | "read") => Some((false, key, value)),
+            [Value::Text(name), key] if matches!(&**name, "r" | "read") => {
+                Some((false, key, &Value::Nil))
+            }
+            [Value::Text(name), key, value] if matches!(&**name, "r" | "read") => {
+                Some((false, key, value))
+            }
             [Value::Text(name), key, value] if self.is_write(name) => Some((true, key, value)),
             _ => None,
         }
@@ -83,8 +89,17 @@ pub(super) struct Txns<'h> {
 }
 
 impl<'h> Txns<'h> {
-    pub(super) fn parse(history: &'h RawHistory, workload: Workload) -> Result<Txns<'h>, Unreadable> {
-        let mut txns = Txns { workload, calls: &history.calls, keys: vec![], steps: vec![], starts: vec![0] };
+    pub(super) fn parse(
+        history: &'h RawHistory,
+        workload: Workload,
+    ) -> Result<Txns<'h>, Unreadable> {
+        let mut txns = Txns {
+            workload,
+            calls: &history.calls,
+            keys: vec![],
+            steps: vec![],
+            starts: vec![0],
+        };
         // Independent sub-histories have separate key spaces.
         let mut numbers: Lookup<(Option<&Value>, &Value), u32> = Lookup::default();
         for call in &history.calls {
@@ -92,28 +107,46 @@ impl<'h> Txns<'h> {
                 RawEnd::Ok(response) if call.returned != NEVER => response.as_ref(),
                 RawEnd::Ok(_) | RawEnd::Failed(_) | RawEnd::Unknown => None,
             };
-            let mut push = |space: Option<&'h Value>, key: &'h Value, writes: bool, value: &'h Value| {
-                let key = *numbers.entry((space, key)).or_insert_with(|| {
-                    txns.keys.push(key);
-                    txns.keys.len() as u32 - 1
-                });
-                if writes || response.is_some() {
-                    txns.steps.push(Step { key, writes, value });
-                }
-            };
+            let mut push =
+                |space: Option<&'h Value>, key: &'h Value, writes: bool, value: &'h Value| {
+                    let key = *numbers.entry((space, key)).or_insert_with(|| {
+                        txns.keys.push(key);
+                        txns.keys.len() as u32 - 1
+                    });
+                    if writes || response.is_some() {
+                        txns.steps.push(Step { key, writes, value });
+                    }
+                };
             match (&*call.kind, &call.key) {
-                ("read" | "get" | "r", Some(key)) => push(None, key, false, response.unwrap_or(&Value::Nil)),
+                ("read" | "get" | "r", Some(key)) => {
+                    push(None, key, false, response.unwrap_or(&Value::Nil))
+                }
                 (kind, Some(key)) if workload.is_write(kind) => push(None, key, true, &call.input),
                 _ => {
-                    let malformed =
-                        || if response.is_some() { bad_answer(call, workload.shape()) } else { bad_input(call, workload.shape()) };
-                    let Value::List(steps) = response.unwrap_or(&call.input) else { return malformed() };
+                    let malformed = || {
+                        if response.is_some() {
+                            bad_answer(call, workload.shape())
+                        } else {
+                            bad_input(call, workload.shape())
+                        }
+                    };
+                    let Value::List(steps) = response.unwrap_or(&call.input) else {
+                        return malformed();
+                    };
                     for step in steps.iter() {
-                        let Some((writes, key, value)) = workload.step(step) else { return malformed() };
+                        let Some((writes, key, value)) = workload.step(step) else {
+                            return malformed();
+                        };
                         push(call.key.as_ref(), key, writes, value);
                     }
                     if response.is_some() && !matches_request(workload, &call.input, steps) {
-                        return Err(error(call, format!("the response has different steps than the request {}", call.input)));
+                        return Err(error(
+                            call,
+                            format!(
+                                "the response has different steps than the request {}",
+                                call.input
+                            ),
+                        ));
                     }
                 }
             }
@@ -158,7 +191,11 @@ impl<'h> Txns<'h> {
 }
 
 pub(super) fn error(call: &RawCall, what: String) -> Unreadable {
-    Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what }
+    Unreadable {
+        kind: call.kind.to_string(),
+        process: call.process.clone(),
+        what,
+    }
 }
 
 /// The elements of a list that was read. Nil is the empty list.
@@ -172,7 +209,13 @@ pub(super) fn elements(value: &Value) -> Option<&[Value]> {
 
 /// Whether a response repeats the steps of its request, apart from the values read.
 fn matches_request(workload: Workload, request: &Value, response: &[Value]) -> bool {
-    let Value::List(request) = request else { return true };
-    let outline = |step| workload.step(step).map(|(writes, key, value)| (key, writes.then_some(value)));
+    let Value::List(request) = request else {
+        return true;
+    };
+    let outline = |step| {
+        workload
+            .step(step)
+            .map(|(writes, key, value)| (key, writes.then_some(value)))
+    };
     request.iter().map(outline).eq(response.iter().map(outline))
 }

@@ -33,7 +33,12 @@ struct Local<'h> {
 }
 
 impl Local<'_> {
-    const UNUSED: Self = Local { txn: NONE, latest: NONE, last: NONE, read: None };
+    const UNUSED: Self = Local {
+        txn: NONE,
+        latest: NONE,
+        last: NONE,
+        read: None,
+    };
 }
 
 /// The longest list read from a key, which gives the order of its appends.
@@ -64,12 +69,39 @@ struct Resolver<'t, 'h> {
 }
 
 /// Resolves all reads. A read that is itself an anomaly is reported and contributes no dependencies.
-pub(super) fn resolve(txns: &Txns<'_>, strength: Strength) -> Result<(Versions, Findings), Unreadable> {
+pub(super) fn resolve(
+    txns: &Txns<'_>,
+    strength: Strength,
+) -> Result<(Versions, Findings), Unreadable> {
     let (versions, index) = Versions::new(txns)?;
-    let (lists, appends) = if txns.workload == Workload::ListAppend { (txns.keys.len(), versions.writes.len()) } else { (0, 0) };
-    let longest = vec![Longest { writes: vec![], txn: NONE, value: &Value::Nil, contradicted: false }; lists];
+    let (lists, appends) = if txns.workload == Workload::ListAppend {
+        (txns.keys.len(), versions.writes.len())
+    } else {
+        (0, 0)
+    };
+    let longest = vec![
+        Longest {
+            writes: vec![],
+            txn: NONE,
+            value: &Value::Nil,
+            contradicted: false
+        };
+        lists
+    ];
     let (findings, stamps) = (Findings::default(), vec![0; appends]);
-    let mut resolver = Resolver { txns, strength, versions, index, findings, txn: 0, cursor: 0, longest, stamps, stamp: 0, list: vec![] };
+    let mut resolver = Resolver {
+        txns,
+        strength,
+        versions,
+        index,
+        findings,
+        txn: 0,
+        cursor: 0,
+        longest,
+        stamps,
+        stamp: 0,
+        list: vec![],
+    };
     let mut locals = vec![Local::UNUSED; txns.keys.len()];
     for txn in 0..txns.len() {
         resolver.transaction(txn, &mut locals)?;
@@ -85,13 +117,23 @@ impl<'h> Resolver<'_, 'h> {
     fn transaction(&mut self, txn: u32, locals: &mut [Local<'h>]) -> Result<(), Unreadable> {
         let txns = self.txns;
         self.txn = txn;
-        for write in self.versions.writes[self.cursor as usize..].iter().take_while(|write| write.txn == txn) {
-            locals[write.key as usize] = Local { txn, last: write.last, ..Local::UNUSED };
+        for write in self.versions.writes[self.cursor as usize..]
+            .iter()
+            .take_while(|write| write.txn == txn)
+        {
+            locals[write.key as usize] = Local {
+                txn,
+                last: write.last,
+                ..Local::UNUSED
+            };
         }
         for step in txns.steps_of(txn) {
             let local = &mut locals[step.key as usize];
             if local.txn != txn {
-                *local = Local { txn, ..Local::UNUSED };
+                *local = Local {
+                    txn,
+                    ..Local::UNUSED
+                };
             }
             if step.writes {
                 local.latest = self.cursor;
@@ -102,21 +144,39 @@ impl<'h> Resolver<'_, 'h> {
                 Workload::RwRegister => self.register(step, local),
                 Workload::ListAppend => {
                     let Some(list) = elements(step.value) else {
-                        let what = format!("read {} from key {}; expected a list or nil", step.value, txns.keys[step.key as usize]);
+                        let what = format!(
+                            "read {} from key {}; expected a list or nil",
+                            step.value, txns.keys[step.key as usize]
+                        );
                         return Err(error(txns.call(txn), what));
                     };
                     self.list(step, list, local)
                 }
             };
-            let update = if local.last == local.latest { NONE } else { local.last };
-            self.versions.reads.extend(version.map(|version| Read { txn, version, update }));
+            let update = if local.last == local.latest {
+                NONE
+            } else {
+                local.last
+            };
+            self.versions.reads.extend(version.map(|version| Read {
+                txn,
+                version,
+                update,
+            }));
             local.read = Some((step.value, local.latest));
         }
         Ok(())
     }
 
     fn report(&mut self, kind: &'static str, txns: &[u32], text: impl FnOnce(&Self) -> String) {
-        if self.findings.anomalies.iter().filter(|anomaly| anomaly.kind == kind).count() == EXAMPLES_MAX {
+        if self
+            .findings
+            .anomalies
+            .iter()
+            .filter(|anomaly| anomaly.kind == kind)
+            .count()
+            == EXAMPLES_MAX
+        {
             self.findings.omitted += 1;
             return;
         }
@@ -127,10 +187,20 @@ impl<'h> Resolver<'_, 'h> {
     }
 
     /// Reports a read of the current transaction. `other` is the other transaction involved, if there is one.
-    fn reject<T>(&mut self, kind: &'static str, read: &Step<'h>, other: Option<u32>, problem: impl FnOnce(&Self) -> String) -> Option<T> {
+    fn reject<T>(
+        &mut self,
+        kind: &'static str,
+        read: &Step<'h>,
+        other: Option<u32>,
+        problem: impl FnOnce(&Self) -> String,
+    ) -> Option<T> {
         self.report(kind, &[other.unwrap_or(self.txn), self.txn], |this| {
             let (reader, key) = (this.txns.id(this.txn), this.txns.keys[read.key as usize]);
-            format!("call {reader} read {} from key {key}, but {}", abbreviate(read.value), problem(this))
+            format!(
+                "call {reader} read {} from key {key}, but {}",
+                abbreviate(read.value),
+                problem(this)
+            )
         });
         None
     }
@@ -139,16 +209,24 @@ impl<'h> Resolver<'_, 'h> {
     fn source(&mut self, read: &Step<'h>, value: &'h Value) -> Option<u32> {
         let wrote = self.txns.workload.wrote();
         let Some(&id) = self.index.get(&(read.key, value)) else {
-            return self.reject("unwritten", read, None, |_| format!("no transaction {wrote} {value}"));
+            return self.reject("unwritten", read, None, |_| {
+                format!("no transaction {wrote} {value}")
+            });
         };
         let writer = self.versions.writes[id as usize].txn;
         if writer == self.txn && id >= self.cursor {
-            return self.reject("future-read", read, None, |_| format!("it {wrote} {value} only after that read"));
+            return self.reject("future-read", read, None, |_| {
+                format!("it {wrote} {value} only after that read")
+            });
         }
         if !self.versions.committed[writer as usize] && self.strength >= Strength::Committed {
             if self.txns.is_aborted(writer) {
-                return self
-                    .reject("G1a", read, Some(writer), |this| format!("call {}, which {wrote} {value}, aborted", this.txns.id(writer)));
+                return self.reject("G1a", read, Some(writer), |this| {
+                    format!(
+                        "call {}, which {wrote} {value}, aborted",
+                        this.txns.id(writer)
+                    )
+                });
             }
             self.versions.committed[writer as usize] = true;
         }
@@ -158,10 +236,20 @@ impl<'h> Resolver<'_, 'h> {
     /// Returns `version` unless it is an intermediate state of another transaction.
     fn unless_intermediate(&mut self, read: &Step<'h>, version: u32) -> Option<u32> {
         match self.versions.writes.get(version as usize).copied() {
-            Some(write) if write.txn != self.txn && write.last != version && self.strength >= Strength::Committed => {
+            Some(write)
+                if write.txn != self.txn
+                    && write.last != version
+                    && self.strength >= Strength::Committed =>
+            {
                 self.reject("G1b", read, Some(write.txn), |this| {
-                    let (writer, last) = (this.txns.id(write.txn), this.versions.value(this.txns, write.last));
-                    format!("that is an intermediate state of call {writer}, which later {} {last}", this.txns.workload.wrote())
+                    let (writer, last) = (
+                        this.txns.id(write.txn),
+                        this.versions.value(this.txns, write.last),
+                    );
+                    format!(
+                        "that is an intermediate state of call {writer}, which later {} {last}",
+                        this.txns.workload.wrote()
+                    )
                 })
             }
             _ => Some(version),
@@ -169,19 +257,33 @@ impl<'h> Resolver<'_, 'h> {
     }
 
     fn register(&mut self, read: &Step<'h>, local: &Local<'h>) -> Option<u32> {
-        let version = if *read.value == Value::Nil { self.versions.initial(read.key) } else { self.source(read, read.value)? };
+        let version = if *read.value == Value::Nil {
+            self.versions.initial(read.key)
+        } else {
+            self.source(read, read.value)?
+        };
         let own = (local.latest != NONE).then(|| self.versions.value(self.txns, local.latest));
         if let Some(expected) = own.or(local.read.map(|(value, _)| value))
             && expected != read.value
             && self.strength >= Strength::Snapshot
         {
             let verb = if own.is_some() { "written" } else { "read" };
-            return self.reject("internal", read, None, |_| format!("it had just {verb} {expected}"));
+            return self.reject("internal", read, None, |_| {
+                format!("it had just {verb} {expected}")
+            });
         }
         let version = self.unless_intermediate(read, version)?;
         // A read of an own or uncommitted write orders nothing.
-        let orders = |write: &Write| write.txn != self.txn && write.last == version && self.versions.committed[write.txn as usize];
-        self.versions.writes.get(version as usize).is_none_or(orders).then_some(version)
+        let orders = |write: &Write| {
+            write.txn != self.txn
+                && write.last == version
+                && self.versions.committed[write.txn as usize]
+        };
+        self.versions
+            .writes
+            .get(version as usize)
+            .is_none_or(orders)
+            .then_some(version)
     }
 
     fn list(&mut self, read: &Step<'h>, list: &'h [Value], local: &Local<'h>) -> Option<u32> {
@@ -191,12 +293,17 @@ impl<'h> Resolver<'_, 'h> {
             let id = self.source(read, value)?;
             let write = self.versions.writes[id as usize];
             if std::mem::replace(&mut self.stamps[id as usize], self.stamp) == self.stamp {
-                return self.reject("duplicate-elements", read, None, |_| format!("{value} was appended only once"));
+                return self.reject("duplicate-elements", read, None, |_| {
+                    format!("{value} was appended only once")
+                });
             }
             if write.previous != NONE && self.stamps[write.previous as usize] != self.stamp {
                 return self.reject("reordered-appends", read, Some(write.txn), |this| {
                     let previous = this.versions.value(this.txns, write.previous);
-                    format!("call {} appended {previous} before {value}", this.txns.id(write.txn))
+                    format!(
+                        "call {} appended {previous} before {value}",
+                        this.txns.id(write.txn)
+                    )
                 });
             }
             if self.versions.committed[write.txn as usize] {
@@ -204,21 +311,40 @@ impl<'h> Resolver<'_, 'h> {
             }
         }
         if self.strength >= Strength::Snapshot && !self.is_consistent(list, local) {
-            return self.reject("internal", read, None, |_| "that contradicts its own earlier reads and appends".to_string());
+            return self.reject("internal", read, None, |_| {
+                "that contradicts its own earlier reads and appends".to_string()
+            });
         }
-        let version = self.unless_intermediate(read, self.list.last().copied().unwrap_or(self.versions.initial(read.key)))?;
+        let version = self.unless_intermediate(
+            read,
+            self.list
+                .last()
+                .copied()
+                .unwrap_or(self.versions.initial(read.key)),
+        )?;
         let longest = &mut self.longest[read.key as usize];
-        if self.list.iter().zip(&longest.writes).any(|(ours, theirs)| ours != theirs) {
+        if self
+            .list
+            .iter()
+            .zip(&longest.writes)
+            .any(|(ours, theirs)| ours != theirs)
+        {
             let (other, value) = (longest.txn, longest.value);
             if std::mem::replace(&mut longest.contradicted, true) {
                 return None;
             }
             return self.reject("incompatible-order", read, Some(other), |this| {
-                format!("call {} read {}, and neither list is a prefix of the other", this.txns.id(other), abbreviate(value))
+                format!(
+                    "call {} read {}, and neither list is a prefix of the other",
+                    this.txns.id(other),
+                    abbreviate(value)
+                )
             });
         }
         if self.list.len() > longest.writes.len() {
-            longest.writes.extend_from_slice(&self.list[longest.writes.len()..]);
+            longest
+                .writes
+                .extend_from_slice(&self.list[longest.writes.len()..]);
             (longest.txn, longest.value) = (self.txn, read.value);
         }
         Some(version)
@@ -234,7 +360,9 @@ impl<'h> Resolver<'_, 'h> {
             }
             own = self.versions.writes[own as usize].previous;
         }
-        local.read.is_none_or(|(previous, _)| elements(previous) == Some(list))
+        local
+            .read
+            .is_none_or(|(previous, _)| elements(previous) == Some(list))
     }
 
     /// Chains the appends of each key in the order of its longest list.
@@ -246,7 +374,13 @@ impl<'h> Resolver<'_, 'h> {
                 version = write;
             }
             // If the list ends in the middle of a transaction, the rest of that transaction comes next.
-            if let Some(last) = self.versions.writes.get(version as usize).map(|write| write.last).filter(|last| *last != version) {
+            if let Some(last) = self
+                .versions
+                .writes
+                .get(version as usize)
+                .map(|write| write.last)
+                .filter(|last| *last != version)
+            {
                 self.versions.link(version, last);
             }
         }
@@ -256,10 +390,19 @@ impl<'h> Resolver<'_, 'h> {
     fn link_updates(&mut self) {
         let reads = std::mem::take(&mut self.versions.reads);
         let updates = || reads.iter().filter(|read| read.update != NONE);
-        let (mut updaters, mut lost) = (vec![NONE; self.versions.next.len()], vec![false; self.txns.keys.len()]);
+        let (mut updaters, mut lost) = (
+            vec![NONE; self.versions.next.len()],
+            vec![false; self.txns.keys.len()],
+        );
         for read in updates() {
-            let (other, key) = (std::mem::replace(&mut updaters[read.version as usize], read.txn), self.versions.key(read.version));
-            if other != NONE && other != read.txn && !std::mem::replace(&mut lost[key as usize], true) {
+            let (other, key) = (
+                std::mem::replace(&mut updaters[read.version as usize], read.txn),
+                self.versions.key(read.version),
+            );
+            if other != NONE
+                && other != read.txn
+                && !std::mem::replace(&mut lost[key as usize], true)
+            {
                 self.report("lost-update", &[other, read.txn], |this| {
                     let (txns, value) = (this.txns, this.versions.value(this.txns, read.version));
                     let version = match txns.workload {
@@ -285,7 +428,10 @@ impl<'h> Resolver<'_, 'h> {
 fn abbreviate(value: &Value) -> String {
     match value {
         Value::List(list) if list.len() > ELEMENTS_MAX => {
-            let end: Vec<String> = list[list.len() - ELEMENTS_MAX..].iter().map(ToString::to_string).collect();
+            let end: Vec<String> = list[list.len() - ELEMENTS_MAX..]
+                .iter()
+                .map(ToString::to_string)
+                .collect();
             format!("[… {}] ({} elements)", end.join(" "), list.len())
         }
         _ => value.to_string(),

@@ -25,7 +25,10 @@ pub(super) fn replay(txns: &Txns<'_>, events: &[Event], rules: Rules) -> Result<
     for (now, event) in (1..).zip(events) {
         match *event {
             Event::Start(txn) => {
-                if txns.is_aborted(txn) || times[txn as usize].0 != 0 || !reads_match(txns, txn, &store) {
+                if txns.is_aborted(txn)
+                    || times[txn as usize].0 != 0
+                    || !reads_match(txns, txn, &store)
+                {
                     return Err(txn);
                 }
                 times[txn as usize].0 = now;
@@ -34,7 +37,11 @@ pub(super) fn replay(txns: &Txns<'_>, events: &[Event], rules: Rules) -> Result<
                 let (started, committed) = times[txn as usize];
                 let writes = || txns.steps_of(txn).iter().filter(|step| step.writes);
                 let conflicts = writes().any(|step| store[step.key as usize].written > started);
-                if started == 0 || committed != 0 || conflicts || (rules.strength == Strength::Serial && started != now - 1) {
+                if started == 0
+                    || committed != 0
+                    || conflicts
+                    || (rules.strength == Strength::Serial && started != now - 1)
+                {
                     return Err(txn);
                 }
                 times[txn as usize].1 = now;
@@ -65,7 +72,11 @@ fn reads_match<'h>(txns: &Txns<'h>, txn: u32, store: &[Stored<'h>]) -> bool {
             own.entry(step.key).or_default().push(step.value);
             return true;
         }
-        let mut visible = store[step.key as usize].values.iter().chain(own.get(&step.key).into_iter().flatten()).copied();
+        let mut visible = store[step.key as usize]
+            .values
+            .iter()
+            .chain(own.get(&step.key).into_iter().flatten())
+            .copied();
         match txns.workload {
             Workload::ListAppend => elements(step.value).is_some_and(|list| visible.eq(list)),
             Workload::RwRegister => visible.next_back().unwrap_or(&Value::Nil) == step.value,

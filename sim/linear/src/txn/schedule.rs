@@ -45,7 +45,11 @@ struct Edges {
 impl Edges {
     /// The start or commit node of a transaction, or the node of a hub.
     fn node(&self, id: u32, commit: bool) -> u32 {
-        if id >= self.txns { id + self.txns * (self.stride - 1) } else { id * self.stride + u32::from(commit) * (self.stride - 1) }
+        if id >= self.txns {
+            id + self.txns * (self.stride - 1)
+        } else {
+            id * self.stride + u32::from(commit) * (self.stride - 1)
+        }
     }
 }
 
@@ -56,17 +60,27 @@ impl Sink for Edges {
     }
 
     fn edge(&mut self, from: u32, to: u32, kind: Kind, _: Why) {
-        let kind = if kind == Kind::Pass { self.hubs[(from - self.txns) as usize] } else { kind };
+        let kind = if kind == Kind::Pass {
+            self.hubs[(from - self.txns) as usize]
+        } else {
+            kind
+        };
         if from != to {
             // No snapshot level requires real-time order, so there it only stands for the assumed order of commits.
-            self.edges.push((self.node(from, kind != Kind::Rw), self.node(to, matches!(kind, Kind::Rw | Kind::Realtime))));
+            self.edges.push((
+                self.node(from, kind != Kind::Rw),
+                self.node(to, matches!(kind, Kind::Rw | Kind::Realtime)),
+            ));
         }
     }
 }
 
 /// The default bounds: a fixed allowance for hard histories, plus a share for each step.
 pub(super) fn budget(txns: &Txns<'_>) -> Budget {
-    Budget { work: 200_000_000 + 1_000 * txns.steps.len() as u64, choices: 1_000_000 + 4 * txns.steps.len() }
+    Budget {
+        work: 200_000_000 + 1_000 * txns.steps.len() as u64,
+        choices: 1_000_000 + 4 * txns.steps.len(),
+    }
 }
 
 /// Returns the events of an execution. In a [`Failure::Cycle`], nodes have been converted to transactions.
@@ -80,14 +94,26 @@ pub(super) fn find(
     // Lists and the weaker levels leave little to search for, and real-time order needs no help.
     let is_hard = txns.workload == Workload::RwRegister && rules.strength >= Strength::Snapshot;
     let assumptions: &[&[Assumption]] = match rules.precedence {
-        Precedence::None if is_hard => {
-            &[&[Assumption::CommitOrder, Assumption::ProcessOrder], &[Assumption::CommitOrder], &[Assumption::ProcessOrder]]
-        }
+        Precedence::None if is_hard => &[
+            &[Assumption::CommitOrder, Assumption::ProcessOrder],
+            &[Assumption::CommitOrder],
+            &[Assumption::ProcessOrder],
+        ],
         Precedence::Process if is_hard => &[&[Assumption::CommitOrder]],
         Precedence::None | Precedence::Process | Precedence::Realtime => &[],
     };
     for assumptions in assumptions {
-        match attempt(txns, versions, rules, assumptions, Budget { work: budget.work / 4, ..budget }, &mut *watchdog) {
+        match attempt(
+            txns,
+            versions,
+            rules,
+            assumptions,
+            Budget {
+                work: budget.work / 4,
+                ..budget
+            },
+            &mut *watchdog,
+        ) {
             // A failure under assumptions proves nothing.
             Err(Failure::Cycle { .. } | Failure::Exhausted) => {}
             result @ (Ok(_) | Err(Failure::Stopped)) => return result,
@@ -104,45 +130,78 @@ fn attempt(
     budget: Budget,
     watchdog: Watchdog<'_>,
 ) -> Result<Vec<Event>, Failure> {
-    let stride = if rules.strength == Strength::Snapshot { 2 } else { 1 };
+    let stride = if rules.strength == Strength::Snapshot {
+        2
+    } else {
+        1
+    };
     let first_hub = txns.len() * stride;
-    let mut edges = Edges { txns: txns.len(), stride, hubs: vec![], edges: vec![] };
+    let mut edges = Edges {
+        txns: txns.len(),
+        stride,
+        hubs: vec![],
+        edges: vec![],
+    };
     if stride == 2 {
-        edges.edges.extend((0..txns.len()).map(|txn| (2 * txn, 2 * txn + 1)));
+        edges
+            .edges
+            .extend((0..txns.len()).map(|txn| (2 * txn, 2 * txn + 1)));
     }
     dependencies::emit(txns, versions, rules, &mut edges);
     for assumption in assumptions {
         let is_writer = |txn: u32| versions.committed[txn as usize] && !txns.is_read_only(txn);
         match assumption {
             Assumption::CommitOrder => dependencies::realtime_order(txns, &is_writer, &mut edges),
-            Assumption::ProcessOrder => dependencies::process_order(txns, &versions.committed, &mut edges),
+            Assumption::ProcessOrder => {
+                dependencies::process_order(txns, &versions.committed, &mut edges)
+            }
         }
     }
     // At the weaker levels, any topological order is also a version order.
-    let chains = if rules.strength >= Strength::Snapshot { chains(versions, &mut edges) } else { vec![] };
+    let chains = if rules.strength >= Strength::Snapshot {
+        chains(versions, &mut edges)
+    } else {
+        vec![]
+    };
     let nodes = first_hub as usize + edges.hubs.len();
     let (mut deadlines, mut eager) = (vec![u32::MAX; nodes], vec![true; nodes]);
     for node in 0..first_hub {
-        deadlines[node as usize] = u32::try_from(txns.call(node / stride).returned).unwrap_or(u32::MAX);
+        deadlines[node as usize] =
+            u32::try_from(txns.call(node / stride).returned).unwrap_or(u32::MAX);
         // Running a read-only transaction early never makes chains overlap.
-        eager[node as usize] = rules.strength >= Strength::Snapshot && txns.is_read_only(node / stride);
+        eager[node as usize] =
+            rules.strength >= Strength::Snapshot && txns.is_read_only(node / stride);
     }
     let to_txns = |nodes: &mut Vec<u32>| {
-        *nodes = nodes.iter().filter(|node| **node < first_hub).map(|node| node / stride).collect();
+        *nodes = nodes
+            .iter()
+            .filter(|node| **node < first_hub)
+            .map(|node| node / stride)
+            .collect();
         nodes.tiny_sort();
         nodes.dedup();
     };
-    let dag = Dag::new(edges.edges, deadlines, &eager).map_err(|nodes| Failure::Cycle { nodes, inferences: vec![] });
-    let solved = dag.and_then(|mut dag| solve(&mut dag, &chains, first_hub, budget, &mut *watchdog).map(|()| dag.order));
+    let dag = Dag::new(edges.edges, deadlines, &eager).map_err(|nodes| Failure::Cycle {
+        nodes,
+        inferences: vec![],
+    });
+    let solved = dag.and_then(|mut dag| {
+        solve(&mut dag, &chains, first_hub, budget, &mut *watchdog).map(|()| dag.order)
+    });
     let order = solved.map_err(|mut failure| {
         if let Failure::Cycle { nodes, inferences } = &mut failure {
             to_txns(nodes);
-            inferences.iter_mut().for_each(|inference| to_txns(&mut inference.evidence));
+            inferences
+                .iter_mut()
+                .for_each(|inference| to_txns(&mut inference.evidence));
         }
         failure
     })?;
     let mut events = Vec::with_capacity(2 * txns.len() as usize);
-    for node in order.into_iter().filter(|node| *node < first_hub && versions.committed[(node / stride) as usize]) {
+    for node in order
+        .into_iter()
+        .filter(|node| *node < first_hub && versions.committed[(node / stride) as usize])
+    {
         events.extend((node % stride == 0).then_some(Event::Start(node / stride)));
         events.extend((node % stride == stride - 1).then_some(Event::Commit(node / stride)));
     }
@@ -158,15 +217,26 @@ fn chains(versions: &Versions, edges: &mut Edges) -> Vec<Chain> {
         ending_in[tail as usize] = chains.len() as u32;
         let (start, commit) = (edges.node(first.txn, false), edges.node(first.txn, true));
         let last = edges.node(versions.writes[tail as usize].txn, true);
-        chains.push(Chain { key: first.key, head, start, commit, last, readers: last });
+        chains.push(Chain {
+            key: first.key,
+            head,
+            start,
+            commit,
+            last,
+            readers: last,
+        });
     }
     for read in &versions.reads {
-        let Some(chain) = chains.get_mut(ending_in[read.version as usize] as usize) else { continue };
+        let Some(chain) = chains.get_mut(ending_in[read.version as usize] as usize) else {
+            continue;
+        };
         if chain.readers == chain.last {
             let hub = edges.hub(Kind::Rw);
             chain.readers = edges.node(hub, false);
         }
-        edges.edges.push((edges.node(read.txn, false), chain.readers));
+        edges
+            .edges
+            .push((edges.node(read.txn, false), chain.readers));
     }
     chains.tiny_sort_by_key(|chain| chain.key);
     chains

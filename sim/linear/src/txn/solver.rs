@@ -50,7 +50,10 @@ pub(super) struct Inference {
 /// The reason why no order was found.
 pub(super) enum Failure {
     /// These nodes form a cycle, given these inferences.
-    Cycle { nodes: Vec<u32>, inferences: Vec<Inference> },
+    Cycle {
+        nodes: Vec<u32>,
+        inferences: Vec<Inference>,
+    },
     /// The budget is used up.
     Exhausted,
     /// The watchdog stopped the search.
@@ -116,12 +119,21 @@ pub(super) fn solve<'s>(
     budget: Budget,
     watchdog: Watchdog<'s>,
 ) -> Result<(), Failure> {
-    let mut solver = Solver { dag, chains, first_hub, choices: vec![], budget, watchdog, next_poll: 0 };
+    let mut solver = Solver {
+        dag,
+        chains,
+        first_hub,
+        choices: vec![],
+        budget,
+        watchdog,
+        next_poll: 0,
+    };
     let mut sorted: Vec<u32> = (0..chains.len() as u32).collect();
     // Separating two chains moves transactions, which can make chains of other keys overlap.
     loop {
         let before = solver.choices.len();
-        for of_key in sorted.chunk_by_mut(|a, b| chains[*a as usize].key == chains[*b as usize].key) {
+        for of_key in sorted.chunk_by_mut(|a, b| chains[*a as usize].key == chains[*b as usize].key)
+        {
             solver.separate_all(of_key)?;
         }
         if solver.choices.len() == before {
@@ -138,12 +150,16 @@ impl Solver<'_> {
     }
 
     fn holds(&self, pair: (u32, u32)) -> bool {
-        self.edges(pair).iter().all(|(from, to)| self.dag.position[*from as usize] < self.dag.position[*to as usize])
+        self.edges(pair)
+            .iter()
+            .all(|(from, to)| self.dag.position[*from as usize] < self.dag.position[*to as usize])
     }
 
     /// Twice the middle of the positions that a chain spans. Ordering two chains by it moves nodes the least.
     fn middle(&self, chain: u32) -> u64 {
-        let (chain, position) = (&self.chains[chain as usize], |node: u32| u64::from(self.dag.position[node as usize]));
+        let (chain, position) = (&self.chains[chain as usize], |node: u32| {
+            u64::from(self.dag.position[node as usize])
+        });
         position(chain.commit) + position(chain.last).max(position(chain.readers))
     }
 
@@ -154,7 +170,11 @@ impl Solver<'_> {
         }
         if self.dag.work >= self.next_poll {
             self.next_poll = self.dag.work + POLL_INTERVAL;
-            if !(self.watchdog)(Progress { visits: self.dag.work, bytes: self.choices.len() * size_of::<Choice>(), events: 0 }) {
+            if !(self.watchdog)(Progress {
+                visits: self.dag.work,
+                bytes: self.choices.len() * size_of::<Choice>(),
+                events: 0,
+            }) {
                 return Err(Failure::Stopped);
             }
         }
@@ -174,7 +194,11 @@ impl Solver<'_> {
                 chains.swap(at - 1, at);
                 at = (at - 1).max(1);
             } else {
-                self.separate(if self.middle(a) <= self.middle(b) { (a, b) } else { (b, a) })?;
+                self.separate(if self.middle(a) <= self.middle(b) {
+                    (a, b)
+                } else {
+                    (b, a)
+                })?;
             }
         }
         Ok(())
@@ -182,24 +206,36 @@ impl Solver<'_> {
 
     /// Orders two chains, preferably as given. If neither order is possible, reverses an earlier guess instead.
     fn separate(&mut self, preferred: (u32, u32)) -> Result<(), Failure> {
-        let Err(first) = self.choose(preferred, None) else { return Ok(()) };
+        let Err(first) = self.choose(preferred, None) else {
+            return Ok(());
+        };
         let (mut pair, mut proof) = ((preferred.1, preferred.0), first.proof.clone());
         let mut first = Some(first);
         loop {
             self.poll()?;
-            let Err(conflict) = self.choose(pair, Some(&proof)) else { return Ok(()) };
+            let Err(conflict) = self.choose(pair, Some(&proof)) else {
+                return Ok(());
+            };
             let first = first.take();
             if proof.guesses.is_empty() && conflict.proof.guesses.is_empty() {
                 return Err(match first {
                     // A stale read is easier to understand than the write cycle that would avoid it.
-                    Some(first) if conflict.between_writers && !first.between_writers => self.refutation(preferred, conflict.proof, &first),
+                    Some(first) if conflict.between_writers && !first.between_writers => {
+                        self.refutation(preferred, conflict.proof, &first)
+                    }
                     _ => self.refutation(pair, proof, &conflict),
                 });
             }
             proof.merge(&conflict.proof);
-            let guess = proof.guesses.pop().expect("one of the proofs depends on a guess");
+            let guess = proof
+                .guesses
+                .pop()
+                .expect("one of the proofs depends on a guess");
             let (before, after) = self.choices[guess as usize].pair;
-            for choice in std::mem::take(&mut self.choices[guess as usize].dependents).into_iter().chain([guess]) {
+            for choice in std::mem::take(&mut self.choices[guess as usize].dependents)
+                .into_iter()
+                .chain([guess])
+            {
                 self.retract(choice);
             }
             pair = (after, before);
@@ -210,7 +246,9 @@ impl Solver<'_> {
     fn choose(&mut self, pair: (u32, u32), proof: Option<&Proof>) -> Result<(), Conflict> {
         let label = self.choices.len() as u32;
         let [writers, readers] = self.edges(pair);
-        self.dag.insert(writers.0, writers.1, label).map_err(|path| self.conflict(path, true))?;
+        self.dag
+            .insert(writers.0, writers.1, label)
+            .map_err(|path| self.conflict(path, true))?;
         if readers.0 != writers.0
             && let Err(path) = self.dag.insert(readers.0, readers.1, label)
         {
@@ -222,7 +260,11 @@ impl Solver<'_> {
             // This also bounds the memory that proofs take.
             self.dag.work += 16;
         }
-        self.choices.push(Choice { pair, proof: proof.cloned().map(Box::new), dependents: vec![] });
+        self.choices.push(Choice {
+            pair,
+            proof: proof.cloned().map(Box::new),
+            dependents: vec![],
+        });
         Ok(())
     }
 
@@ -235,15 +277,24 @@ impl Solver<'_> {
 
     fn conflict(&mut self, path: Vec<(u32, u32)>, between_writers: bool) -> Conflict {
         let mut proof = Proof::default();
-        path.iter().filter(|(node, _)| *node < self.first_hub).for_each(|(node, _)| proof.mention(*node));
+        path.iter()
+            .filter(|(node, _)| *node < self.first_hub)
+            .for_each(|(node, _)| proof.mention(*node));
         for &(_, label) in path.iter().filter(|(_, label)| *label != NONE) {
             match &self.choices[label as usize].proof {
                 Some(inferred) => proof.merge(inferred),
-                None => proof.merge(&Proof { guesses: vec![label], evidence: vec![] }),
+                None => proof.merge(&Proof {
+                    guesses: vec![label],
+                    evidence: vec![],
+                }),
             }
             self.dag.work += proof.guesses.len() as u64;
         }
-        Conflict { proof, path, between_writers }
+        Conflict {
+            proof,
+            path,
+            between_writers,
+        }
     }
 
     /// Describes the cycle that `pair` closes although `proof` refutes its opposite.
@@ -254,9 +305,24 @@ impl Solver<'_> {
             evidence,
         };
         let mut inferences = vec![inference(pair, proof.evidence)];
-        for choice in conflict.path.iter().filter_map(|(_, label)| self.choices.get(*label as usize)) {
-            inferences.push(inference(choice.pair, choice.proof.as_ref().expect("the path has no guess").evidence.clone()));
+        for choice in conflict
+            .path
+            .iter()
+            .filter_map(|(_, label)| self.choices.get(*label as usize))
+        {
+            inferences.push(inference(
+                choice.pair,
+                choice
+                    .proof
+                    .as_ref()
+                    .expect("the path has no guess")
+                    .evidence
+                    .clone(),
+            ));
         }
-        Failure::Cycle { nodes: conflict.path.iter().map(|(node, _)| *node).collect(), inferences }
+        Failure::Cycle {
+            nodes: conflict.path.iter().map(|(node, _)| *node).collect(),
+            inferences,
+        }
     }
 }

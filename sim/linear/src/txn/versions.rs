@@ -44,31 +44,65 @@ pub(super) struct Versions {
 impl Versions {
     /// Collects the writes. Fails if a value does not identify its write.
     pub(super) fn new<'h>(txns: &Txns<'h>) -> Result<(Versions, WriteIndex<'h>), Unreadable> {
-        let mut writes: Vec<Write> = Vec::with_capacity(txns.steps.iter().filter(|step| step.writes).count());
+        let mut writes: Vec<Write> =
+            Vec::with_capacity(txns.steps.iter().filter(|step| step.writes).count());
         let mut index = WriteIndex::default();
         let mut latest = vec![NONE; txns.keys.len()];
         for txn in 0..txns.len() {
             let first = writes.len();
             for at in txns.range(txn).filter(|at| txns.steps[*at].writes) {
-                let (key, value, id) = (txns.steps[at].key, txns.steps[at].value, writes.len() as u32);
+                let (key, value, id) = (
+                    txns.steps[at].key,
+                    txns.steps[at].value,
+                    writes.len() as u32,
+                );
                 let name = txns.keys[key as usize];
                 if *value == Value::Nil {
-                    return Err(error(txns.call(txn), format!("writes nil to key {name}, but nil is reserved for an absent key")));
+                    return Err(error(
+                        txns.call(txn),
+                        format!("writes nil to key {name}, but nil is reserved for an absent key"),
+                    ));
                 }
                 if let Some(other) = index.insert((key, value), id) {
                     let other = txns.id(writes[other as usize].txn);
-                    let what = format!("writes {value} to key {name}, as call {other} does; the values written to a key must be unique");
+                    let what = format!(
+                        "writes {value} to key {name}, as call {other} does; the values written to a key must be unique"
+                    );
                     return Err(error(txns.call(txn), what));
                 }
                 let previous = std::mem::replace(&mut latest[key as usize], id);
-                let previous = if previous != NONE && previous as usize >= first { previous } else { NONE };
-                writes.push(Write { txn, key, step: at as u32, previous, last: id });
+                let previous = if previous != NONE && previous as usize >= first {
+                    previous
+                } else {
+                    NONE
+                };
+                writes.push(Write {
+                    txn,
+                    key,
+                    step: at as u32,
+                    previous,
+                    last: id,
+                });
             }
-            writes[first..].iter_mut().for_each(|write| write.last = latest[write.key as usize]);
+            writes[first..]
+                .iter_mut()
+                .for_each(|write| write.last = latest[write.key as usize]);
         }
-        let (next, linked) = (vec![NONE; writes.len() + txns.keys.len()], vec![false; writes.len()]);
+        let (next, linked) = (
+            vec![NONE; writes.len() + txns.keys.len()],
+            vec![false; writes.len()],
+        );
         let committed = (0..txns.len()).map(|txn| txns.is_ok(txn)).collect();
-        Ok((Versions { writes, reads: vec![], next, linked, committed }, index))
+        Ok((
+            Versions {
+                writes,
+                reads: vec![],
+                next,
+                linked,
+                committed,
+            },
+            index,
+        ))
     }
 
     pub(super) fn initial(&self, key: u32) -> u32 {
@@ -81,12 +115,16 @@ impl Versions {
     }
 
     pub(super) fn key(&self, version: u32) -> u32 {
-        self.writes.get(version as usize).map_or_else(|| version - self.writes.len() as u32, |write| write.key)
+        self.writes
+            .get(version as usize)
+            .map_or_else(|| version - self.writes.len() as u32, |write| write.key)
     }
 
     /// The value that was written or appended, or nil for an initial version.
     pub(super) fn value<'h>(&self, txns: &Txns<'h>, version: u32) -> &'h Value {
-        self.writes.get(version as usize).map_or(&Value::Nil, |write| txns.steps[write.step as usize].value)
+        self.writes
+            .get(version as usize)
+            .map_or(&Value::Nil, |write| txns.steps[write.step as usize].value)
     }
 
     /// Records that `write` immediately follows `version`, unless either already has such a neighbour.

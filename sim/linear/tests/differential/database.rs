@@ -27,7 +27,13 @@ pub struct Txn {
 
 impl Txn {
     pub fn writes(&self, key: usize) -> impl Iterator<Item = usize> {
-        self.steps.iter().filter_map(move |step| if let Step::Write(of, value) = step { (*of == key).then_some(*value) } else { None })
+        self.steps.iter().filter_map(move |step| {
+            if let Step::Write(of, value) = step {
+                (*of == key).then_some(*value)
+            } else {
+                None
+            }
+        })
     }
 }
 
@@ -65,8 +71,13 @@ pub struct History {
 
 impl History {
     pub fn generate(config: Config, rng: &mut Rng) -> History {
-        let mut history = History { lists: config.lists, txns: vec![], log: vec![vec![]; config.keys] };
-        let (mut active, mut written): (Vec<usize>, _) = ((0..config.keys).collect(), vec![0; config.keys]);
+        let mut history = History {
+            lists: config.lists,
+            txns: vec![],
+            log: vec![vec![]; config.keys],
+        };
+        let (mut active, mut written): (Vec<usize>, _) =
+            ((0..config.keys).collect(), vec![0; config.keys]);
         // For each client: its open transaction, that transaction's snapshot and whether it has run; and the latest commit it has seen.
         let (mut open, mut sessions) = (vec![None; config.clients], vec![0; config.clients]);
         let (mut late, mut commits, mut now): (Vec<(usize, usize)>, _, _) = (vec![], 0, 0);
@@ -95,9 +106,16 @@ impl History {
                             history.log.push(vec![]);
                         }
                     }
-                    let snapshot = sessions[process].max(commits.saturating_sub(rng.below(config.clients + 1)));
+                    let snapshot = sessions[process]
+                        .max(commits.saturating_sub(rng.below(config.clients + 1)));
                     open[process] = Some((history.txns.len(), snapshot, false));
-                    history.txns.push(Txn { process, steps, outcome: Outcome::Info, invoked: now, completed: 0 });
+                    history.txns.push(Txn {
+                        process,
+                        steps,
+                        outcome: Outcome::Info,
+                        invoked: now,
+                        completed: 0,
+                    });
                 }
                 None => {}
                 Some((txn, snapshot, false)) if rng.one_in(config.unknown_one_in) => {
@@ -105,8 +123,16 @@ impl History {
                     late.extend(rng.one_in(2).then_some((txn, snapshot)));
                 }
                 Some((txn, snapshot, false)) => {
-                    let seen = if rng.one_in(16) { None } else { history.execute(txn, snapshot, config.engine, &mut commits) };
-                    history.txns[txn].outcome = if seen.is_some() { Outcome::Ok } else { Outcome::Fail };
+                    let seen = if rng.one_in(16) {
+                        None
+                    } else {
+                        history.execute(txn, snapshot, config.engine, &mut commits)
+                    };
+                    history.txns[txn].outcome = if seen.is_some() {
+                        Outcome::Ok
+                    } else {
+                        Outcome::Fail
+                    };
                     sessions[process] = seen.unwrap_or(sessions[process]);
                     open[process] = Some((txn, snapshot, true));
                 }
@@ -117,11 +143,25 @@ impl History {
     }
 
     /// Runs a transaction. Returns the latest commit that it read or made, or `None` if it aborts.
-    fn execute(&mut self, txn: usize, snapshot: usize, engine: Engine, commits: &mut usize) -> Option<usize> {
-        let snapshot = if engine == Engine::Strict { *commits } else { snapshot };
+    fn execute(
+        &mut self,
+        txn: usize,
+        snapshot: usize,
+        engine: Engine,
+        commits: &mut usize,
+    ) -> Option<usize> {
+        let snapshot = if engine == Engine::Strict {
+            *commits
+        } else {
+            snapshot
+        };
         let steps = &mut self.txns[txn].steps;
         let is_writer = steps.iter().any(|step| matches!(step, Step::Write(..)));
-        let changed = |key: &usize| self.log[*key].last().is_some_and(|(commit, _)| *commit > snapshot);
+        let changed = |key: &usize| {
+            self.log[*key]
+                .last()
+                .is_some_and(|(commit, _)| *commit > snapshot)
+        };
         let conflicts = |step: &Step| match step {
             Step::Read(key, _) => engine == Engine::Serializable && is_writer && changed(key),
             Step::Write(key, _) => engine == Engine::Snapshot && changed(key),
@@ -134,43 +174,74 @@ impl History {
             match step {
                 Step::Write(key, value) => own.push((*key, *value)),
                 Step::Read(key, result) => {
-                    let visible = &self.log[*key][..self.log[*key].partition_point(|(commit, _)| *commit <= snapshot)];
-                    let mut values = visible.iter().chain(own.iter().filter(|(of, _)| of == key)).map(|(_, value)| *value);
-                    *result = if self.lists { values.collect() } else { values.next_back().into_iter().collect() };
+                    let visible = &self.log[*key]
+                        [..self.log[*key].partition_point(|(commit, _)| *commit <= snapshot)];
+                    let mut values = visible
+                        .iter()
+                        .chain(own.iter().filter(|(of, _)| of == key))
+                        .map(|(_, value)| *value);
+                    *result = if self.lists {
+                        values.collect()
+                    } else {
+                        values.next_back().into_iter().collect()
+                    };
                 }
             }
         }
         *commits += usize::from(is_writer);
-        own.into_iter().for_each(|(key, value)| self.log[key].push((*commits, value)));
+        own.into_iter()
+            .for_each(|(key, value)| self.log[key].push((*commits, value)));
         Some(if is_writer { *commits } else { snapshot })
     }
 
     /// Tries to change the result of one read. Returns whether the history changed.
     pub fn corrupt(&mut self, corruption: Corruption, rng: &mut Rng) -> bool {
         let mut reads = vec![];
-        for (at, txn) in self.txns.iter().enumerate().filter(|(_, txn)| txn.outcome == Outcome::Ok) {
+        for (at, txn) in self
+            .txns
+            .iter()
+            .enumerate()
+            .filter(|(_, txn)| txn.outcome == Outcome::Ok)
+        {
             for (index, step) in txn.steps.iter().enumerate() {
                 if let Step::Read(key, result) = step {
                     reads.push((at, index, *key, result.clone()));
                 }
             }
         }
-        let Some((txn, index, key, original)) = rng.pick(&reads) else { return false };
+        let Some((txn, index, key, original)) = rng.pick(&reads) else {
+            return false;
+        };
         reads.retain(|read| read.2 == key);
-        let (other_txn, other_index, _, other) = rng.pick(&reads).expect("it contains the chosen read");
+        let (other_txn, other_index, _, other) =
+            rng.pick(&reads).expect("it contains the chosen read");
         let log: Vec<usize> = self.log[key].iter().map(|(_, value)| *value).collect();
-        let seen = log.iter().position(|value| Some(value) == original.last()).map_or(0, |at| at + 1);
+        let seen = log
+            .iter()
+            .position(|value| Some(value) == original.last())
+            .map_or(0, |at| at + 1);
         let mut result = original.clone();
         match corruption {
             _ if self.lists && !rng.one_in(4) && corruption.garble(&mut result, rng) => {}
             Corruption::Reorder => {
-                self.txns[other_txn].steps[other_index] = Step::Read(key, std::mem::replace(&mut result, other));
+                self.txns[other_txn].steps[other_index] =
+                    Step::Read(key, std::mem::replace(&mut result, other));
             }
             Corruption::Duplicate => result = other,
             Corruption::Stale => result = log[..seen.saturating_sub(1 + rng.below(3))].to_vec(),
-            Corruption::Future if rng.one_in(2) => result = log[..log.len().min(seen + 1 + rng.below(3))].to_vec(),
+            Corruption::Future if rng.one_in(2) => {
+                result = log[..log.len().min(seen + 1 + rng.below(3))].to_vec()
+            }
             // Any write of the key, including the reader's own and those that never commit.
-            Corruption::Future => result.extend(rng.pick(&self.txns.iter().flat_map(|txn| txn.writes(key)).collect::<Vec<_>>())),
+            Corruption::Future => result.extend(
+                rng.pick(
+                    &self
+                        .txns
+                        .iter()
+                        .flat_map(|txn| txn.writes(key))
+                        .collect::<Vec<_>>(),
+                ),
+            ),
         }
         if !self.lists {
             result = result.last().copied().into_iter().collect();
@@ -181,18 +252,35 @@ impl History {
     }
 
     pub fn to_edn(&self) -> String {
-        let mut events: Vec<(usize, &Txn)> = self.txns.iter().flat_map(|txn| [(txn.invoked, txn), (txn.completed, txn)]).collect();
+        let mut events: Vec<(usize, &Txn)> = self
+            .txns
+            .iter()
+            .flat_map(|txn| [(txn.invoked, txn), (txn.completed, txn)])
+            .collect();
         events.sort_by_key(|(time, _)| *time);
         let line = |(time, txn): (usize, &Txn)| {
-            let kind = if time == txn.invoked { "invoke".to_string() } else { format!("{:?}", txn.outcome).to_lowercase() };
+            let kind = if time == txn.invoked {
+                "invoke".to_string()
+            } else {
+                format!("{:?}", txn.outcome).to_lowercase()
+            };
             let step = |step: &Step| match step {
-                Step::Write(key, value) => format!("[:{} {key} {value}]", if self.lists { "append" } else { "w" }),
-                Step::Read(key, result) if kind != "ok" || result.is_empty() => format!("[:r {key} nil]"),
+                Step::Write(key, value) => format!(
+                    "[:{} {key} {value}]",
+                    if self.lists { "append" } else { "w" }
+                ),
+                Step::Read(key, result) if kind != "ok" || result.is_empty() => {
+                    format!("[:r {key} nil]")
+                }
                 Step::Read(key, result) if self.lists => format!("[:r {key} {result:?}]"),
                 Step::Read(key, result) => format!("[:r {key} {}]", result[0]),
             };
             let steps: Vec<String> = txn.steps.iter().map(step).collect();
-            format!("{{:process {}, :type :{kind}, :f :txn, :value [{}]}}\n", txn.process, steps.join(" "))
+            format!(
+                "{{:process {}, :type :{kind}, :f :txn, :value [{}]}}\n",
+                txn.process,
+                steps.join(" ")
+            )
         };
         events.into_iter().map(line).collect()
     }

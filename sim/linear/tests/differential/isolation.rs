@@ -4,15 +4,30 @@ use super::database::{History, Outcome, Step, Txn};
 
 /// Whether some commit order, with any subset of the unknown transactions, satisfies the level.
 pub fn is_valid(history: &History, level: &str) -> bool {
-    let txns: Vec<&Txn> = history.txns.iter().filter(|txn| txn.outcome != Outcome::Fail).collect();
+    let txns: Vec<&Txn> = history
+        .txns
+        .iter()
+        .filter(|txn| txn.outcome != Outcome::Fail)
+        .collect();
     extend(history, level, &mut vec![], &txns)
 }
 
 /// Whether this commit order satisfies the level.
 pub fn allows(history: &History, level: &str, order: &[&Txn]) -> bool {
-    let left = |placed: usize| history.txns.iter().filter(|txn| !order[..placed].contains(txn)).collect::<Vec<_>>();
-    left(order.len()).iter().all(|txn| txn.outcome != Outcome::Ok)
-        && (0..order.len()).all(|at| order[at].outcome != Outcome::Fail && may_commit(history, level, &order[..at], order[at], &left(at)))
+    let left = |placed: usize| {
+        history
+            .txns
+            .iter()
+            .filter(|txn| !order[..placed].contains(txn))
+            .collect::<Vec<_>>()
+    };
+    left(order.len())
+        .iter()
+        .all(|txn| txn.outcome != Outcome::Ok)
+        && (0..order.len()).all(|at| {
+            order[at].outcome != Outcome::Fail
+                && may_commit(history, level, &order[..at], order[at], &left(at))
+        })
         && is_complete(history, level, order)
 }
 
@@ -25,7 +40,12 @@ fn extend<'h>(history: &History, level: &str, order: &mut Vec<&'h Txn>, left: &[
             return false;
         }
         order.push(left[at]);
-        let found = extend(history, level, order, &[&left[..at], &left[at + 1..]].concat());
+        let found = extend(
+            history,
+            level,
+            order,
+            &[&left[..at], &left[at + 1..]].concat(),
+        );
         order.pop();
         found
     })
@@ -37,54 +57,109 @@ fn may_commit(history: &History, level: &str, order: &[&Txn], txn: &Txn, left: &
         return true;
     }
     let must_see = |other: &&Txn| {
-        let ordered = level == "strict-serializable" || (level.starts_with("strong-session") && other.process == txn.process);
+        let ordered = level == "strict-serializable"
+            || (level.starts_with("strong-session") && other.process == txn.process);
         ordered && other.outcome == Outcome::Ok && other.completed < txn.invoked
     };
-    let conflicts = |other: &&Txn| txn.steps.iter().any(|step| matches!(step, Step::Write(key, _) if other.writes(*key).next().is_some()));
-    let oldest = if level.ends_with("snapshot-isolation") { 0 } else { order.len() };
+    let conflicts = |other: &&Txn| {
+        txn.steps
+            .iter()
+            .any(|step| matches!(step, Step::Write(key, _) if other.writes(*key).next().is_some()))
+    };
+    let oldest = if level.ends_with("snapshot-isolation") {
+        0
+    } else {
+        order.len()
+    };
     !left.iter().any(must_see)
         && (oldest..=order.len()).any(|snapshot| {
             let (visible, concurrent) = order.split_at(snapshot);
-            !concurrent.iter().any(|other| must_see(other) || conflicts(other))
+            !concurrent
+                .iter()
+                .any(|other| must_see(other) || conflicts(other))
                 && reads(txn).all(|(key, result, own)| {
-                    let state: Vec<usize> = visible.iter().flat_map(|other| other.writes(key)).chain(own).collect();
-                    if history.lists { *result == state } else { result.last() == state.last() }
+                    let state: Vec<usize> = visible
+                        .iter()
+                        .flat_map(|other| other.writes(key))
+                        .chain(own)
+                        .collect();
+                    if history.lists {
+                        *result == state
+                    } else {
+                        result.last() == state.last()
+                    }
                 })
         })
 }
 
 /// The reads of an acknowledged transaction: the key, the result, and the transaction's earlier writes to that key.
 fn reads(txn: &Txn) -> impl Iterator<Item = (usize, &Vec<usize>, Vec<usize>)> {
-    txn.steps.iter().enumerate().filter(|_| txn.outcome == Outcome::Ok).filter_map(|(at, step)| {
-        let Step::Read(key, result) = step else { return None };
-        let earlier = txn.steps[..at].iter().filter(|step| matches!(step, Step::Write(of, _) if of == key)).count();
-        Some((*key, result, txn.writes(*key).take(earlier).collect()))
-    })
+    txn.steps
+        .iter()
+        .enumerate()
+        .filter(|_| txn.outcome == Outcome::Ok)
+        .filter_map(|(at, step)| {
+            let Step::Read(key, result) = step else {
+                return None;
+            };
+            let earlier = txn.steps[..at]
+                .iter()
+                .filter(|step| matches!(step, Step::Write(of, _) if of == key))
+                .count();
+            Some((*key, result, txn.writes(*key).take(earlier).collect()))
+        })
 }
 
 /// The rules of read uncommitted and read committed, under which a read may return any version of the complete order.
 fn is_complete(history: &History, level: &str, order: &[&Txn]) -> bool {
     let legal = |at: usize, key: usize, result: &[usize], own: &[usize]| {
-        let writer = |value: &usize| history.txns.iter().find(|txn| txn.writes(key).any(|written| written == *value));
-        if !result.iter().all(|value| writer(value).is_some_and(|writer| writer != order[at] || own.contains(value))) {
+        let writer = |value: &usize| {
+            history
+                .txns
+                .iter()
+                .find(|txn| txn.writes(key).any(|written| written == *value))
+        };
+        if !result.iter().all(|value| {
+            writer(value).is_some_and(|writer| writer != order[at] || own.contains(value))
+        }) {
             return false;
         }
         let versions: Vec<usize> = order.iter().flat_map(|txn| txn.writes(key)).collect();
-        let is_final_of = |txns: &[&Txn], value: &usize| txns.iter().any(|txn| txn.writes(key).last() == Some(*value));
+        let is_final_of = |txns: &[&Txn], value: &usize| {
+            txns.iter()
+                .any(|txn| txn.writes(key).last() == Some(*value))
+        };
         if level == "read-committed" {
-            let visible = result.last().is_none_or(|last| own.contains(last) || is_final_of(&order[..at], last));
+            let visible = result
+                .last()
+                .is_none_or(|last| own.contains(last) || is_final_of(&order[..at], last));
             return visible && (!history.lists || versions.starts_with(result));
         }
         if !history.lists {
             // Overwriting a value that was read orders the two writes.
-            return order[at].writes(key).count() == own.len() || !result.iter().any(|value| is_final_of(&order[at + 1..], value));
+            return order[at].writes(key).count() == own.len()
+                || !result
+                    .iter()
+                    .any(|value| is_final_of(&order[at + 1..], value));
         }
         let in_program_order = |txn: &Txn| {
             let written: Vec<usize> = txn.writes(key).collect();
-            written.starts_with(&result.iter().copied().filter(|value| written.contains(value)).collect::<Vec<_>>())
+            written.starts_with(
+                &result
+                    .iter()
+                    .copied()
+                    .filter(|value| written.contains(value))
+                    .collect::<Vec<_>>(),
+            )
         };
-        let committed: Vec<usize> = result.iter().copied().filter(|value| versions.contains(value)).collect();
+        let committed: Vec<usize> = result
+            .iter()
+            .copied()
+            .filter(|value| versions.contains(value))
+            .collect();
         history.txns.iter().all(in_program_order) && versions.starts_with(&committed)
     };
-    !level.starts_with("read-") || (0..order.len()).all(|at| reads(order[at]).all(|(key, result, own)| legal(at, key, result, &own)))
+    !level.starts_with("read-")
+        || (0..order.len())
+            .all(|at| reads(order[at]).all(|(key, result, own)| legal(at, key, result, &own)))
 }

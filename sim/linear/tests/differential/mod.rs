@@ -22,14 +22,22 @@ fn corrupted_histories_agree_with_brute_force() {
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_corrupted_histories_agree_with_brute_force() {
-    compare(std::env::var("SQUALL_DIFFERENTIAL").map_or(16_000, |count| count.parse().expect("SQUALL_DIFFERENTIAL must be a number")));
+    compare(
+        std::env::var("SQUALL_DIFFERENTIAL").map_or(16_000, |count| {
+            count.parse().expect("SQUALL_DIFFERENTIAL must be a number")
+        }),
+    );
 }
 
 pub fn compare(count: usize) {
     let mut subjects: Vec<(&Named, Option<(Workload, Level)>)> = vec![];
     for model in MODELS {
         match Workload::from_name(model.name) {
-            Some(workload) => subjects.extend(Level::ALL.iter().map(|(level, _)| (model, Some((workload, *level))))),
+            Some(workload) => subjects.extend(
+                Level::ALL
+                    .iter()
+                    .map(|(level, _)| (model, Some((workload, *level)))),
+            ),
             None => subjects.push((model, None)),
         }
     }
@@ -42,9 +50,21 @@ pub fn compare(count: usize) {
                 None => vec![compare_object(model, &mut rng)],
             })
             .collect();
-        let [valid, invalid] = [true, false].map(|verdict| verdicts.iter().filter(|other| **other == Some(verdict)).count());
-        println!("{} {level:?}: {valid} valid and {invalid} invalid in {rounds} rounds", model.name);
-        assert!(valid > rounds / 50 && invalid > rounds / 50, "{} {level:?}: {valid} valid, {invalid} invalid: too one-sided", model.name);
+        let [valid, invalid] = [true, false].map(|verdict| {
+            verdicts
+                .iter()
+                .filter(|other| **other == Some(verdict))
+                .count()
+        });
+        println!(
+            "{} {level:?}: {valid} valid and {invalid} invalid in {rounds} rounds",
+            model.name
+        );
+        assert!(
+            valid > rounds / 50 && invalid > rounds / 50,
+            "{} {level:?}: {valid} valid, {invalid} invalid: too one-sided",
+            model.name
+        );
     }
 }
 
@@ -58,24 +78,56 @@ fn verdict(found: &Found) -> Option<bool> {
 
 fn compare_object(model: &Named, rng: &mut Rng) -> Option<bool> {
     let history = loop {
-        let (mut history, corruption) = (objects::History::generate(model.name, rng), rng.corruption());
+        let (mut history, corruption) = (
+            objects::History::generate(model.name, rng),
+            rng.corruption(),
+        );
         if (0..8).any(|_| history.corrupt(corruption, rng)) {
             break history;
         }
     };
     let (edn, expected) = (history.to_edn(), history.verdict());
-    let initial = objects::initial_argument(model.name).map(|text| formats::initial(text).unwrap()).unwrap_or_default();
-    let (_, parsed) = formats::read(&edn, Default::default()).unwrap_or_else(|error| panic!("{error}\n{edn}"));
-    let found =
-        (model.judge)(&parsed, &mut Options { initial, ..Options::default() }).unwrap_or_else(|error| panic!("{error}\n{edn}")).verdict;
-    assert_eq!(verdict(&found), expected, "{}: {found:?}\n{edn}", model.name);
+    let initial = objects::initial_argument(model.name)
+        .map(|text| formats::initial(text).unwrap())
+        .unwrap_or_default();
+    let (_, parsed) =
+        formats::read(&edn, Default::default()).unwrap_or_else(|error| panic!("{error}\n{edn}"));
+    let found = (model.judge)(
+        &parsed,
+        &mut Options {
+            initial,
+            ..Options::default()
+        },
+    )
+    .unwrap_or_else(|error| panic!("{error}\n{edn}"))
+    .verdict;
+    assert_eq!(
+        verdict(&found),
+        expected,
+        "{}: {found:?}\n{edn}",
+        model.name
+    );
     expected
 }
 
 fn check(history: &History, level: Level) -> Found {
-    let workload = if history.lists { Workload::ListAppend } else { Workload::RwRegister };
+    let workload = if history.lists {
+        Workload::ListAppend
+    } else {
+        Workload::RwRegister
+    };
     let (_, parsed) = formats::read(&history.to_edn(), Default::default()).unwrap();
-    txn::check(&parsed, workload, level, &mut Options { order: true, ..Options::default() }).unwrap().verdict
+    txn::check(
+        &parsed,
+        workload,
+        level,
+        &mut Options {
+            order: true,
+            ..Options::default()
+        },
+    )
+    .unwrap()
+    .verdict
 }
 
 /// Returns the verdicts before and after the corruption. Few corrupted lists are valid, so the original is compared too.
@@ -107,13 +159,30 @@ fn compare_transactions(workload: Workload, level: Level, rng: &mut Rng) -> Vec<
 fn compare_at(history: &History, level: Level) -> Option<bool> {
     let name = level.to_string();
     let (found, expected) = (check(history, level), isolation::is_valid(history, &name));
-    assert_eq!(verdict(&found), Some(expected), "{level}: {found:?}\n{}", history.to_edn());
+    assert_eq!(
+        verdict(&found),
+        Some(expected),
+        "{level}: {found:?}\n{}",
+        history.to_edn()
+    );
     match &found {
         Found::Linearizable(orders) => {
-            let order: Vec<_> = orders[0].1.iter().map(|id| &history.txns[id.0 as usize - 1]).collect();
-            assert!(isolation::allows(history, &name, &order), "{level}: {found:?}\n{}", history.to_edn());
+            let order: Vec<_> = orders[0]
+                .1
+                .iter()
+                .map(|id| &history.txns[id.0 as usize - 1])
+                .collect();
+            assert!(
+                isolation::allows(history, &name, &order),
+                "{level}: {found:?}\n{}",
+                history.to_edn()
+            );
         }
-        Found::Anomalies(all) => assert!(all.iter().all(|anomaly| anomaly.kind != "cycle"), "{level}: {all:?}\n{}", history.to_edn()),
+        Found::Anomalies(all) => assert!(
+            all.iter().all(|anomaly| anomaly.kind != "cycle"),
+            "{level}: {all:?}\n{}",
+            history.to_edn()
+        ),
         Found::Not(_) | Found::Unknown(_) => panic!("{found:?}"),
     }
     Some(expected)
@@ -132,32 +201,79 @@ fn full_histories_of_a_correct_database_are_valid() {
 
 #[test]
 fn a_stale_read_in_a_long_history_is_explained_by_a_few_calls() {
-    let config =
-        Config { lists: false, engine: Engine::Strict, txns: 400, clients: 10, keys: 4, writes_per_key: usize::MAX, unknown_one_in: 30 };
+    let config = Config {
+        lists: false,
+        engine: Engine::Strict,
+        txns: 400,
+        clients: 10,
+        keys: 4,
+        writes_per_key: usize::MAX,
+        unknown_one_in: 30,
+    };
     let mut history = History::generate(config, &mut Rng(2));
-    let acknowledged = history.txns[100..].iter().filter(|txn| txn.outcome == Outcome::Ok);
-    let old = acknowledged.filter_map(|txn| txn.writes(0).last()).next().unwrap();
+    let acknowledged = history.txns[100..]
+        .iter()
+        .filter(|txn| txn.outcome == Outcome::Ok);
+    let old = acknowledged
+        .filter_map(|txn| txn.writes(0).last())
+        .next()
+        .unwrap();
     let now = history.txns.iter().map(|txn| txn.completed).max().unwrap() + 1;
     let steps = vec![Step::Read(0, vec![old])];
-    history.txns.push(Txn { process: 0, steps, outcome: Outcome::Ok, invoked: now, completed: now + 1 });
-    let Found::Anomalies(all) = check(&history, Level::StrictSerializable) else { panic!("the read is stale") };
-    assert!(all[0].kind == "G-single-realtime" && all[0].calls.len() <= 4, "{all:?}");
+    history.txns.push(Txn {
+        process: 0,
+        steps,
+        outcome: Outcome::Ok,
+        invoked: now,
+        completed: now + 1,
+    });
+    let Found::Anomalies(all) = check(&history, Level::StrictSerializable) else {
+        panic!("the read is stale")
+    };
+    assert!(
+        all[0].kind == "G-single-realtime" && all[0].calls.len() <= 4,
+        "{all:?}"
+    );
     assert_eq!(verdict(&check(&history, Level::Serializable)), Some(true));
 }
 
 fn check_correct_databases(txns: usize) {
     let guarantees = [
-        (Engine::Strict, [Level::StrictSerializable, Level::Serializable]),
-        (Engine::Serializable, [Level::StrongSessionSerializable, Level::Serializable]),
-        (Engine::Snapshot, [Level::StrongSessionSnapshotIsolation, Level::SnapshotIsolation]),
+        (
+            Engine::Strict,
+            [Level::StrictSerializable, Level::Serializable],
+        ),
+        (
+            Engine::Serializable,
+            [Level::StrongSessionSerializable, Level::Serializable],
+        ),
+        (
+            Engine::Snapshot,
+            [
+                Level::StrongSessionSnapshotIsolation,
+                Level::SnapshotIsolation,
+            ],
+        ),
     ];
     for (engine, levels) in guarantees {
         for lists in [false, true] {
-            let config = Config { lists, engine, txns, clients: 10, keys: 10, writes_per_key: 32, unknown_one_in: 30 };
+            let config = Config {
+                lists,
+                engine,
+                txns,
+                clients: 10,
+                keys: 10,
+                writes_per_key: 32,
+                unknown_one_in: 30,
+            };
             let history = History::generate(config, &mut Rng(1));
             for level in levels {
                 let found = check(&history, level);
-                assert_eq!(verdict(&found), Some(true), "{config:?} at {level}: {found:?}");
+                assert_eq!(
+                    verdict(&found),
+                    Some(true),
+                    "{config:?} at {level}: {found:?}"
+                );
             }
         }
     }

@@ -19,7 +19,12 @@ impl Rng {
     }
 
     pub fn corruption(&mut self) -> Corruption {
-        [Corruption::Reorder, Corruption::Duplicate, Corruption::Future, Corruption::Stale][self.below(4)]
+        [
+            Corruption::Reorder,
+            Corruption::Duplicate,
+            Corruption::Future,
+            Corruption::Stale,
+        ][self.below(4)]
     }
 }
 
@@ -40,7 +45,9 @@ impl Corruption {
     pub fn garble<T: Copy>(self, list: &mut Vec<T>, rng: &mut Rng) -> bool {
         match (self, list.len()) {
             (Corruption::Reorder, len @ 2..) => list.swap(rng.below(len), rng.below(len)),
-            (Corruption::Duplicate, len @ 1..) => list.insert(rng.below(len + 1), list[rng.below(len)]),
+            (Corruption::Duplicate, len @ 1..) => {
+                list.insert(rng.below(len + 1), list[rng.below(len)])
+            }
             _ => return false,
         }
         true

@@ -32,7 +32,12 @@ pub(crate) struct Clock {
 impl Clock {
     /// A perfect clock that shows `start` at the beginning of the run.
     pub(crate) fn new(start: LocalInstant) -> Clock {
-        Clock { since: SimTime(0), local_then: start.0, rate_ppm: PERFECT_RATE_PPM, wall_offset: WALL_START - start.0 as i64 }
+        Clock {
+            since: SimTime(0),
+            local_then: start.0,
+            rate_ppm: PERFECT_RATE_PPM,
+            wall_offset: WALL_START - start.0 as i64,
+        }
     }
 
     pub(crate) fn local(&self, now: SimTime) -> LocalInstant {
@@ -55,7 +60,11 @@ impl Clock {
             PERFECT_RATE_PPM => u128::from(ahead),
             rate => (u128::from(ahead) * u128::from(PERFECT_RATE_PPM)).div_ceil(u128::from(rate)),
         };
-        SimTime(self.since.0.saturating_add(u64::try_from(ahead).unwrap_or(u64::MAX)))
+        SimTime(
+            self.since
+                .0
+                .saturating_add(u64::try_from(ahead).unwrap_or(u64::MAX)),
+        )
     }
 
     fn rebase(&mut self, now: SimTime) {
@@ -105,7 +114,10 @@ mod tests {
                 let deadline = LocalInstant(clock.local(SimTime(777)).0 + ahead);
                 let when = clock.when(deadline);
                 assert!(clock.local(when) >= deadline, "fired early at {ppm} ppm");
-                assert!(clock.local(SimTime(when.0 - 1)) < deadline, "fired late at {ppm} ppm");
+                assert!(
+                    clock.local(SimTime(when.0 - 1)) < deadline,
+                    "fired late at {ppm} ppm"
+                );
             }
         }
     }

@@ -18,7 +18,11 @@ pub struct SimSleep {
 
 impl SimSleep {
     pub(crate) fn new(process: Arc<Process>, deadline: LocalInstant) -> SimSleep {
-        SimSleep { process, deadline, timer: None }
+        SimSleep {
+            process,
+            deadline,
+            timer: None,
+        }
     }
 }
 
@@ -36,9 +40,20 @@ impl Future for SimSleep {
         }
         match this.timer {
             None => {
-                let State { timers, queue, hosts, .. } = &mut *state;
+                let State {
+                    timers,
+                    queue,
+                    hosts,
+                    ..
+                } = &mut *state;
                 let host = this.process.host;
-                this.timer = Some(timers.start(queue, &hosts[host].clock, (host, now), this.deadline, cx.waker().clone()));
+                this.timer = Some(timers.start(
+                    queue,
+                    &hosts[host].clock,
+                    (host, now),
+                    this.deadline,
+                    cx.waker().clone(),
+                ));
             }
             Some(id) => state.timers.wakes(id, cx.waker()),
         }

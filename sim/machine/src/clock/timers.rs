@@ -39,7 +39,13 @@ impl Timers {
             self.slots.len() - 1
         });
         let key = queue.push(clock.when(deadline), TimerEvent::Timer(TimerId(slot)));
-        self.slots[slot] = Some(Timer { host, set, deadline, key, waker });
+        self.slots[slot] = Some(Timer {
+            host,
+            set,
+            deadline,
+            key,
+            waker,
+        });
         TimerId(slot)
     }
 
@@ -72,7 +78,10 @@ impl Timers {
         for (slot, timer) in self.slots.iter_mut().enumerate() {
             let Some(timer) = timer else { continue };
             if timer.host == host && queue.cancel(timer.key) {
-                timer.key = queue.push(clock.when(timer.deadline).max(now), TimerEvent::Timer(TimerId(slot)));
+                timer.key = queue.push(
+                    clock.when(timer.deadline).max(now),
+                    TimerEvent::Timer(TimerId(slot)),
+                );
             }
         }
     }

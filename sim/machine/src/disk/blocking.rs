@@ -23,12 +23,17 @@ impl DiskState {
         if let Some(blocking) = self.blocking.back_mut() {
             blocking.undo.push((inode, Undo::SyncBegan));
         }
-        SyncTarget::File { inode, layer: self.inode(inode).sync_begins() }
+        SyncTarget::File {
+            inode,
+            layer: self.inode(inode).sync_begins(),
+        }
     }
 
     fn record(&mut self, inode: u64, from: usize, to: usize) {
         if let Some(blocking) = self.blocking.back_mut() {
-            blocking.undo.push((inode, self.inodes[&inode].undo_of(from, to)));
+            blocking
+                .undo
+                .push((inode, self.inodes[&inode].undo_of(from, to)));
         }
     }
 
@@ -36,14 +41,22 @@ impl DiskState {
     pub(super) fn block_on(&mut self, ticket: u64) -> bool {
         let is_latest = self.blocking.back().is_none_or(|last| last.ticket < ticket);
         if is_latest {
-            self.blocking.push_back(Blocking { ticket, changes: self.names.changes, next_ticket: self.next_ticket, undo: Vec::new() });
+            self.blocking.push_back(Blocking {
+                ticket,
+                changes: self.names.changes,
+                next_ticket: self.next_ticket,
+                undo: Vec::new(),
+            });
         }
         is_latest
     }
 
     /// If this completed sync is the oldest blocking one, makes the changes that followed it final and returns true.
     pub(crate) fn unblock(&mut self, ticket: u64) -> bool {
-        let was_blocking = self.blocking.pop_front_if(|blocking| blocking.ticket == ticket).is_some();
+        let was_blocking = self
+            .blocking
+            .pop_front_if(|blocking| blocking.ticket == ticket)
+            .is_some();
         if was_blocking {
             self.syncs.remove(&ticket);
         }
@@ -52,24 +65,51 @@ impl DiskState {
 
     /// Removes the syncs up to the last blocking one from the event queue, and returns their tickets in order.
     pub(crate) fn unbook_blocking(&mut self, queue: &mut Queue) -> Vec<u64> {
-        let Some(last) = self.blocking.back() else { return Vec::new() };
-        let booked = self.syncs.range_mut(..=last.ticket).filter_map(|(ticket, sync)| queue.cancel(sync.due.take()?).then_some(*ticket));
+        let Some(last) = self.blocking.back() else {
+            return Vec::new();
+        };
+        let booked = self
+            .syncs
+            .range_mut(..=last.ticket)
+            .filter_map(|(ticket, sync)| queue.cancel(sync.due.take()?).then_some(*ticket));
         booked.collect()
     }
 
     /// Reverts everything that followed the start of the oldest blocking sync. That sync itself stays in flight.
     pub(crate) fn revert_to_blocking_sync(&mut self, queue: &mut Queue) {
-        let Some(&Blocking { next_ticket, changes, .. }) = self.blocking.front() else { return };
-        for (inode, undo) in self.blocking.drain(..).flat_map(|blocking| blocking.undo).rev() {
+        let Some(&Blocking {
+            next_ticket,
+            changes,
+            ..
+        }) = self.blocking.front()
+        else {
+            return;
+        };
+        for (inode, undo) in self
+            .blocking
+            .drain(..)
+            .flat_map(|blocking| blocking.undo)
+            .rev()
+        {
             // A file that has lost its last name and handle may be gone already.
             if let Some(inode) = self.inodes.get_mut(&inode) {
                 inode.revert(undo);
             }
         }
         self.names.revert_to(changes);
-        for key in self.syncs.split_off(&next_ticket).into_values().filter_map(|sync| sync.due) {
+        for key in self
+            .syncs
+            .split_off(&next_ticket)
+            .into_values()
+            .filter_map(|sync| sync.due)
+        {
             queue.cancel(key);
         }
-        self.free_at = self.syncs.values().map(|sync| sync.began + sync.max_duration()).max().unwrap_or(self.free_at);
+        self.free_at = self
+            .syncs
+            .values()
+            .map(|sync| sync.began + sync.max_duration())
+            .max()
+            .unwrap_or(self.free_at);
     }
 }

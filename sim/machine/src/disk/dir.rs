@@ -16,7 +16,10 @@ pub struct SimDir {
 
 impl SimDir {
     fn target(&self, disk: &DiskState) -> SyncTarget {
-        SyncTarget::Dir { dir: self.id, upto: disk.names.changes }
+        SyncTarget::Dir {
+            dir: self.id,
+            upto: disk.names.changes,
+        }
     }
 
     /// Makes the directory's entries durable. Its own entry needs a sync of its parent.
@@ -43,8 +46,13 @@ impl SimDisk {
     /// # Errors
     /// `NotFound` or `NotADirectory`.
     pub fn open_dir(&self, path: &str) -> io::Result<SimDir> {
-        let id = on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.current.dir(&self.path(path)))?;
-        Ok(SimDir { process: self.process.clone(), id })
+        let id = on_disk(&self.process, |_, state, host| {
+            state.hosts[host].disk.names.current.dir(&self.path(path))
+        })?;
+        Ok(SimDir {
+            process: self.process.clone(),
+            id,
+        })
     }
 
     /// Creates one directory, like `mkdir`. A power loss can lose it until its parent is synced.
@@ -52,7 +60,9 @@ impl SimDisk {
     /// # Errors
     /// `AlreadyExists`, or `NotFound` or `NotADirectory` for its parent.
     pub fn mkdir(&self, path: &str) -> io::Result<()> {
-        on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.create_dir(&self.path(path)))
+        on_disk(&self.process, |_, state, host| {
+            state.hosts[host].disk.names.create_dir(&self.path(path))
+        })
     }
 
     /// Removes an empty directory, like `rmdir`. A power loss can restore it until its parent is synced.
@@ -60,7 +70,13 @@ impl SimDisk {
     /// # Errors
     /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
     pub fn rmdir(&self, path: &str) -> io::Result<()> {
-        on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.remove(&self.path(path), true).map(drop))
+        on_disk(&self.process, |_, state, host| {
+            state.hosts[host]
+                .disk
+                .names
+                .remove(&self.path(path), true)
+                .map(drop)
+        })
     }
 
     /// Like [`squall_env::Disk::sync_dir`], but blocking: see [`SimFile::sync_now`](super::SimFile::sync_now).

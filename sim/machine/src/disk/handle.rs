@@ -31,12 +31,18 @@ pub struct SimFile {
 impl SimDisk {
     /// The disk of the running task's host.
     pub fn current() -> SimDisk {
-        SimDisk { process: Process::current(), root: "".into() }
+        SimDisk {
+            process: Process::current(),
+            root: "".into(),
+        }
     }
 
     /// The same; `None` outside of any process.
     pub fn try_current() -> Option<SimDisk> {
-        Process::try_current().map(|process| SimDisk { process, root: "".into() })
+        Process::try_current().map(|process| SimDisk {
+            process,
+            root: "".into(),
+        })
     }
 }
 
@@ -57,7 +63,9 @@ impl SimDisk {
     pub fn look_up(&self, path: &str) -> io::Result<Option<u64>> {
         let path = &*self.path(path);
         on_disk(&self.process, |now, state, host| {
-            let Some(inode) = state.hosts[host].disk.names.current.get(path)?.inode() else { return Ok(None) };
+            let Some(inode) = state.hosts[host].disk.names.current.get(path)?.inode() else {
+                return Ok(None);
+            };
             state.note_disk_read(now, host);
             Ok(Some(state.hosts[host].disk.inode(inode).data().len() as u64))
         })
@@ -72,7 +80,10 @@ impl SimDisk {
         on_disk(&self.process, |now, state, host| {
             state.note_disk_read(now, host);
             let tree = &state.hosts[host].disk.names.current;
-            Ok(tree.children(tree.dir(dir)?).map(|(name, node)| (name.to_string(), node.inode().is_none())).collect())
+            Ok(tree
+                .children(tree.dir(dir)?)
+                .map(|(name, node)| (name.to_string(), node.inode().is_none()))
+                .collect())
         })
     }
 }
@@ -96,7 +107,12 @@ impl SimFile {
 }
 
 /// Starts a sync, and tells so.
-fn sync_begins(state: &mut State, now: SimTime, host: usize, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> (u64, SimTime) {
+fn sync_begins(
+    state: &mut State,
+    now: SimTime,
+    host: usize,
+    target: impl FnOnce(&mut DiskState) -> SyncTarget,
+) -> (u64, SimTime) {
     let heard = state.is_heard();
     let disk = &mut state.hosts[host].disk;
     let target = target(disk);
@@ -117,11 +133,20 @@ pub struct BlockingSync {
 }
 
 impl BlockingSync {
-    pub(super) fn start(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<BlockingSync> {
+    pub(super) fn start(
+        process: &Arc<Process>,
+        target: impl FnOnce(&mut DiskState) -> SyncTarget,
+    ) -> io::Result<BlockingSync> {
         on_disk(process, |now, state, host| {
             let (ticket, at) = sync_begins(state, now, host, target);
-            state.hosts[host].disk.book_sync(&mut state.queue, host, ticket, at);
-            Ok(BlockingSync { process: process.clone(), ticket, completes_at: state.hosts[host].clock.local(at) })
+            state.hosts[host]
+                .disk
+                .book_sync(&mut state.queue, host, ticket, at);
+            Ok(BlockingSync {
+                process: process.clone(),
+                ticket,
+                completes_at: state.hosts[host].clock.local(at),
+            })
         })
     }
 
@@ -140,7 +165,10 @@ impl BlockingSync {
     pub fn finish(self) -> io::Result<LocalInstant> {
         on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
-            let sync = disk.syncs.get(&self.ticket).ok_or_else(|| io::Error::other("the disk was replaced"))?;
+            let sync = disk
+                .syncs
+                .get(&self.ticket)
+                .ok_or_else(|| io::Error::other("the disk was replaced"))?;
             let errno = sync.fails.as_ref().map(|(_, errno)| errno.number());
             if sync.done {
                 disk.syncs.remove(&self.ticket);
@@ -148,7 +176,9 @@ impl BlockingSync {
                 state.traffic().hold_output(host, self.ticket);
             }
             state.hosts[host].was_failed |= errno.is_some();
-            errno.map_or(Ok(self.completes_at), |errno| Err(io::Error::from_raw_os_error(errno)))
+            errno.map_or(Ok(self.completes_at), |errno| {
+                Err(io::Error::from_raw_os_error(errno))
+            })
         })
     }
 }
@@ -157,13 +187,20 @@ impl Drop for SimFile {
     fn drop(&mut self) {
         let (_, mut state) = self.process.machine().lock();
         // A power loss may have taken the file away from under its handle.
-        if let Some(inode) = state.hosts[self.process.host].disk.inodes.get_mut(&self.inode) {
+        if let Some(inode) = state.hosts[self.process.host]
+            .disk
+            .inodes
+            .get_mut(&self.inode)
+        {
             inode.handles -= 1;
         }
     }
 }
 
-pub(super) fn on_disk<T>(process: &Process, act: impl FnOnce(SimTime, &mut State, usize) -> io::Result<T>) -> io::Result<T> {
+pub(super) fn on_disk<T>(
+    process: &Process,
+    act: impl FnOnce(SimTime, &mut State, usize) -> io::Result<T>,
+) -> io::Result<T> {
     if !process.is_alive() {
         return Err(io::Error::other("the process is dead"));
     }
@@ -188,7 +225,9 @@ impl Future for Syncing {
                 let failed = sync.fails.take();
                 host.disk.syncs.remove(&self.ticket);
                 host.was_failed |= failed.is_some();
-                Poll::Ready(failed.map_or(Ok(()), |(_, errno)| Err(io::Error::from_raw_os_error(errno.number()))))
+                Poll::Ready(failed.map_or(Ok(()), |(_, errno)| {
+                    Err(io::Error::from_raw_os_error(errno.number()))
+                }))
             }
             Some(sync) => {
                 sync.waker = Some(cx.waker().clone());
@@ -201,26 +240,37 @@ impl Future for Syncing {
 
 /// An error, if a fault makes this access fail.
 fn may_fail(host: &mut Host, access: DiskAccess) -> io::Result<()> {
-    let Some((_, errno)) = host.disk.fails(access) else { return Ok(()) };
+    let Some((_, errno)) = host.disk.fails(access) else {
+        return Ok(());
+    };
     host.was_failed = true;
     Err(io::Error::from_raw_os_error(errno.number()))
 }
 
-pub(super) fn sync(process: &Arc<Process>, target: impl FnOnce(&mut DiskState) -> SyncTarget) -> io::Result<Syncing> {
+pub(super) fn sync(
+    process: &Arc<Process>,
+    target: impl FnOnce(&mut DiskState) -> SyncTarget,
+) -> io::Result<Syncing> {
     let ticket = on_disk(process, |now, state, host| {
         let (ticket, at) = sync_begins(state, now, host, target);
         let State { hosts, queue, .. } = state;
         hosts[host].disk.book_sync(queue, host, ticket, at);
         Ok(ticket)
     })?;
-    Ok(Syncing { process: process.clone(), ticket })
+    Ok(Syncing {
+        process: process.clone(),
+        ticket,
+    })
 }
 
 impl Disk for SimDisk {
     type File = SimFile;
 
     fn within(&self, dir: &str) -> SimDisk {
-        SimDisk { process: self.process.clone(), root: format!("{}/", self.path(dir)).into() }
+        SimDisk {
+            process: self.process.clone(),
+            root: format!("{}/", self.path(dir)).into(),
+        }
     }
 
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<SimFile> {
@@ -228,27 +278,43 @@ impl Disk for SimDisk {
         let inode = on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
             let inode = match (disk.names.current.get(path), mode) {
-                (Ok(_), OpenMode::New) => Err(io::Error::new(io::ErrorKind::AlreadyExists, format!("{path} already exists"))),
+                (Ok(_), OpenMode::New) => Err(io::Error::new(
+                    io::ErrorKind::AlreadyExists,
+                    format!("{path} already exists"),
+                )),
                 (Ok(Node::File(inode)), _) => Ok(inode),
-                (Ok(Node::Dir(_)), _) => Err(io::Error::new(io::ErrorKind::IsADirectory, format!("{path} is a directory"))),
+                (Ok(Node::Dir(_)), _) => Err(io::Error::new(
+                    io::ErrorKind::IsADirectory,
+                    format!("{path} is a directory"),
+                )),
                 (Err(error), OpenMode::Existing) => Err(error),
                 (Err(_), OpenMode::OrCreate | OpenMode::New) => disk.create(path),
             }?;
             disk.inode(inode).handles += 1;
             Ok(inode)
         })?;
-        Ok(SimFile { process: self.process.clone(), inode })
+        Ok(SimFile {
+            process: self.process.clone(),
+            inode,
+        })
     }
 
     async fn create_dir(&self, path: &str) -> io::Result<()> {
-        on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.create_dir_durably(&self.path(path)))
+        on_disk(&self.process, |_, state, host| {
+            state.hosts[host]
+                .disk
+                .names
+                .create_dir_durably(&self.path(path))
+        })
     }
 
     async fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
-            replaced.into_iter().for_each(|node| free_space_of(disk, node));
+            replaced
+                .into_iter()
+                .for_each(|node| free_space_of(disk, node));
             Ok(())
         })
     }
@@ -263,18 +329,30 @@ impl Disk for SimDisk {
     }
 
     async fn list(&self, dir: &str) -> io::Result<Vec<String>> {
-        Ok(self.read_dir(dir)?.into_iter().filter_map(|(name, is_dir)| (!is_dir).then_some(name)).collect())
+        Ok(self
+            .read_dir(dir)?
+            .into_iter()
+            .filter_map(|(name, is_dir)| (!is_dir).then_some(name))
+            .collect())
     }
 
     async fn sync_dir(&self, dir: &str) -> io::Result<()> {
-        let dir = on_disk(&self.process, |_, state, host| state.hosts[host].disk.names.current.dir(&self.path(dir)))?;
-        sync(&self.process, |disk| SyncTarget::Dir { dir, upto: disk.names.changes })?.await
+        let dir = on_disk(&self.process, |_, state, host| {
+            state.hosts[host].disk.names.current.dir(&self.path(dir))
+        })?;
+        sync(&self.process, |disk| SyncTarget::Dir {
+            dir,
+            upto: disk.names.changes,
+        })?
+        .await
     }
 }
 
 /// Returns the space of a file that has lost its name.
 fn free_space_of(disk: &mut DiskState, node: Node) {
-    let bytes = node.inode().map_or(0, |inode| disk.inode(inode).data().len());
+    let bytes = node
+        .inode()
+        .map_or(0, |inode| disk.inode(inode).data().len());
     disk.gives_back(bytes);
 }
 
@@ -347,6 +425,8 @@ impl File for SimFile {
     }
 
     async fn len(&self) -> io::Result<u64> {
-        on_disk(&self.process, |_, state, host| Ok(state.hosts[host].disk.inode(self.inode).data().len() as u64))
+        on_disk(&self.process, |_, state, host| {
+            Ok(state.hosts[host].disk.inode(self.inode).data().len() as u64)
+        })
     }
 }

@@ -58,14 +58,20 @@ impl Inode {
 
     /// Whether a power loss may change it.
     pub(crate) fn is_at_risk(&self) -> bool {
-        let layers = [&self.unsynced, &self.ghosts, &self.misplaced].into_iter().chain(self.syncing.iter().map(|(_, layer)| layer));
+        let layers = [&self.unsynced, &self.ghosts, &self.misplaced]
+            .into_iter()
+            .chain(self.syncing.iter().map(|(_, layer)| layer));
         !self.stray.is_empty() || layers.into_iter().any(|layer| !layer.before.is_empty())
     }
 
     /// How many of its bytes were written, and are not durable.
     pub(crate) fn not_durable(&self) -> usize {
-        let layers = [&self.unsynced, &self.ghosts].into_iter().chain(self.syncing.iter().map(|(_, layer)| layer));
-        let sectors: BTreeSet<usize> = layers.flat_map(|layer| layer.before.keys().copied()).collect_tree();
+        let layers = [&self.unsynced, &self.ghosts]
+            .into_iter()
+            .chain(self.syncing.iter().map(|(_, layer)| layer));
+        let sectors: BTreeSet<usize> = layers
+            .flat_map(|layer| layer.before.keys().copied())
+            .collect_tree();
         sectors.len() * SECTOR
     }
 
@@ -83,7 +89,9 @@ impl Inode {
                 }
                 None => self.sector(n).to_vec(),
             };
-            self.unsynced.before.insert(n, Before { bytes, by_truncate });
+            self.unsynced
+                .before
+                .insert(n, Before { bytes, by_truncate });
         }
     }
 
@@ -106,21 +114,49 @@ impl Inode {
     pub(super) fn undo_of(&self, from: usize, to: usize) -> Undo {
         let len = self.data.len();
         let from = from.min(len);
-        let sectors = (from / SECTOR..to.div_ceil(SECTOR)).map(|n| (n, self.unsynced.before.get(&n).map(|before| before.by_truncate)));
-        Undo::Data { len, bytes: (from, self.data[from..to.min(len)].to_vec()), sectors: sectors.collect() }
+        let sectors = (from / SECTOR..to.div_ceil(SECTOR)).map(|n| {
+            (
+                n,
+                self.unsynced
+                    .before
+                    .get(&n)
+                    .map(|before| before.by_truncate),
+            )
+        });
+        Undo::Data {
+            len,
+            bytes: (from, self.data[from..to.min(len)].to_vec()),
+            sectors: sectors.collect(),
+        }
     }
 
     /// Reverts the most recent operation that has not been reverted yet.
     pub(super) fn revert(&mut self, undo: Undo) {
         match undo {
-            Undo::SyncBegan => self.unsynced = self.syncing.pop().expect("the reverted sync is in flight").1,
-            Undo::Data { len, bytes: (offset, bytes), sectors } => {
+            Undo::SyncBegan => {
+                self.unsynced = self
+                    .syncing
+                    .pop()
+                    .expect("the reverted sync is in flight")
+                    .1
+            }
+            Undo::Data {
+                len,
+                bytes: (offset, bytes),
+                sectors,
+            } => {
                 self.data.resize(len, 0);
                 self.data[offset..offset + bytes.len()].copy_from_slice(&bytes);
                 for (n, flag) in sectors {
                     match flag {
                         None => _ = self.unsynced.before.remove(&n),
-                        Some(flag) => self.unsynced.before.get_mut(&n).expect("the sector is still dirty").by_truncate = flag,
+                        Some(flag) => {
+                            self.unsynced
+                                .before
+                                .get_mut(&n)
+                                .expect("the sector is still dirty")
+                                .by_truncate = flag
+                        }
                     }
                 }
             }
@@ -130,7 +166,8 @@ impl Inode {
     /// A sync begins: it covers everything up to here. Returns the layer's number.
     pub(crate) fn sync_begins(&mut self) -> u64 {
         self.layers += 1;
-        self.syncing.push((self.layers, std::mem::take(&mut self.unsynced)));
+        self.syncing
+            .push((self.layers, std::mem::take(&mut self.unsynced)));
         self.layers
     }
 
@@ -150,7 +187,10 @@ impl Inode {
     /// Takes out what a sync of this layer covers: each sector, with what it held before the oldest such layer.
     fn covered(&mut self, layer: u64) -> BTreeMap<usize, Before> {
         let mut layers = self.syncing.extract_if(.., |(n, _)| *n <= layer);
-        let mut covered = layers.next().map(|(_, oldest)| oldest.before).unwrap_or_default();
+        let mut covered = layers
+            .next()
+            .map(|(_, oldest)| oldest.before)
+            .unwrap_or_default();
         for (_, done) in layers {
             for (sector, before) in done.before {
                 covered.entry(sector).or_insert(before);
@@ -187,7 +227,9 @@ impl Inode {
     /// Something else happens to what is on the disk, and to the cache with it: this many bits flip, in sectors that
     /// hold something. How many did.
     pub(crate) fn flip(&mut self, bits: u64, draws: &mut SeededStream) -> u64 {
-        let written: Vec<usize> = (0..self.data.len().div_ceil(SECTOR)).filter(|n| self.sector(*n).iter().any(|b| *b != 0)).collect();
+        let written: Vec<usize> = (0..self.data.len().div_ceil(SECTOR))
+            .filter(|n| self.sector(*n).iter().any(|b| *b != 0))
+            .collect();
         if written.is_empty() {
             return 0;
         }
@@ -235,7 +277,11 @@ impl Inode {
 
     fn lose_cache(&mut self, fate: PowerLoss, draws: &mut SeededStream) {
         let mut layers: Vec<Layer> = vec![std::mem::take(&mut self.ghosts)];
-        layers.extend(std::mem::take(&mut self.syncing).into_iter().map(|(_, layer)| layer));
+        layers.extend(
+            std::mem::take(&mut self.syncing)
+                .into_iter()
+                .map(|(_, layer)| layer),
+        );
         layers.push(std::mem::take(&mut self.unsynced));
         let mut sectors: BTreeMap<usize, Vec<u8>> = BTreeMap::new();
         for layer in layers.into_iter().rev().filter(|l| !l.before.is_empty()) {
@@ -261,9 +307,13 @@ impl Inode {
                 }
             }
         }
-        let Some((&first, _)) = sectors.first_key_value() else { return };
+        let Some((&first, _)) = sectors.first_key_value() else {
+            return;
+        };
         // The file ends where its last byte that survived does; a hole before that reads as zeros.
-        let untouched_end = (0..self.data.len().div_ceil(SECTOR)).rev().find(|n| !sectors.contains_key(n));
+        let untouched_end = (0..self.data.len().div_ceil(SECTOR))
+            .rev()
+            .find(|n| !sectors.contains_key(n));
         let mut end = untouched_end.map_or(0, |n| n * SECTOR + self.sector(n).len());
         for (n, bytes) in &sectors {
             if !bytes.is_empty() {
@@ -274,7 +324,9 @@ impl Inode {
         let mut data = self.data[..keep].to_vec();
         data.resize(end, 0);
         for n in first..end.div_ceil(SECTOR) {
-            let bytes = sectors.get(&n).map_or_else(|| self.sector(n), Vec::as_slice);
+            let bytes = sectors
+                .get(&n)
+                .map_or_else(|| self.sector(n), Vec::as_slice);
             let from = n * SECTOR;
             data[from..from + bytes.len()].copy_from_slice(bytes);
         }
@@ -298,14 +350,26 @@ mod tests {
             inode.write(SECTOR, &[2; SECTOR]);
             inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
             assert_eq!(inode.data().len(), 3 * SECTOR);
-            assert!(inode.data()[..SECTOR].iter().chain(&inode.data()[2 * SECTOR..]).all(|b| *b == 1));
-            match inode.data()[SECTOR..2 * SECTOR].iter().filter(|b| **b == 2).count() {
+            assert!(
+                inode.data()[..SECTOR]
+                    .iter()
+                    .chain(&inode.data()[2 * SECTOR..])
+                    .all(|b| *b == 1)
+            );
+            match inode.data()[SECTOR..2 * SECTOR]
+                .iter()
+                .filter(|b| **b == 2)
+                .count()
+            {
                 0 => lost += 1,
                 SECTOR => kept += 1,
                 _ => torn += 1,
             }
         }
-        assert!(kept > 30 && lost > 30 && torn > 30, "kept {kept}, lost {lost}, torn {torn}");
+        assert!(
+            kept > 30 && lost > 30 && torn > 30,
+            "kept {kept}, lost {lost}, torn {torn}"
+        );
     }
 
     #[test]
@@ -321,7 +385,10 @@ mod tests {
             assert_eq!(&inode.data()[..4], b"head", "seed {seed}");
             lengths.insert(inode.data().len());
         }
-        assert!(lengths.contains(&4) && lengths.contains(&2004) && lengths.len() > 5, "{lengths:?}");
+        assert!(
+            lengths.contains(&4) && lengths.contains(&2004) && lengths.len() > 5,
+            "{lengths:?}"
+        );
     }
 
     #[test]
@@ -350,7 +417,10 @@ mod tests {
                 inode.synced(layer);
                 inode.truncate(700);
                 inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
-                assert!(inode.data().iter().all(|b| *b == 1), "seed {seed}: a hole in what was synced");
+                assert!(
+                    inode.data().iter().all(|b| *b == 1),
+                    "seed {seed}: a hole in what was synced"
+                );
                 inode.data().len()
             })
             .collect();
@@ -378,7 +448,9 @@ mod tests {
                 inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
                 inode.data()[0]
             });
-            all.collect::<std::collections::BTreeSet<u8>>().into_iter().collect::<Vec<_>>()
+            all.collect::<std::collections::BTreeSet<u8>>()
+                .into_iter()
+                .collect::<Vec<_>>()
         };
         assert_eq!(contents(false), [1, 2]);
         assert_eq!(contents(true), [2]);
@@ -421,7 +493,10 @@ mod tests {
             };
             assert_eq!(after(PowerLoss::Everything), [1; 2 * SECTOR]);
             let torn = after(PowerLoss::Torn);
-            assert!(torn[SECTOR..2 * SECTOR].is_sorted_by(|a, b| a >= b), "a part of the new, then the old");
+            assert!(
+                torn[SECTOR..2 * SECTOR].is_sorted_by(|a, b| a >= b),
+                "a part of the new, then the old"
+            );
         }
     }
 
@@ -431,10 +506,24 @@ mod tests {
         inode.truncate(8 * SECTOR);
         inode.write(3 * SECTOR, &[7; 100]);
         assert_eq!(inode.flip(1, &mut stream(1, "disk")), 1);
-        let flipped: Vec<usize> =
-            (0..8 * SECTOR).filter(|at| inode.data()[*at] != if (3 * SECTOR..3 * SECTOR + 100).contains(at) { 7 } else { 0 }).collect();
-        assert!(flipped.len() == 1 && flipped[0] / SECTOR == 3, "one bit, in the one sector that holds something: {flipped:?}");
-        assert_eq!((inode.cut(SECTOR + 1), inode.data().len()), (SECTOR + 1, 7 * SECTOR - 1));
+        let flipped: Vec<usize> = (0..8 * SECTOR)
+            .filter(|at| {
+                inode.data()[*at]
+                    != if (3 * SECTOR..3 * SECTOR + 100).contains(at) {
+                        7
+                    } else {
+                        0
+                    }
+            })
+            .collect();
+        assert!(
+            flipped.len() == 1 && flipped[0] / SECTOR == 3,
+            "one bit, in the one sector that holds something: {flipped:?}"
+        );
+        assert_eq!(
+            (inode.cut(SECTOR + 1), inode.data().len()),
+            (SECTOR + 1, 7 * SECTOR - 1)
+        );
         assert_eq!(inode.cut(1 << 20), 7 * SECTOR - 1);
     }
 }

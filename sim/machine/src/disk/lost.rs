@@ -9,12 +9,24 @@ use std::collections::BTreeMap;
 impl DiskState {
     /// Cuts the power, and returns what happened to each file and directory that changed.
     pub(crate) fn power_loss(&mut self, fate: PowerLoss) -> BTreeMap<String, Loss> {
-        let at_risk = |inode: u64| self.inodes[&inode].is_at_risk().then(|| (inode, self.inodes[&inode].data().to_vec()));
-        let before: BTreeMap<String, (Node, _)> =
-            self.names.current.paths().into_iter().map(|(path, node)| (path, (node, node.inode().and_then(at_risk)))).collect_tree();
+        let at_risk = |inode: u64| {
+            self.inodes[&inode]
+                .is_at_risk()
+                .then(|| (inode, self.inodes[&inode].data().to_vec()))
+        };
+        let before: BTreeMap<String, (Node, _)> = self
+            .names
+            .current
+            .paths()
+            .into_iter()
+            .map(|(path, node)| (path, (node, node.inode().and_then(at_risk))))
+            .collect_tree();
         self.cut_power(fate);
         let after = self.names.current.paths();
-        let back = after.keys().filter(|path| !before.contains_key(*path)).map(|path| (path.clone(), Loss::Back));
+        let back = after
+            .keys()
+            .filter(|path| !before.contains_key(*path))
+            .map(|path| (path.clone(), Loss::Back));
         let mut lost: BTreeMap<String, Loss> = back.collect_tree();
         for (path, (node, data)) in before {
             if after.get(&path) != Some(&node) {

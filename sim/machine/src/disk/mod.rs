@@ -147,7 +147,9 @@ impl DiskState {
     }
 
     fn inode(&mut self, id: u64) -> &mut Inode {
-        self.inodes.get_mut(&id).expect("an open file has its inode")
+        self.inodes
+            .get_mut(&id)
+            .expect("an open file has its inode")
     }
 
     fn create(&mut self, path: &str) -> io::Result<u64> {
@@ -160,19 +162,41 @@ impl DiskState {
 
     /// Whether a sync that is done failed.
     pub(crate) fn has_failed(&self, ticket: u64) -> bool {
-        self.syncs.get(&ticket).is_some_and(|sync| sync.fails.is_some())
+        self.syncs
+            .get(&ticket)
+            .is_some_and(|sync| sync.fails.is_some())
     }
 
     /// Starts a sync; it is done at the returned moment, if nothing changes until then.
     fn sync_start(&mut self, now: SimTime, target: SyncTarget) -> (u64, SimTime) {
-        let took = self.draws.duration(self.profile.sync_min, self.profile.sync_max);
-        let slow = self.wrong.iter().filter_map(|w| if let DiskChange::Slow(by) = w { Some((w, by)) } else { None });
-        let longer = slow.map(|(change, by)| (change.clone(), self.wrong_draws.duration(by.min, by.max))).collect();
+        let took = self
+            .draws
+            .duration(self.profile.sync_min, self.profile.sync_max);
+        let slow = self.wrong.iter().filter_map(|w| {
+            if let DiskChange::Slow(by) = w {
+                Some((w, by))
+            } else {
+                None
+            }
+        });
+        let longer = slow
+            .map(|(change, by)| (change.clone(), self.wrong_draws.duration(by.min, by.max)))
+            .collect();
         let ticket = self.next_ticket;
         self.next_ticket += 1;
         let fails = self.fails(DiskAccess::Sync);
         let began = self.free_at.max(now);
-        let sync = Sync { target, waker: None, done: false, fails, asked: now, began, took, longer, due: None };
+        let sync = Sync {
+            target,
+            waker: None,
+            done: false,
+            fails,
+            asked: now,
+            began,
+            took,
+            longer,
+            due: None,
+        };
         self.free_at = began + sync.max_duration();
         self.syncs.insert(ticket, Box::new(sync));
         (ticket, self.free_at)
@@ -202,16 +226,23 @@ impl DiskState {
             .wrong
             .iter()
             .filter_map(|w| match w {
-                DiskChange::Errors { on, errno, rate } => on.contains(&access).then(|| (w.clone(), *errno, *rate)),
+                DiskChange::Errors { on, errno, rate } => {
+                    on.contains(&access).then(|| (w.clone(), *errno, *rate))
+                }
                 _ => None,
             })
             .collect();
-        let hit = errors.into_iter().find(|(.., rate)| self.wrong_draws.ratio(rate.numerator.into(), rate.denominator.into()));
+        let hit = errors.into_iter().find(|(.., rate)| {
+            self.wrong_draws
+                .ratio(rate.numerator.into(), rate.denominator.into())
+        });
         hit.map(|(by, errno, _)| (by, errno))
     }
 
     fn is_full(&self) -> bool {
-        self.wrong.iter().any(|w| matches!(w, DiskChange::Full { .. }))
+        self.wrong
+            .iter()
+            .any(|w| matches!(w, DiskChange::Full { .. }))
     }
 
     /// Takes this many bytes more of the disk, or returns `StorageFull`.
@@ -233,7 +264,9 @@ impl DiskState {
     ///
     /// True when what it wrote went astray.
     pub(crate) fn sync_done(&mut self, ticket: u64) -> bool {
-        let Some(sync) = self.syncs.get_mut(&ticket) else { return false };
+        let Some(sync) = self.syncs.get_mut(&ticket) else {
+            return false;
+        };
         sync.done = true;
         if let Some(waker) = sync.waker.take() {
             waker.wake();
@@ -242,7 +275,9 @@ impl DiskState {
             SyncTarget::File { inode, layer } => {
                 let (inode, layer, failed) = (*inode, *layer, sync.fails.is_some());
                 let away = if failed { None } else { self.astray() };
-                let Some(inode) = self.inodes.get_mut(&inode) else { return false };
+                let Some(inode) = self.inodes.get_mut(&inode) else {
+                    return false;
+                };
                 match (failed, away) {
                     (true, _) => inode.sync_failed(layer),
                     (false, None) => inode.synced(layer),
@@ -261,16 +296,29 @@ impl DiskState {
 
     /// How many sectors away the next write lands, if it does.
     fn astray(&mut self) -> Option<usize> {
-        let rates: Vec<Probability> =
-            self.wrong.iter().filter_map(|w| if let DiskChange::Misdirect { rate } = w { Some(*rate) } else { None }).collect();
-        let hit = rates.iter().any(|rate| self.wrong_draws.ratio(rate.numerator.into(), rate.denominator.into()));
+        let rates: Vec<Probability> = self
+            .wrong
+            .iter()
+            .filter_map(|w| {
+                if let DiskChange::Misdirect { rate } = w {
+                    Some(*rate)
+                } else {
+                    None
+                }
+            })
+            .collect();
+        let hit = rates.iter().any(|rate| {
+            self.wrong_draws
+                .ratio(rate.numerator.into(), rate.denominator.into())
+        });
         hit.then(|| self.wrong_draws.in_range(1..=16) as usize)
     }
 
     /// Forgets the files that no name, durable or not, and no handle leads to.
     fn collect(&mut self) {
         let named = self.names.inodes();
-        self.inodes.retain(|id, inode| inode.handles > 0 || named.contains(id));
+        self.inodes
+            .retain(|id, inode| inode.handles > 0 || named.contains(id));
     }
 
     /// The power goes: syncs in flight never end, unsynced sectors and names take their chances, or share one fate.
@@ -278,7 +326,11 @@ impl DiskState {
         self.syncs.clear();
         self.free_at = SimTime(0);
         let kept = self.draws.below(self.names.pending() as u64 + 1) as usize;
-        let kept = if fate == PowerLoss::Everything { 0 } else { kept };
+        let kept = if fate == PowerLoss::Everything {
+            0
+        } else {
+            kept
+        };
         self.names.power_loss(kept);
         let live = self.names.inodes();
         self.inodes.retain(|id, _| live.contains(id));
@@ -293,13 +345,18 @@ impl DiskState {
     pub(crate) fn damage(&mut self, damage: &Damage) -> Option<String> {
         let (Damage::Flip { files, .. } | Damage::Cut { files, .. }) = damage;
         let mut there = self.names.current.files();
-        there.retain(|(name, inode)| files.as_ref().is_none_or(|f| is_of(name, f)) && !self.inodes[inode].data().is_empty());
+        there.retain(|(name, inode)| {
+            files.as_ref().is_none_or(|f| is_of(name, f)) && !self.inodes[inode].data().is_empty()
+        });
         if there.is_empty() {
             return None;
         }
         let (name, inode) = self.wrong_draws.pick(&there).clone();
         let draws = &mut self.wrong_draws;
-        let inode = self.inodes.get_mut(&inode).expect("a name leads to its file");
+        let inode = self
+            .inodes
+            .get_mut(&inode)
+            .expect("a name leads to its file");
         match damage {
             Damage::Flip { bits, .. } => {
                 let flipped = inode.flip(*bits, draws);
@@ -325,13 +382,21 @@ impl DiskState {
     /// Puts the end of a sync into the event queue.
     fn book_sync(&mut self, queue: &mut Queue, host: usize, ticket: u64, at: SimTime) {
         let due = queue.push(at, TimerEvent::Synced { host, ticket });
-        let Some(sync) = self.syncs.get_mut(&ticket) else { return };
+        let Some(sync) = self.syncs.get_mut(&ticket) else {
+            return;
+        };
         if let Some(before) = sync.due.replace(due) {
             queue.cancel(before);
         }
     }
 
-    fn fault_ends(&mut self, queue: &mut Queue, host: usize, now: SimTime, is_over: impl Fn(&DiskChange) -> bool) {
+    fn fault_ends(
+        &mut self,
+        queue: &mut Queue,
+        host: usize,
+        now: SimTime,
+        is_over: impl Fn(&DiskChange) -> bool,
+    ) {
         for (ticket, at) in self.ends(now, is_over) {
             self.book_sync(queue, host, ticket, at);
         }
@@ -340,14 +405,26 @@ impl DiskState {
     /// Something is wrong with it from now on; several such things add up.
     pub(crate) fn worsen(&mut self, change: DiskChange) {
         if let DiskChange::Full { leaves } = change {
-            self.free = if self.is_full() { self.free.min(leaves) } else { leaves };
+            self.free = if self.is_full() {
+                self.free.min(leaves)
+            } else {
+                leaves
+            };
         }
         self.wrong.push(change);
     }
 
     /// Takes one of these back, and what it booked.
-    pub(crate) fn mend(&mut self, queue: &mut Queue, host: usize, now: SimTime, change: &DiskChange) {
-        let Some(at) = self.wrong.iter().position(|other| other == change) else { return };
+    pub(crate) fn mend(
+        &mut self,
+        queue: &mut Queue,
+        host: usize,
+        now: SimTime,
+        change: &DiskChange,
+    ) {
+        let Some(at) = self.wrong.iter().position(|other| other == change) else {
+            return;
+        };
         self.wrong.remove(at);
         // Another fault of the very same kind goes on.
         if !self.wrong.contains(change) {

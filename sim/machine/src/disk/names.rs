@@ -47,7 +47,8 @@ pub(super) struct Names {
 }
 
 fn components(path: &str) -> impl Iterator<Item = &str> {
-    path.split('/').filter(|name| !name.is_empty() && *name != ".")
+    path.split('/')
+        .filter(|name| !name.is_empty() && *name != ".")
 }
 
 fn error(kind: ErrorKind, path: &str) -> io::Error {
@@ -59,9 +60,14 @@ impl Tree {
     fn walk(&self, path: &str) -> io::Result<(Node, Vec<u64>)> {
         let (mut node, mut dirs) = (Node::Dir(ROOT), Vec::new());
         for name in components(path) {
-            let Node::Dir(dir) = node else { return Err(error(ErrorKind::NotADirectory, path)) };
+            let Node::Dir(dir) = node else {
+                return Err(error(ErrorKind::NotADirectory, path));
+            };
             dirs.push(dir);
-            node = *self.0.get(&(dir, name.to_string())).ok_or_else(|| error(ErrorKind::NotFound, path))?;
+            node = *self
+                .0
+                .get(&(dir, name.to_string()))
+                .ok_or_else(|| error(ErrorKind::NotFound, path))?;
         }
         Ok((node, dirs))
     }
@@ -69,7 +75,9 @@ impl Tree {
     /// The entry for `path`, which need not exist, and the directories that lead to it.
     fn entry(&self, path: &str) -> io::Result<(Entry, Vec<u64>)> {
         let mut names: Vec<&str> = components(path).collect();
-        let name = names.pop().ok_or_else(|| error(ErrorKind::ResourceBusy, "/"))?;
+        let name = names
+            .pop()
+            .ok_or_else(|| error(ErrorKind::ResourceBusy, "/"))?;
         match self.walk(&names.join("/"))? {
             (Node::Dir(dir), mut dirs) => {
                 dirs.push(dir);
@@ -93,7 +101,9 @@ impl Tree {
 
     /// The entries of a directory, sorted by name.
     pub(super) fn children(&self, dir: u64) -> impl Iterator<Item = (&str, Node)> {
-        self.0.range((dir, String::new())..(dir + 1, String::new())).map(|((_, name), node)| (name.as_str(), *node))
+        self.0
+            .range((dir, String::new())..(dir + 1, String::new()))
+            .map(|((_, name), node)| (name.as_str(), *node))
     }
 
     /// Every node below the root, by path. The path of a directory ends in a slash.
@@ -114,7 +124,10 @@ impl Tree {
 
     /// The path and inode of every file, sorted by path.
     pub(super) fn files(&self) -> Vec<(String, u64)> {
-        self.paths().into_iter().filter_map(|(path, node)| Some((path, node.inode()?))).collect()
+        self.paths()
+            .into_iter()
+            .filter_map(|(path, node)| Some((path, node.inode()?)))
+            .collect()
     }
 
     fn apply(&mut self, change: &Change) {
@@ -129,19 +142,36 @@ impl Tree {
 
 impl Node {
     pub(super) fn inode(self) -> Option<u64> {
-        if let Node::File(inode) = self { Some(inode) } else { None }
+        if let Node::File(inode) = self {
+            Some(inode)
+        } else {
+            None
+        }
     }
 
     fn dir(self) -> Option<u64> {
-        if let Node::Dir(dir) = self { Some(dir) } else { None }
+        if let Node::Dir(dir) = self {
+            Some(dir)
+        } else {
+            None
+        }
     }
 }
 
 impl Names {
     fn record(&mut self, node: Node, from: Option<Entry>, to: Option<Entry>, needs_dirs: Vec<u64>) {
         self.changes += 1;
-        let removed = to.as_ref().map_or(Some(node), |to| self.current.0.get(to).copied());
-        let change = Change { ordinal: self.changes, node, from, to, removes_dir: removed.and_then(Node::dir), needs_dirs };
+        let removed = to
+            .as_ref()
+            .map_or(Some(node), |to| self.current.0.get(to).copied());
+        let change = Change {
+            ordinal: self.changes,
+            node,
+            from,
+            to,
+            removes_dir: removed.and_then(Node::dir),
+            needs_dirs,
+        };
         self.current.apply(&change);
         self.pending.push(change);
     }
@@ -166,7 +196,11 @@ impl Names {
     pub(super) fn create_dir_durably(&mut self, path: &str) -> io::Result<()> {
         let (mut prefix, mut dirs) = (String::new(), Vec::new());
         for name in components(path) {
-            prefix = if prefix.is_empty() { name.to_string() } else { format!("{prefix}/{name}") };
+            prefix = if prefix.is_empty() {
+                name.to_string()
+            } else {
+                format!("{prefix}/{name}")
+            };
             if self.current.get(&prefix).is_err() {
                 self.create_dir(&prefix)?;
             }
@@ -184,7 +218,9 @@ impl Names {
         match (node, is_dir) {
             (Node::File(_), true) => Err(error(ErrorKind::NotADirectory, path)),
             (Node::Dir(_), false) => Err(error(ErrorKind::IsADirectory, path)),
-            (Node::Dir(dir), true) if self.current.children(dir).next().is_some() => Err(error(ErrorKind::DirectoryNotEmpty, path)),
+            (Node::Dir(dir), true) if self.current.children(dir).next().is_some() => {
+                Err(error(ErrorKind::DirectoryNotEmpty, path))
+            }
             (Node::Dir(_), true) | (Node::File(_), false) => Ok(()),
         }
     }
@@ -200,13 +236,17 @@ impl Names {
 
     /// Renames a file or a directory, and returns the node that it replaced.
     pub(super) fn rename(&mut self, from: &str, to: &str) -> io::Result<Option<Node>> {
-        let ((source, source_dirs), (target, target_dirs)) = (self.current.entry(from)?, self.current.entry(to)?);
+        let ((source, source_dirs), (target, target_dirs)) =
+            (self.current.entry(from)?, self.current.entry(to)?);
         let node = self.current.get(from)?;
         if source == target {
             return Ok(None);
         }
         if node.dir().is_some_and(|dir| target_dirs.contains(&dir)) {
-            return Err(io::Error::new(ErrorKind::InvalidInput, format!("cannot move {from} into itself, to {to}")));
+            return Err(io::Error::new(
+                ErrorKind::InvalidInput,
+                format!("cannot move {from} into itself, to {to}"),
+            ));
         }
         let replaced = self.current.0.get(&target).copied();
         if let Some(replaced) = replaced {
@@ -215,33 +255,65 @@ impl Names {
             }
             self.check_removable(replaced, node.dir().is_some(), to)?;
         }
-        let moves_durable_node = source.0 != target.0 && (node.dir().is_some() || self.durable.0.values().any(|other| *other == node));
-        self.record(node, Some(source), Some(target), if moves_durable_node { target_dirs } else { Vec::new() });
+        let moves_durable_node = source.0 != target.0
+            && (node.dir().is_some() || self.durable.0.values().any(|other| *other == node));
+        self.record(
+            node,
+            Some(source),
+            Some(target),
+            if moves_durable_node {
+                target_dirs
+            } else {
+                Vec::new()
+            },
+        );
         Ok(replaced)
     }
 
     /// Completes a sync of `dir` that began after change number `upto`. A rename belongs to its target's directory.
     pub(super) fn synced(&mut self, dir: u64, upto: u64) {
-        self.commit(|change| change.ordinal <= upto && change.to.as_ref().or(change.from.as_ref()).is_some_and(|entry| entry.0 == dir));
+        self.commit(|change| {
+            change.ordinal <= upto
+                && change
+                    .to
+                    .as_ref()
+                    .or(change.from.as_ref())
+                    .is_some_and(|entry| entry.0 == dir)
+        });
     }
 
     /// Makes the selected changes durable, with the earlier changes that they depend on: those to the same node or entry,
     /// and those that emptied a removed directory.
     fn commit(&mut self, selected: impl Fn(&Change) -> bool) {
-        let (mut nodes, mut entries, mut emptied) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut nodes, mut entries, mut emptied) =
+            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let mut is_committed = vec![false; self.pending.len()];
         for (index, change) in self.pending.iter().enumerate().rev() {
             let touched = || change.from.iter().chain(&change.to);
-            let is_needed = nodes.contains(&change.node) || touched().any(|entry| entries.contains(&entry) || emptied.contains(&entry.0));
+            let is_needed = nodes.contains(&change.node)
+                || touched().any(|entry| entries.contains(&entry) || emptied.contains(&entry.0));
             if is_needed || selected(change) {
                 is_committed[index] = true;
-                nodes.extend(change.needs_dirs.iter().map(|dir| Node::Dir(*dir)).chain([change.node]));
+                nodes.extend(
+                    change
+                        .needs_dirs
+                        .iter()
+                        .map(|dir| Node::Dir(*dir))
+                        .chain([change.node]),
+                );
                 entries.extend(touched());
                 emptied.extend(change.removes_dir);
             }
         }
-        for (change, is_committed) in std::mem::take(&mut self.pending).into_iter().zip(is_committed) {
-            if is_committed { self.durable.apply(&change) } else { self.pending.push(change) }
+        for (change, is_committed) in std::mem::take(&mut self.pending)
+            .into_iter()
+            .zip(is_committed)
+        {
+            if is_committed {
+                self.durable.apply(&change)
+            } else {
+                self.pending.push(change)
+            }
         }
     }
 
@@ -249,7 +321,9 @@ impl Names {
     pub(super) fn revert_to(&mut self, upto: u64) {
         self.pending.retain(|change| change.ordinal <= upto);
         self.current = self.durable.clone();
-        self.pending.iter().for_each(|change| self.current.apply(change));
+        self.pending
+            .iter()
+            .for_each(|change| self.current.apply(change));
     }
 
     /// The number of changes that are not durable.
@@ -262,21 +336,38 @@ impl Names {
         for change in self.pending.drain(..).take(kept) {
             self.durable.apply(&change);
         }
-        let reachable: BTreeSet<u64> = self.durable.paths().into_values().filter_map(Node::dir).chain([ROOT]).collect_tree();
+        let reachable: BTreeSet<u64> = self
+            .durable
+            .paths()
+            .into_values()
+            .filter_map(Node::dir)
+            .chain([ROOT])
+            .collect_tree();
         self.durable.0.retain(|(dir, _), _| reachable.contains(dir));
         self.current = self.durable.clone();
     }
 
     /// The inodes that have a name now or could have one after a power loss.
     pub(super) fn inodes(&self) -> BTreeSet<u64> {
-        let named = self.current.0.values().chain(self.durable.0.values()).copied();
-        named.chain(self.pending.iter().map(|change| change.node)).filter_map(Node::inode).collect_tree()
+        let named = self
+            .current
+            .0
+            .values()
+            .chain(self.durable.0.values())
+            .copied();
+        named
+            .chain(self.pending.iter().map(|change| change.node))
+            .filter_map(Node::inode)
+            .collect_tree()
     }
 }
 
 /// Whether a scenario's `files` pattern selects this path: it matches from the start of any component.
 pub(super) fn is_of(name: &str, files: &str) -> bool {
-    name.starts_with(files) || name.match_indices('/').any(|(at, _)| name[at + 1..].starts_with(files))
+    name.starts_with(files)
+        || name
+            .match_indices('/')
+            .any(|(at, _)| name[at + 1..].starts_with(files))
 }
 
 #[cfg(test)]
@@ -292,29 +383,47 @@ mod tests {
             let mut names = Names::default();
             for (inode, dir) in ["a", "a/b", "c"].into_iter().enumerate() {
                 names.create_dir(dir).unwrap();
-                names.link(&format!("{dir}/x"), Node::File(inode as u64)).unwrap();
+                names
+                    .link(&format!("{dir}/x"), Node::File(inode as u64))
+                    .unwrap();
             }
             names.commit(|_| true);
             let durable = names.current.paths();
             for _ in 0..12 {
                 let paths: Vec<String> = names.current.paths().into_keys().collect();
-                let dirs: Vec<&str> = paths.iter().map(String::as_str).filter(|path| path.ends_with('/')).chain([""]).collect();
+                let dirs: Vec<&str> = paths
+                    .iter()
+                    .map(String::as_str)
+                    .filter(|path| path.ends_with('/'))
+                    .chain([""])
+                    .collect();
                 let dir = *draws.pick(&dirs);
                 let target = format!("{dir}{}", draws.pick(&["a", "b", "x", "y"]));
                 match draws.below(4) {
                     0 => names.synced(names.current.dir(dir).unwrap(), names.changes),
                     _ if names.current.get(&target).is_ok() => {}
                     1 => names.create_dir(&target).unwrap(),
-                    _ => renames += usize::from(names.rename(draws.pick(&paths).as_str(), &target).is_ok()),
+                    _ => {
+                        renames +=
+                            usize::from(names.rename(draws.pick(&paths).as_str(), &target).is_ok())
+                    }
                 }
             }
             let before = names.current.paths();
             names.revert_to(names.changes);
-            assert_eq!(names.current.paths(), before, "seed {seed}: the pending changes must lead to the current tree");
+            assert_eq!(
+                names.current.paths(),
+                before,
+                "seed {seed}: the pending changes must lead to the current tree"
+            );
             names.power_loss(draws.below(names.pending() as u64 + 1) as usize);
             let after = names.current.paths();
             for node in durable.values() {
-                assert_eq!(after.values().filter(|other| *other == node).count(), 1, "seed {seed}: {node:?} in {after:?}");
+                assert_eq!(
+                    after.values().filter(|other| *other == node).count(),
+                    1,
+                    "seed {seed}: {node:?} in {after:?}"
+                );
             }
         }
         assert!(renames > 500, "{renames}");

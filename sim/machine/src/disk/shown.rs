@@ -12,8 +12,16 @@ impl DiskState {
             SyncTarget::File { inode, .. } => Node::File(inode),
         };
         let mut paths = self.names.current.paths();
-        paths.extend(self.names.current.get("").map(|root| ("/".to_string(), root)));
-        let path = paths.into_iter().find(|(_, named)| *named == node).map(|(path, _)| path);
+        paths.extend(
+            self.names
+                .current
+                .get("")
+                .map(|root| ("/".to_string(), root)),
+        );
+        let path = paths
+            .into_iter()
+            .find(|(_, named)| *named == node)
+            .map(|(path, _)| path);
         path.unwrap_or_else(|| "a file without a name".to_string())
     }
 
@@ -24,6 +32,11 @@ impl DiskState {
             let bytes = self.inodes[&inode].not_durable();
             (bytes > 0 || durable.get(&path) != Some(&Node::File(inode))).then_some((path, bytes))
         };
-        self.names.current.files().into_iter().filter_map(at_risk).collect_tree()
+        self.names
+            .current
+            .files()
+            .into_iter()
+            .filter_map(at_risk)
+            .collect_tree()
     }
 }

@@ -16,7 +16,11 @@ pub(super) enum Body {
 impl Body {
     /// How many bytes of data.
     pub(super) fn len(&self) -> usize {
-        if let Body::Data(bytes) = self { bytes.len() } else { 0 }
+        if let Body::Data(bytes) = self {
+            bytes.len()
+        } else {
+            0
+        }
     }
 }
 
@@ -74,7 +78,11 @@ pub struct Keepalive {
 
 impl Default for Keepalive {
     fn default() -> Keepalive {
-        Keepalive { idle: Duration::from_secs(7200), interval: Duration::from_secs(75), retries: 9 }
+        Keepalive {
+            idle: Duration::from_secs(7200),
+            interval: Duration::from_secs(75),
+            retries: 9,
+        }
     }
 }
 
@@ -145,7 +153,12 @@ impl End {
 
     /// How long sent data may stay unacknowledged before the connection fails.
     pub(super) fn retransmit_limit(&self) -> Duration {
-        self.user_timeout.unwrap_or(if self.state == EndState::Closed { ORPHAN_TIMEOUT } else { RETRANSMIT_TIMEOUT })
+        self.user_timeout
+            .unwrap_or(if self.state == EndState::Closed {
+                ORPHAN_TIMEOUT
+            } else {
+                RETRANSMIT_TIMEOUT
+            })
     }
 
     /// The connection's error, unless a read or a write has already returned it.
@@ -163,7 +176,10 @@ impl End {
 
     /// Whoever waits looks again.
     pub(super) fn wake(&mut self) {
-        for waker in [self.reader.take(), self.writer.take()].into_iter().flatten() {
+        for waker in [self.reader.take(), self.writer.take()]
+            .into_iter()
+            .flatten()
+        {
             waker.wake();
         }
     }

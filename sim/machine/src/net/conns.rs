@@ -57,13 +57,15 @@ impl Conns {
     /// In the order of their numbers.
     pub(super) fn iter(&self) -> impl Iterator<Item = (ConnId, &Conn)> {
         let ids = (self.first..).map(ConnId);
-        ids.zip(&self.slots).filter_map(|(id, conn)| Some((id, conn.as_deref()?)))
+        ids.zip(&self.slots)
+            .filter_map(|(id, conn)| Some((id, conn.as_deref()?)))
     }
 
     /// The same.
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (ConnId, &mut Conn)> {
         let ids = (self.first..).map(ConnId);
-        ids.zip(&mut self.slots).filter_map(|(id, conn)| Some((id, conn.as_deref_mut()?)))
+        ids.zip(&mut self.slots)
+            .filter_map(|(id, conn)| Some((id, conn.as_deref_mut()?)))
     }
 }
 
@@ -75,15 +77,28 @@ mod tests {
     #[test]
     fn each_is_found_by_its_number_whatever_the_order_of_their_making() {
         let addr = "10.0.0.1:1".parse().unwrap();
-        let conn = |host| move || Conn { ends: [0, 1].map(|_| End::new(host, 1, addr, EndState::Open)) };
+        let conn = |host| {
+            move || Conn {
+                ends: [0, 1].map(|_| End::new(host, 1, addr, EndState::Open)),
+            }
+        };
         let mut conns = Conns::default();
-        let ids = |conns: &Conns| conns.iter().map(|(id, conn)| (id.0, conn.ends[0].host)).collect::<Vec<_>>();
+        let ids = |conns: &Conns| {
+            conns
+                .iter()
+                .map(|(id, conn)| (id.0, conn.ends[0].host))
+                .collect::<Vec<_>>()
+        };
         for id in [7, 9, 5, 9] {
             conns.insert_new(ConnId(id), conn(id as usize));
         }
         conns.insert_new(ConnId(9), conn(1));
         assert_eq!(ids(&conns), [(5, 5), (7, 7), (9, 9)]);
-        assert!(conns.get(ConnId(6)).is_none() && conns.get(ConnId(1)).is_none() && conns.get_mut(ConnId(10)).is_none());
+        assert!(
+            conns.get(ConnId(6)).is_none()
+                && conns.get(ConnId(1)).is_none()
+                && conns.get_mut(ConnId(10)).is_none()
+        );
         conns.remove(ConnId(5));
         conns.remove(ConnId(5));
         conns.remove(ConnId(99));

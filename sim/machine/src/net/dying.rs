@@ -10,10 +10,15 @@ use std::io;
 
 impl Traffic<'_> {
     fn clear_pipe(&mut self, id: ConnId, end: usize) {
-        let Some(conn) = self.net.conns.get_mut(id) else { return };
+        let Some(conn) = self.net.conns.get_mut(id) else {
+            return;
+        };
         let pipe = &mut conn.ends[end].pipe;
         pipe.queue.clear();
-        for stall in [pipe.stall.take(), pipe.ack_stall.take()].into_iter().flatten() {
+        for stall in [pipe.stall.take(), pipe.ack_stall.take()]
+            .into_iter()
+            .flatten()
+        {
             if let Some(key) = stall.retry {
                 self.queue.cancel(key);
             }
@@ -24,7 +29,8 @@ impl Traffic<'_> {
     pub(super) fn abort(&mut self, now: SimTime, id: ConnId, end: usize, error: io::ErrorKind) {
         self.clear_pipe(id, end);
         if let Some(hosts) = self.route(id, end) {
-            self.net.tell(now, id, end, hosts, WireEvent::Closed(Some(error)));
+            self.net
+                .tell(now, id, end, hosts, WireEvent::Closed(Some(error)));
         }
         if let Some(conn) = self.conn(id) {
             let this = &mut conn.ends[end];
@@ -39,15 +45,25 @@ impl Traffic<'_> {
 
     /// `end`'s host sends a reset to the other end. It is not retransmitted: a cut link eats it.
     pub(super) fn send_reset(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let arrives = self.net.link(from, to).transit(now, id.0, 0).0;
         let Some(conn) = self.conn(id) else { return };
         let arrives = arrives.max(conn.ends[end].pipe.last_arrival);
-        self.queue.push(arrives, TimerEvent::Reset { conn: id, end: 1 - end });
+        self.queue.push(
+            arrives,
+            TimerEvent::Reset {
+                conn: id,
+                end: 1 - end,
+            },
+        );
     }
 
     pub(crate) fn reset_arrives(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, 1 - end) else { return };
+        let Some((from, to)) = self.route(id, 1 - end) else {
+            return;
+        };
         if self.net.is_cut(from, to) || !self.net.nics[to].powered {
             return;
         }
@@ -99,14 +115,23 @@ impl Traffic<'_> {
 
     /// Ends the sockets of a dead process. After a power loss they are silent. Otherwise the kernel closes them as `close` would:
     /// it delivers what was written and then FIN, or resets a connection that has unread data or was never accepted.
-    pub(crate) fn process_sockets_die(&mut self, now: SimTime, host: usize, incarnation: u32, power_loss: bool) {
+    pub(crate) fn process_sockets_die(
+        &mut self,
+        now: SimTime,
+        host: usize,
+        incarnation: u32,
+        power_loss: bool,
+    ) {
         let (mut closing, mut dying) = (Vec::new(), Vec::new());
         for (id, conn) in self.net.conns.iter_mut() {
             for end in [0, 1] {
                 let this = &mut conn.ends[end];
                 let ours = this.host == host && (power_loss || this.incarnation == incarnation);
                 // The kernel keeps delivering for a socket that was closed earlier, unless it loses power.
-                if !(ours && (this.state == EndState::Open || (power_loss && this.state == EndState::Closed))) {
+                if !(ours
+                    && (this.state == EndState::Open
+                        || (power_loss && this.state == EndState::Closed)))
+                {
                     continue;
                 }
                 if !power_loss && this.is_owned && this.inbox.is_empty() {
@@ -134,10 +159,15 @@ impl Traffic<'_> {
 
     /// A dead sender retransmits nothing; what is on the wire already still arrives.
     fn clear_stalled(&mut self, id: ConnId, end: usize) {
-        let Some(conn) = self.net.conns.get_mut(id) else { return };
+        let Some(conn) = self.net.conns.get_mut(id) else {
+            return;
+        };
         let pipe = &mut conn.ends[end].pipe;
         pipe.queue.retain(|s| s.arrives != SimTime::MAX);
-        for stall in [pipe.stall.take(), pipe.ack_stall.take()].into_iter().flatten() {
+        for stall in [pipe.stall.take(), pipe.ack_stall.take()]
+            .into_iter()
+            .flatten()
+        {
             if let Some(key) = stall.retry {
                 self.queue.cancel(key);
             }

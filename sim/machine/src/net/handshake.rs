@@ -20,19 +20,33 @@ const SYN_RTO: Duration = Duration::from_secs(1);
 
 impl Traffic<'_> {
     /// Binds a listener and returns its address. Port 0 selects a free port.
-    pub(super) fn listen(&mut self, host: usize, incarnation: u32, mut addr: SocketAddr) -> io::Result<SocketAddr> {
+    pub(super) fn listen(
+        &mut self,
+        host: usize,
+        incarnation: u32,
+        mut addr: SocketAddr,
+    ) -> io::Result<SocketAddr> {
         let nic = &mut self.net.nics[host];
         if !(addr.ip() == nic.ip || addr.ip().is_loopback() || addr.ip().is_unspecified()) {
-            return Err(io::Error::new(io::ErrorKind::AddrNotAvailable, format!("{addr} is not an address of {}", nic.label)));
+            return Err(io::Error::new(
+                io::ErrorKind::AddrNotAvailable,
+                format!("{addr} is not an address of {}", nic.label),
+            ));
         }
         let listeners = &mut self.net.listening;
         if addr.port() == 0 {
-            let mut candidates = EPHEMERAL_PORTS.map(|_| SocketAddr::new(addr.ip(), nic.take_port()));
+            let mut candidates =
+                EPHEMERAL_PORTS.map(|_| SocketAddr::new(addr.ip(), nic.take_port()));
             let free = candidates.find(|candidate| !listeners.is_in_use(host, *candidate));
-            addr = free.ok_or_else(|| io::Error::new(io::ErrorKind::AddrInUse, "all ephemeral ports are in use"))?;
+            addr = free.ok_or_else(|| {
+                io::Error::new(io::ErrorKind::AddrInUse, "all ephemeral ports are in use")
+            })?;
         }
         if listeners.is_in_use(host, addr) {
-            return Err(io::Error::new(io::ErrorKind::AddrInUse, format!("{addr} is already in use")));
+            return Err(io::Error::new(
+                io::ErrorKind::AddrInUse,
+                format!("{addr} is already in use"),
+            ));
         }
         listeners.insert(host, addr, incarnation);
         Ok(addr)
@@ -40,7 +54,9 @@ impl Traffic<'_> {
 
     /// Closes a listener. Connections that wait for `accept` are reset.
     pub(super) fn unlisten(&mut self, now: SimTime, host: usize, addr: SocketAddr) {
-        let Some(listening) = self.net.listening.remove(host, addr) else { return };
+        let Some(listening) = self.net.listening.remove(host, addr) else {
+            return;
+        };
         for id in listening.ready {
             if let Some(conn) = self.net.conns.get_mut(id) {
                 conn.ends[1].state = EndState::Gone;
@@ -50,18 +66,48 @@ impl Traffic<'_> {
         }
     }
 
-    pub(super) fn connect(&mut self, now: SimTime, host: usize, incarnation: u32, remote: SocketAddr) -> ConnId {
+    pub(super) fn connect(
+        &mut self,
+        now: SimTime,
+        host: usize,
+        incarnation: u32,
+        remote: SocketAddr,
+    ) -> ConnId {
         let id = ConnId(self.net.next_conn);
         self.net.next_conn += 1;
-        let loopback: IpAddr = if remote.ip().to_canonical().is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() };
+        let loopback: IpAddr = if remote.ip().to_canonical().is_ipv4() {
+            Ipv4Addr::LOCALHOST.into()
+        } else {
+            Ipv6Addr::LOCALHOST.into()
+        };
         // On Linux, connecting to the wildcard address reaches the local host.
-        let remote = SocketAddr::new(if remote.ip().is_unspecified() { loopback } else { remote.ip().to_canonical() }, remote.port());
-        let (source, target) =
-            if remote.ip().is_loopback() { (loopback, Some(host)) } else { (self.net.nics[host].ip, self.net.host_of(remote.ip())) };
+        let remote = SocketAddr::new(
+            if remote.ip().is_unspecified() {
+                loopback
+            } else {
+                remote.ip().to_canonical()
+            },
+            remote.port(),
+        );
+        let (source, target) = if remote.ip().is_loopback() {
+            (loopback, Some(host))
+        } else {
+            (self.net.nics[host].ip, self.net.host_of(remote.ip()))
+        };
         let local = SocketAddr::new(source, self.net.nics[host].take_port());
         let attempt = Attempt::Waiting;
-        let connecting =
-            Connecting { host, incarnation, local, remote, target, started: now, rto: SYN_RTO, retry: None, waker: None, attempt };
+        let connecting = Connecting {
+            host,
+            incarnation,
+            local,
+            remote,
+            target,
+            started: now,
+            rto: SYN_RTO,
+            retry: None,
+            waker: None,
+            attempt,
+        };
         self.net.connecting.insert(id, connecting);
         if let Some(to) = target {
             self.net.tell(now, id, 0, (host, to), WireEvent::Connects);
@@ -71,10 +117,15 @@ impl Traffic<'_> {
     }
 
     fn send_syn(&mut self, now: SimTime, id: ConnId) {
-        let Some(c) = self.net.connecting.get_mut(&id) else { return };
+        let Some(c) = self.net.connecting.get_mut(&id) else {
+            return;
+        };
         let (from, target, rto, deadline) = (c.host, c.target, c.rto, c.started + CONNECT_TIMEOUT);
         c.rto *= 2;
-        c.retry = Some(self.queue.push((now + rto).min(deadline), TimerEvent::SynRetry { conn: id }));
+        c.retry = Some(
+            self.queue
+                .push((now + rto).min(deadline), TimerEvent::SynRetry { conn: id }),
+        );
         if let Some(to) = target
             && !self.net.is_cut(from, to)
         {
@@ -84,7 +135,9 @@ impl Traffic<'_> {
     }
 
     pub(crate) fn syn_retry(&mut self, now: SimTime, id: ConnId) {
-        let Some(c) = self.net.connecting.get_mut(&id) else { return };
+        let Some(c) = self.net.connecting.get_mut(&id) else {
+            return;
+        };
         c.retry = None;
         if c.attempt != Attempt::Waiting {
             return;
@@ -96,7 +149,9 @@ impl Traffic<'_> {
     }
 
     fn attempt_ends(&mut self, now: SimTime, id: ConnId, attempt: Attempt) {
-        let Some(c) = self.net.connecting.get_mut(&id) else { return };
+        let Some(c) = self.net.connecting.get_mut(&id) else {
+            return;
+        };
         c.attempt = attempt;
         if let Some(waker) = c.waker.take() {
             waker.wake();
@@ -116,7 +171,9 @@ impl Traffic<'_> {
     }
 
     pub(crate) fn syn_arrives(&mut self, now: SimTime, id: ConnId) {
-        let Some(c) = self.net.connecting.get(&id) else { return };
+        let Some(c) = self.net.connecting.get(&id) else {
+            return;
+        };
         let Some(to) = c.target else { return };
         let (from, local, remote, incarnation) = (c.host, c.local, c.remote, c.incarnation);
         if self.net.is_cut(from, to) || !self.net.nics[to].powered {
@@ -131,19 +188,30 @@ impl Traffic<'_> {
                 let server = listening.incarnation;
                 self.net.conns.insert_new(id, || Conn {
                     // Neither application holds it yet.
-                    ends: [End::new(from, incarnation, local, EndState::Open), End::new(to, server, remote, EndState::Open)],
+                    ends: [
+                        End::new(from, incarnation, local, EndState::Open),
+                        End::new(to, server, remote, EndState::Open),
+                    ],
                 });
                 true
             }
         };
         let arrives = self.net.link(to, from).transit(now, id.0, 0).0;
-        self.queue.push(arrives, TimerEvent::SynAnswer { conn: id, accepted });
+        self.queue
+            .push(arrives, TimerEvent::SynAnswer { conn: id, accepted });
     }
 
     pub(crate) fn syn_answer_arrives(&mut self, now: SimTime, id: ConnId, accepted: bool) {
-        let Some(c) = self.net.connecting.get(&id) else { return };
-        let (Some(to), from) = (c.target, c.host) else { return };
-        if self.net.is_cut(to, from) || !self.net.nics[from].powered || c.attempt != Attempt::Waiting {
+        let Some(c) = self.net.connecting.get(&id) else {
+            return;
+        };
+        let (Some(to), from) = (c.target, c.host) else {
+            return;
+        };
+        if self.net.is_cut(to, from)
+            || !self.net.nics[from].powered
+            || c.attempt != Attempt::Waiting
+        {
             return;
         }
         if accepted {
@@ -155,18 +223,31 @@ impl Traffic<'_> {
     }
 
     pub(super) fn backlog_is_full(&mut self, id: ConnId) -> bool {
-        let Some(conn) = self.net.conns.get(id) else { return false };
-        self.net.listening.receiving(conn.ends[1].host, conn.ends[1].addr).is_some_and(|l| l.ready.len() >= BACKLOG)
+        let Some(conn) = self.net.conns.get(id) else {
+            return false;
+        };
+        self.net
+            .listening
+            .receiving(conn.ends[1].host, conn.ends[1].addr)
+            .is_some_and(|l| l.ready.len() >= BACKLOG)
     }
 
     /// The handshake is complete at the accepting host.
     pub(super) fn hello_arrives(&mut self, now: SimTime, id: ConnId) {
-        let Some(conn) = self.net.conns.get(id) else { return };
-        let (addr, incarnation, open) = (conn.ends[1].addr, conn.ends[1].incarnation, conn.ends[1].state == EndState::Open);
+        let Some(conn) = self.net.conns.get(id) else {
+            return;
+        };
+        let (addr, incarnation, open) = (
+            conn.ends[1].addr,
+            conn.ends[1].incarnation,
+            conn.ends[1].state == EndState::Open,
+        );
         match self.net.listening.receiving(conn.ends[1].host, addr) {
             Some(listening) if open && listening.incarnation == incarnation => {
                 listening.ready.push_back(id);
-                std::mem::take(&mut listening.waiters).into_values().for_each(Waker::wake);
+                std::mem::take(&mut listening.waiters)
+                    .into_values()
+                    .for_each(Waker::wake);
             }
             _ => self.send_reset(now, id, 1),
         }
@@ -174,7 +255,9 @@ impl Traffic<'_> {
 
     /// A `connect` future was dropped before its end, or its stream was never taken.
     pub(super) fn connect_dropped(&mut self, now: SimTime, id: ConnId) {
-        let Some(c) = self.net.connecting.remove(&id) else { return };
+        let Some(c) = self.net.connecting.remove(&id) else {
+            return;
+        };
         if let Some(key) = c.retry {
             self.queue.cancel(key);
         }
@@ -183,13 +266,19 @@ impl Traffic<'_> {
             Attempt::Waiting | Attempt::Failed(_) => self.net.conns.remove(id),
         }
         if let (Attempt::Waiting, Some(to)) = (c.attempt, c.target) {
-            self.net.tell(now, id, 0, (c.host, to), WireEvent::Closed(None));
+            self.net
+                .tell(now, id, 0, (c.host, to), WireEvent::Closed(None));
         }
     }
 
     pub(super) fn handshakes_die(&mut self, now: SimTime, host: usize, incarnation: u32) {
-        let dead: Vec<ConnId> =
-            self.net.connecting.iter().filter(|(_, c)| c.host == host && c.incarnation == incarnation).map(|(id, _)| *id).collect();
+        let dead: Vec<ConnId> = self
+            .net
+            .connecting
+            .iter()
+            .filter(|(_, c)| c.host == host && c.incarnation == incarnation)
+            .map(|(id, _)| *id)
+            .collect();
         for id in dead {
             self.connect_dropped(now, id);
         }

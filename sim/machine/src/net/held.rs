@@ -10,7 +10,14 @@ use squall_history::SimTime;
 impl Traffic<'_> {
     /// Performs an output of a process on `host`, or holds it if the process is in a blocking sync.
     #[inline]
-    pub(super) fn output(&mut self, now: SimTime, host: usize, id: ConnId, end: usize, output: Output) {
+    pub(super) fn output(
+        &mut self,
+        now: SimTime,
+        host: usize,
+        id: ConnId,
+        end: usize,
+        output: Output,
+    ) {
         let Some(ticket) = self.net.nics[host].blocked_on else {
             return match output {
                 Output::Send(body) => self.send(now, id, end, body),
@@ -20,7 +27,9 @@ impl Traffic<'_> {
         if let (Output::Send(body), Some(conn)) = (&output, self.conn(id)) {
             conn.ends[end].held += body.len();
         }
-        self.net.nics[host].held.push_back((ticket, id, end, output));
+        self.net.nics[host]
+            .held
+            .push_back((ticket, id, end, output));
     }
 
     /// Holds the host's further output until the sync with this ticket completes.
@@ -30,8 +39,13 @@ impl Traffic<'_> {
 
     /// Performs the output that waited for the sync with this ticket.
     pub(crate) fn release_output(&mut self, now: SimTime, host: usize, ticket: u64) {
-        self.net.nics[host].blocked_on.take_if(|last| *last <= ticket);
-        while let Some((_, id, end, output)) = self.net.nics[host].held.pop_front_if(|(after, ..)| *after <= ticket) {
+        self.net.nics[host]
+            .blocked_on
+            .take_if(|last| *last <= ticket);
+        while let Some((_, id, end, output)) = self.net.nics[host]
+            .held
+            .pop_front_if(|(after, ..)| *after <= ticket)
+        {
             let Some(conn) = self.conn(id) else { continue };
             match output {
                 Output::Send(body) => {

@@ -10,31 +10,59 @@ use std::io;
 
 impl Traffic<'_> {
     /// Enables or disables keepalive on one end.
-    pub(super) fn set_keepalive(&mut self, now: SimTime, id: ConnId, end: usize, settings: Option<Keepalive>) {
-        let Some(conn) = self.net.conns.get_mut(id) else { return };
+    pub(super) fn set_keepalive(
+        &mut self,
+        now: SimTime,
+        id: ConnId,
+        end: usize,
+        settings: Option<Keepalive>,
+    ) {
+        let Some(conn) = self.net.conns.get_mut(id) else {
+            return;
+        };
         let this = &mut conn.ends[end];
         if let Some(previous) = this.keepalive.take() {
             self.queue.cancel(previous.timer);
         }
         this.keepalive = settings.map(|settings| {
-            let timer = self.queue.push(now + settings.idle, TimerEvent::Keepalive { conn: id, end });
-            Probing { settings, unanswered: 0, timer }
+            let timer = self
+                .queue
+                .push(now + settings.idle, TimerEvent::Keepalive { conn: id, end });
+            Probing {
+                settings,
+                unanswered: 0,
+                timer,
+            }
         });
     }
 
     /// Handles the keepalive timer of one end. Like acknowledgements, probes take no time but need both links.
     pub(crate) fn keepalive_due(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
-        let reachable = !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
+        let reachable =
+            !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
         let conn = self.net.conns.get_mut(id).expect("routed");
-        let peer_gone = conn.ends[1 - end].state == EndState::Gone || conn.ends[1 - end].error.is_some();
+        let peer_gone =
+            conn.ends[1 - end].state == EndState::Gone || conn.ends[1 - end].error.is_some();
         let this = &mut conn.ends[end];
         let is_open = this.state == EndState::Open && this.error.is_none();
-        let Some(probing) = this.keepalive.as_mut().filter(|_| is_open) else { return };
-        let Keepalive { idle, interval, retries } = probing.settings;
+        let Some(probing) = this.keepalive.as_mut().filter(|_| is_open) else {
+            return;
+        };
+        let Keepalive {
+            idle,
+            interval,
+            retries,
+        } = probing.settings;
         let silent_for = now.since(this.last_received);
         // As on Linux, a user timeout replaces the number of retries.
-        let expired = this.user_timeout.map_or(probing.unanswered >= retries, |limit| probing.unanswered > 0 && silent_for >= limit);
+        let expired = this
+            .user_timeout
+            .map_or(probing.unanswered >= retries, |limit| {
+                probing.unanswered > 0 && silent_for >= limit
+            });
         let mut probe_is_reset = false;
         let (next, unanswered) = if this.pipe.stall.is_some() || this.pipe.ack_stall.is_some() {
             // The retransmission timer is in charge while data is outstanding.
@@ -51,7 +79,9 @@ impl Traffic<'_> {
             (interval, probing.unanswered + 1)
         };
         probing.unanswered = unanswered;
-        probing.timer = self.queue.push(now + next, TimerEvent::Keepalive { conn: id, end });
+        probing.timer = self
+            .queue
+            .push(now + next, TimerEvent::Keepalive { conn: id, end });
         if probe_is_reset {
             self.send_reset(now, id, 1 - end);
         }

@@ -38,12 +38,26 @@ pub(crate) struct Link {
 
 impl Link {
     pub(crate) fn new(profile: LinkProfile, draws: SeededStream) -> Link {
-        Link { profile, changes: Vec::new(), cuts: 0, free_at: SimTime(0), draws }
+        Link {
+            profile,
+            changes: Vec::new(),
+            cuts: 0,
+            free_at: SimTime(0),
+            draws,
+        }
     }
 
     pub(crate) fn loopback(draws: SeededStream) -> Link {
         let latency = Duration::from_micros(20);
-        Link::new(LinkProfile { latency_min: latency, latency_max: latency, loss: Probability::NEVER, bandwidth: None }, draws)
+        Link::new(
+            LinkProfile {
+                latency_min: latency,
+                latency_max: latency,
+                loss: Probability::NEVER,
+                bandwidth: None,
+            },
+            draws,
+        )
     }
 
     pub(crate) fn draw_anew(&mut self, draws: SeededStream) {
@@ -59,7 +73,10 @@ impl Link {
     }
 
     pub(crate) fn heal(&mut self) {
-        self.cuts = self.cuts.checked_sub(1).expect("a link is healed as often as it was cut, not oftener");
+        self.cuts = self
+            .cuts
+            .checked_sub(1)
+            .expect("a link is healed as often as it was cut, not oftener");
     }
 
     pub(crate) fn heal_entirely(&mut self) {
@@ -84,7 +101,8 @@ impl Link {
 
     pub(crate) fn unshape(&mut self, change: LinkChange) {
         let at = self.changes.iter().position(|c| *c == change);
-        self.changes.remove(at.expect("a change is taken back as often as it was made, not oftener"));
+        self.changes
+            .remove(at.expect("a change is taken back as often as it was made, not oftener"));
         // What waited for a narrow link does not wait for what it is now.
         self.free_at = SimTime(0);
     }
@@ -95,8 +113,17 @@ impl Link {
 
     /// Whether a request that is sent now is to be sent twice.
     pub(crate) fn sends_twice(&self, draws: &mut SeededStream) -> bool {
-        let rates = self.changes.iter().filter_map(|change| if let LinkChange::Duplicate(rate) = change { Some(rate) } else { None });
-        rates.filter(|rate| draws.ratio(rate.numerator.into(), rate.denominator.into())).count() > 0
+        let rates = self.changes.iter().filter_map(|change| {
+            if let LinkChange::Duplicate(rate) = change {
+                Some(rate)
+            } else {
+                None
+            }
+        });
+        rates
+            .filter(|rate| draws.ratio(rate.numerator.into(), rate.denominator.into()))
+            .count()
+            > 0
     }
 
     /// The first retransmission timeout on this link: twice its longest round trip, or the floor.
@@ -106,15 +133,28 @@ impl Link {
 
     /// Bytes a second, now; `None` is unlimited.
     pub(crate) fn bandwidth(&self) -> Option<u64> {
-        let limits = self.changes.iter().filter_map(|c| if let LinkChange::Bandwidth(limit) = c { Some(*limit) } else { None });
+        let limits = self.changes.iter().filter_map(|c| {
+            if let LinkChange::Bandwidth(limit) = c {
+                Some(*limit)
+            } else {
+                None
+            }
+        });
         self.profile.bandwidth.into_iter().chain(limits).min()
     }
 
     /// When `bytes` sent now over the connection of this number arrive, and which bit of them flips, if one does. Three draws a segment, always, so that no profile and no fault
     /// shifts another segment's draws: its latency, its losses and its delays (the bits of one draw each,
     /// spent one by one).
-    pub(crate) fn transit(&mut self, now: SimTime, connection: u64, bytes: usize) -> (SimTime, Option<u32>) {
-        let latency = self.draws.duration(self.profile.latency_min, self.profile.latency_max);
+    pub(crate) fn transit(
+        &mut self,
+        now: SimTime,
+        connection: u64,
+        bytes: usize,
+    ) -> (SimTime, Option<u32>) {
+        let latency = self
+            .draws
+            .duration(self.profile.latency_min, self.profile.latency_max);
         let (mut luck, mut more) = (self.draws.bits(), self.draws.bits());
         let mut depart = now;
         if let Some(bandwidth) = self.bandwidth() {
@@ -134,10 +174,27 @@ impl Link {
                 arrives = arrives + by.min + Duration::from_nanos((wide >> 64) as u64);
             }
         }
-        let slower = self.changes.iter().filter_map(|change| if let LinkChange::Reorder(by) = change { Some(by) } else { None });
-        arrives = arrives + slower.map(|by| of_connection(connection, by)).sum::<Duration>();
-        let mut corrupt = self.changes.iter().filter_map(|change| if let LinkChange::Corrupt(rate) = change { Some(rate) } else { None });
-        let flips = corrupt.any(|rate| happens(*rate, &mut more)).then_some((more >> 61) as u32);
+        let slower = self.changes.iter().filter_map(|change| {
+            if let LinkChange::Reorder(by) = change {
+                Some(by)
+            } else {
+                None
+            }
+        });
+        arrives = arrives
+            + slower
+                .map(|by| of_connection(connection, by))
+                .sum::<Duration>();
+        let mut corrupt = self.changes.iter().filter_map(|change| {
+            if let LinkChange::Corrupt(rate) = change {
+                Some(rate)
+            } else {
+                None
+            }
+        });
+        let flips = corrupt
+            .any(|rate| happens(*rate, &mut more))
+            .then_some((more >> 61) as u32);
         let mut rto = self.rto();
         while self.is_lost(&mut luck) && rto < LOSS_RTO_MAX {
             arrives = arrives + rto;
@@ -157,7 +214,10 @@ impl Link {
             | LinkChange::Duplicate(_) => None,
         });
         let lossy = |ratio: &Probability| ratio.numerator > 0;
-        std::iter::once(self.profile.loss).chain(faults).filter(lossy).any(|ratio| happens(ratio, luck))
+        std::iter::once(self.profile.loss)
+            .chain(faults)
+            .filter(lossy)
+            .any(|ratio| happens(ratio, luck))
     }
 }
 

@@ -28,13 +28,20 @@ impl Listeners {
     /// Whether a listener on `host` prevents binding `addr`.
     pub(super) fn is_in_use(&self, host: usize, addr: SocketAddr) -> bool {
         let overlaps = |other: IpAddr| covers(other, addr.ip()) || covers(addr.ip(), other);
-        self.0.keys().any(|(on, bound)| *on == host && bound.port() == addr.port() && overlaps(bound.ip()))
+        self.0
+            .keys()
+            .any(|(on, bound)| *on == host && bound.port() == addr.port() && overlaps(bound.ip()))
     }
 
     /// The listener on `host` that receives connections to `target`.
     pub(super) fn receiving(&mut self, host: usize, target: SocketAddr) -> Option<&mut Listening> {
-        let receives = |(on, bound): &(usize, SocketAddr)| *on == host && bound.port() == target.port() && covers(bound.ip(), target.ip());
-        self.0.iter_mut().find(|(key, _)| receives(key)).map(|(_, listening)| listening)
+        let receives = |(on, bound): &(usize, SocketAddr)| {
+            *on == host && bound.port() == target.port() && covers(bound.ip(), target.ip())
+        };
+        self.0
+            .iter_mut()
+            .find(|(key, _)| receives(key))
+            .map(|(_, listening)| listening)
     }
 
     /// The listener on `host` that is bound to exactly `addr`.
@@ -44,11 +51,22 @@ impl Listeners {
 
     /// The addresses on which one process listens.
     pub(super) fn of_process(&self, host: usize, incarnation: u32) -> Vec<SocketAddr> {
-        self.0.iter().filter(|((on, _), listening)| *on == host && listening.incarnation == incarnation).map(|(key, _)| key.1).collect()
+        self.0
+            .iter()
+            .filter(|((on, _), listening)| *on == host && listening.incarnation == incarnation)
+            .map(|(key, _)| key.1)
+            .collect()
     }
 
     pub(super) fn insert(&mut self, host: usize, addr: SocketAddr, incarnation: u32) {
-        self.0.insert((host, addr), Listening { incarnation, ready: VecDeque::new(), waiters: BTreeMap::new() });
+        self.0.insert(
+            (host, addr),
+            Listening {
+                incarnation,
+                ready: VecDeque::new(),
+                waiters: BTreeMap::new(),
+            },
+        );
     }
 
     pub(super) fn remove(&mut self, host: usize, addr: SocketAddr) -> Option<Listening> {

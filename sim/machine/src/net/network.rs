@@ -72,13 +72,24 @@ pub(crate) struct Nic {
 impl Nic {
     /// That of a host with power.
     pub(crate) fn new(label: String, ip: IpAddr) -> Nic {
-        Nic { label, ip, powered: true, next_port: *EPHEMERAL_PORTS.start(), blocked_on: None, held: VecDeque::new() }
+        Nic {
+            label,
+            ip,
+            powered: true,
+            next_port: *EPHEMERAL_PORTS.start(),
+            blocked_on: None,
+            held: VecDeque::new(),
+        }
     }
 
     /// A port for a connection from here.
     pub(super) fn take_port(&mut self) -> u16 {
         let port = self.next_port;
-        self.next_port = if port == *EPHEMERAL_PORTS.end() { *EPHEMERAL_PORTS.start() } else { port + 1 };
+        self.next_port = if port == *EPHEMERAL_PORTS.end() {
+            *EPHEMERAL_PORTS.start()
+        } else {
+            port + 1
+        };
         port
     }
 }
@@ -88,8 +99,14 @@ const TWICE: &str = "requests that are sent twice";
 
 /// The draws of each link, from each host to each, and whether it is the host's own.
 fn link_draws(seed: u64, nics: &[Nic]) -> impl Iterator<Item = (bool, SeededStream)> {
-    let draws = move |from: &Nic, to: &Nic| (from.label == to.label, stream(seed, &format!("link {}>{}", from.label, to.label)));
-    nics.iter().flat_map(move |from| nics.iter().map(move |to| draws(from, to)))
+    let draws = move |from: &Nic, to: &Nic| {
+        (
+            from.label == to.label,
+            stream(seed, &format!("link {}>{}", from.label, to.label)),
+        )
+    };
+    nics.iter()
+        .flat_map(move |from| nics.iter().map(move |to| draws(from, to)))
 }
 
 /// The state of the network.
@@ -112,8 +129,19 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    pub(crate) fn new(world_seed: u64, nics: Vec<Nic>, profile: LinkProfile, tap: Option<Arc<dyn Tap>>) -> Network {
-        let link = |(is_loopback, draws)| if is_loopback { Link::loopback(draws) } else { Link::new(profile.clone(), draws) };
+    pub(crate) fn new(
+        world_seed: u64,
+        nics: Vec<Nic>,
+        profile: LinkProfile,
+        tap: Option<Arc<dyn Tap>>,
+    ) -> Network {
+        let link = |(is_loopback, draws)| {
+            if is_loopback {
+                Link::loopback(draws)
+            } else {
+                Link::new(profile.clone(), draws)
+            }
+        };
         let links = link_draws(world_seed, &nics).map(link).collect();
         Network {
             links,
@@ -131,14 +159,31 @@ impl Network {
 
     /// From now on, it draws with another key.
     pub(crate) fn draw_anew(&mut self, seed: u64) {
-        self.links.iter_mut().zip(link_draws(seed, &self.nics)).for_each(|(link, (_, draws))| link.draw_anew(draws));
+        self.links
+            .iter_mut()
+            .zip(link_draws(seed, &self.nics))
+            .for_each(|(link, (_, draws))| link.draw_anew(draws));
         self.twice = stream(seed, TWICE);
     }
 
     /// Tells whoever listens what happens on a connection.
-    pub(super) fn tell(&self, at: SimTime, id: ConnId, end: usize, (from, to): (usize, usize), what: WireEvent<'_>) {
+    pub(super) fn tell(
+        &self,
+        at: SimTime,
+        id: ConnId,
+        end: usize,
+        (from, to): (usize, usize),
+        what: WireEvent<'_>,
+    ) {
         if let Some(tap) = &self.tap {
-            tap.wire(Wire { at, conn: id.0, end, from: HostId(from), to: HostId(to), what });
+            tap.wire(Wire {
+                at,
+                conn: id.0,
+                end,
+                from: HostId(from),
+                to: HostId(to),
+                what,
+            });
         }
     }
 
@@ -149,7 +194,9 @@ impl Network {
 
     /// Whether a request from a host to this address is to be sent twice.
     pub(crate) fn sends_twice(&mut self, from: usize, to: SocketAddr) -> bool {
-        let Some(to) = self.host_of(to.ip()) else { return false };
+        let Some(to) = self.host_of(to.ip()) else {
+            return false;
+        };
         self.links[from * self.nics.len() + to].sends_twice(&mut self.twice)
     }
 
@@ -197,14 +244,27 @@ impl Network {
     /// A host answers new connections with a reset, once more (or once less).
     pub(crate) fn refuse(&mut self, host: usize, more: bool) {
         let times = self.refusing.entry(host).or_default();
-        *times = if more { *times + 1 } else { times.checked_sub(1).expect("accepted as often as refused, not oftener") };
+        *times = if more {
+            *times + 1
+        } else {
+            times
+                .checked_sub(1)
+                .expect("accepted as often as refused, not oftener")
+        };
     }
 
     /// The connections between two hosts.
     pub(crate) fn between(&self, a: usize, b: usize) -> Vec<ConnId> {
         let ends = [[a, b], [b, a]];
         // One that is dead already may wait for its handles to be dropped.
-        let between = |conn: &Conn| ends.contains(&[conn.ends[0].host, conn.ends[1].host]) && conn.ends.iter().any(|e| e.error.is_none());
-        self.conns.iter().filter(|(_, conn)| between(conn)).map(|(id, _)| id).collect()
+        let between = |conn: &Conn| {
+            ends.contains(&[conn.ends[0].host, conn.ends[1].host])
+                && conn.ends.iter().any(|e| e.error.is_none())
+        };
+        self.conns
+            .iter()
+            .filter(|(_, conn)| between(conn))
+            .map(|(id, _)| id)
+            .collect()
     }
 }

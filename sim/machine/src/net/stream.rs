@@ -35,7 +35,9 @@ pub struct SimNet {
 impl SimNet {
     /// The network of the running task's host.
     pub fn current() -> SimNet {
-        SimNet { process: Process::current() }
+        SimNet {
+            process: Process::current(),
+        }
     }
 
     /// The host's own address.
@@ -46,7 +48,12 @@ impl SimNet {
     /// The address of a host of this name: `n1`, `c2`.
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let (_, state) = self.process.machine().lock();
-        state.net.nics.iter().find(|nic| nic.label == name).map(|nic| nic.ip)
+        state
+            .net
+            .nics
+            .iter()
+            .find(|nic| nic.label == name)
+            .map(|nic| nic.ip)
     }
 }
 
@@ -58,12 +65,24 @@ impl Net for SimNet {
         if !self.process.is_alive() {
             return std::future::pending().await;
         }
-        let addr = self.process.machine().lock().1.traffic().listen(self.process.host, self.process.incarnation, addr)?;
-        Ok(SimListener { process: self.process.clone(), addr, next_waiter: AtomicU64::new(POLLING_WAITER + 1) })
+        let addr = self.process.machine().lock().1.traffic().listen(
+            self.process.host,
+            self.process.incarnation,
+            addr,
+        )?;
+        Ok(SimListener {
+            process: self.process.clone(),
+            addr,
+            next_waiter: AtomicU64::new(POLLING_WAITER + 1),
+        })
     }
 
     fn connect(&self, remote: SocketAddr) -> impl Future<Output = io::Result<SimStream>> + Send {
-        ConnectFuture { process: self.process.clone(), remote, id: None }
+        ConnectFuture {
+            process: self.process.clone(),
+            remote,
+            id: None,
+        }
     }
 
     fn set_user_timeout(stream: &SimStream, timeout: Option<Duration>) -> io::Result<()> {
@@ -89,9 +108,16 @@ impl Future for ConnectFuture {
         let (now, mut state) = this.process.machine().lock();
         let id = match this.id {
             Some(id) => id,
-            None => *this.id.insert(state.traffic().connect(now, this.process.host, this.process.incarnation, this.remote)),
+            None => *this.id.insert(state.traffic().connect(
+                now,
+                this.process.host,
+                this.process.incarnation,
+                this.remote,
+            )),
         };
-        let Some(connecting) = state.net.connecting.get_mut(&id) else { return Poll::Pending };
+        let Some(connecting) = state.net.connecting.get_mut(&id) else {
+            return Poll::Pending;
+        };
         match connecting.attempt {
             Attempt::Waiting => {
                 connecting.waker = Some(cx.waker().clone());
@@ -104,7 +130,13 @@ impl Future for ConnectFuture {
                 if let Some(conn) = state.net.conns.get_mut(id) {
                     conn.ends[0].is_owned = true;
                 }
-                Poll::Ready(Ok(SimStream { process: this.process.clone(), id, end: 0, local, peer }))
+                Poll::Ready(Ok(SimStream {
+                    process: this.process.clone(),
+                    id,
+                    end: 0,
+                    local,
+                    peer,
+                }))
             }
             Attempt::Failed(kind) => Poll::Ready(Err(kind.into())),
         }
@@ -140,7 +172,11 @@ impl Drop for Waiter<'_> {
         let Waiter(listener, number) = *self;
         if listener.process.is_alive() {
             let (_, mut state) = listener.process.machine().lock();
-            if let Some(listening) = state.net.listening.bound_to(listener.process.host, listener.addr) {
+            if let Some(listening) = state
+                .net
+                .listening
+                .bound_to(listener.process.host, listener.addr)
+            {
                 listening.waiters.remove(&number);
             }
         }
@@ -177,13 +213,19 @@ impl SimListener {
         self.poll_accept_as(POLLING_WAITER, cx)
     }
 
-    fn poll_accept_as(&self, waiter: u64, cx: &mut Context<'_>) -> Poll<io::Result<(SimStream, SocketAddr)>> {
+    fn poll_accept_as(
+        &self,
+        waiter: u64,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<(SimStream, SocketAddr)>> {
         if !self.process.is_alive() {
             return Poll::Pending;
         }
         let (_, mut state) = self.process.machine().lock();
         let net = &mut state.net;
-        let Some(listening) = net.listening.bound_to(self.process.host, self.addr) else { return Poll::Pending };
+        let Some(listening) = net.listening.bound_to(self.process.host, self.addr) else {
+            return Poll::Pending;
+        };
         let Some(id) = listening.ready.pop_front() else {
             listening.waiters.insert(waiter, cx.waker().clone());
             return Poll::Pending;
@@ -194,10 +236,21 @@ impl SimListener {
         });
         // An IPv6 socket reports IPv4 addresses in their mapped form.
         let [local, peer] = addrs.map(|addr| match addr.ip() {
-            IpAddr::V4(ip) if self.addr.is_ipv6() => SocketAddr::new(ip.to_ipv6_mapped().into(), addr.port()),
+            IpAddr::V4(ip) if self.addr.is_ipv6() => {
+                SocketAddr::new(ip.to_ipv6_mapped().into(), addr.port())
+            }
             IpAddr::V4(_) | IpAddr::V6(_) => addr,
         });
-        Poll::Ready(Ok((SimStream { process: self.process.clone(), id, end: 1, local, peer }, peer)))
+        Poll::Ready(Ok((
+            SimStream {
+                process: self.process.clone(),
+                id,
+                end: 1,
+                local,
+                peer,
+            },
+            peer,
+        )))
     }
 }
 
@@ -231,16 +284,28 @@ impl SimStream {
     /// `NotConnected`, once the connection has been reset or has timed out.
     pub fn addrs(&self) -> io::Result<(SocketAddr, SocketAddr)> {
         let (_, state) = self.process.machine().lock();
-        let is_connected = state.net.conns.get(self.id).is_some_and(|conn| conn.ends[self.end].error.is_none());
-        if is_connected { Ok((self.local, self.peer)) } else { Err(io::ErrorKind::NotConnected.into()) }
+        let is_connected = state
+            .net
+            .conns
+            .get(self.id)
+            .is_some_and(|conn| conn.ends[self.end].error.is_none());
+        if is_connected {
+            Ok((self.local, self.peer))
+        } else {
+            Err(io::ErrorKind::NotConnected.into())
+        }
     }
 
     /// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut`, like `TCP_USER_TIMEOUT`.
     /// `None` or zero restores the default, [`RETRANSMIT_TIMEOUT`](crate::RETRANSMIT_TIMEOUT).
     pub fn set_user_timeout(&self, timeout: Option<Duration>) {
-        let Some((_, mut state)) = self.live() else { return };
+        let Some((_, mut state)) = self.live() else {
+            return;
+        };
         if let Some(conn) = state.net.conns.get_mut(self.id) {
-            conn.ends[self.end].user_timeout = timeout.filter(|timeout| !timeout.is_zero()).map(|timeout| timeout.min(USER_TIMEOUT_MAX));
+            conn.ends[self.end].user_timeout = timeout
+                .filter(|timeout| !timeout.is_zero())
+                .map(|timeout| timeout.min(USER_TIMEOUT_MAX));
         }
     }
 
@@ -249,14 +314,25 @@ impl SimStream {
     /// # Errors
     /// `InvalidInput` if a setting is outside the range that Linux accepts: 1 to 32,767 seconds, and 1 to 127 retries.
     pub fn set_keepalive(&self, settings: Option<Keepalive>) -> io::Result<()> {
-        if let Some(Keepalive { idle, interval, retries }) = settings
-            && !([idle, interval].iter().all(|time| (1..=32_767).contains(&time.as_secs())) && (1..=127).contains(&retries))
+        if let Some(Keepalive {
+            idle,
+            interval,
+            retries,
+        }) = settings
+            && !([idle, interval]
+                .iter()
+                .all(|time| (1..=32_767).contains(&time.as_secs()))
+                && (1..=127).contains(&retries))
         {
-            let message = format!("keepalive needs times of 1 to 32767 s and 1 to 127 retries, found {idle:?}, {interval:?} and {retries}");
+            let message = format!(
+                "keepalive needs times of 1 to 32767 s and 1 to 127 retries, found {idle:?}, {interval:?} and {retries}"
+            );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         if let Some((now, mut state)) = self.live() {
-            state.traffic().set_keepalive(now, self.id, self.end, settings);
+            state
+                .traffic()
+                .set_keepalive(now, self.id, self.end, settings);
         }
         Ok(())
     }
@@ -264,15 +340,29 @@ impl SimStream {
     /// The machine's state, unless the process is dead.
     #[inline(always)]
     fn live(&self) -> Option<(SimTime, MutexGuard<'_, State>)> {
-        self.process.is_alive().then(|| self.process.machine().lock())
+        self.process
+            .is_alive()
+            .then(|| self.process.machine().lock())
     }
 
-    fn write(&self, cx: &mut Context<'_>, len: usize, copy: impl FnOnce(&mut Vec<u8>, usize)) -> Poll<io::Result<usize>> {
-        let Some((now, mut state)) = self.live() else { return Poll::Pending };
-        let Some(conn) = state.net.conns.get_mut(self.id) else { return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into())) };
+    fn write(
+        &self,
+        cx: &mut Context<'_>,
+        len: usize,
+        copy: impl FnOnce(&mut Vec<u8>, usize),
+    ) -> Poll<io::Result<usize>> {
+        let Some((now, mut state)) = self.live() else {
+            return Poll::Pending;
+        };
+        let Some(conn) = state.net.conns.get_mut(self.id) else {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+        };
         let this = &mut conn.ends[self.end];
         // On Linux, a reset that follows the peer's FIN is reported as `BrokenPipe`.
-        if let Some(error) = this.take_error().filter(|error| !(this.fin_received && *error == io::ErrorKind::ConnectionReset)) {
+        if let Some(error) = this
+            .take_error()
+            .filter(|error| !(this.fin_received && *error == io::ErrorKind::ConnectionReset))
+        {
             return Poll::Ready(Err(error.into()));
         }
         if this.error.is_some() || this.is_shut_down {
@@ -286,16 +376,30 @@ impl SimStream {
         if n > 0 {
             let mut bytes = Vec::with_capacity(n);
             copy(&mut bytes, n);
-            state.traffic().output(now, self.process.host, self.id, self.end, Output::Send(Body::Data(bytes)));
+            state.traffic().output(
+                now,
+                self.process.host,
+                self.id,
+                self.end,
+                Output::Send(Body::Data(bytes)),
+            );
         }
         Poll::Ready(Ok(n))
     }
 }
 
 impl AsyncRead for SimStream {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let Some((now, mut state)) = self.live() else { return Poll::Pending };
-        let Some(conn) = state.net.conns.get_mut(self.id) else { return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into())) };
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let Some((now, mut state)) = self.live() else {
+            return Poll::Pending;
+        };
+        let Some(conn) = state.net.conns.get_mut(self.id) else {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+        };
         let this = &mut conn.ends[self.end];
         let mut read = 0;
         while buf.remaining() > 0
@@ -312,7 +416,9 @@ impl AsyncRead for SimStream {
             }
         }
         if read > 0 {
-            state.traffic().window_opens(now, self.id, 1 - self.end, read);
+            state
+                .traffic()
+                .window_opens(now, self.id, 1 - self.end, read);
             return Poll::Ready(Ok(()));
         }
         if buf.remaining() == 0 || this.fin_received {
@@ -322,7 +428,11 @@ impl AsyncRead for SimStream {
         if this.error.is_some() {
             return Poll::Ready(this.take_error().map_or(Ok(()), |error| Err(error.into())));
         }
-        if !this.reader.as_ref().is_some_and(|reader| reader.will_wake(cx.waker())) {
+        if !this
+            .reader
+            .as_ref()
+            .is_some_and(|reader| reader.will_wake(cx.waker()))
+        {
             this.reader = Some(cx.waker().clone());
         }
         Poll::Pending
@@ -330,11 +440,21 @@ impl AsyncRead for SimStream {
 }
 
 impl AsyncWrite for SimStream {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
-        self.write(cx, data.len(), |bytes, n| bytes.extend_from_slice(&data[..n]))
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        data: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.write(cx, data.len(), |bytes, n| {
+            bytes.extend_from_slice(&data[..n])
+        })
     }
 
-    fn poll_write_vectored(self: Pin<&mut Self>, cx: &mut Context<'_>, parts: &[io::IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         let len = parts.iter().map(|p| p.len()).sum();
         self.write(cx, len, |bytes, mut n| {
             for part in parts {
@@ -354,12 +474,20 @@ impl AsyncWrite for SimStream {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let Some((now, mut state)) = self.live() else { return Poll::Pending };
+        let Some((now, mut state)) = self.live() else {
+            return Poll::Pending;
+        };
         if let Some(conn) = state.net.conns.get_mut(self.id)
             && conn.ends[self.end].error.is_none()
             && !std::mem::replace(&mut conn.ends[self.end].is_shut_down, true)
         {
-            state.traffic().output(now, self.process.host, self.id, self.end, Output::Send(Body::Fin));
+            state.traffic().output(
+                now,
+                self.process.host,
+                self.id,
+                self.end,
+                Output::Send(Body::Fin),
+            );
         }
         Poll::Ready(Ok(()))
     }
@@ -369,7 +497,9 @@ impl Drop for SimStream {
     fn drop(&mut self) {
         if self.process.is_alive() {
             let (now, mut state) = self.process.machine().lock();
-            state.traffic().output(now, self.process.host, self.id, self.end, Output::Close);
+            state
+                .traffic()
+                .output(now, self.process.host, self.id, self.end, Output::Close);
         }
     }
 }

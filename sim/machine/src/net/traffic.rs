@@ -33,17 +33,26 @@ impl Traffic<'_> {
 
     /// The link that `end`'s segments take: (from, to).
     pub(super) fn route(&self, id: ConnId, end: usize) -> Option<(usize, usize)> {
-        self.net.conns.get(id).map(|c| (c.ends[end].host, c.ends[1 - end].host))
+        self.net
+            .conns
+            .get(id)
+            .map(|c| (c.ends[end].host, c.ends[1 - end].host))
     }
 
     /// Puts something into `end`'s pipe.
     pub(super) fn send(&mut self, now: SimTime, id: ConnId, end: usize, body: Body) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let size = body.len();
         match &body {
             Body::Hello => {}
-            Body::Data(bytes) => self.net.tell(now, id, end, (from, to), WireEvent::Sent(bytes)),
-            Body::Fin => self.net.tell(now, id, end, (from, to), WireEvent::Closed(None)),
+            Body::Data(bytes) => self
+                .net
+                .tell(now, id, end, (from, to), WireEvent::Sent(bytes)),
+            Body::Fin => self
+                .net
+                .tell(now, id, end, (from, to), WireEvent::Closed(None)),
         }
         let cut = self.net.is_cut(from, to);
         let narrow = self.net.link(from, to).bandwidth().is_some();
@@ -51,19 +60,34 @@ impl Traffic<'_> {
         pipe.unacked += size;
         pipe.fin_queued |= matches!(body, Body::Fin);
         if pipe.stall.is_some() {
-            pipe.queue.push_back(Segment { body, sent: now, arrives: SimTime::MAX });
+            pipe.queue.push_back(Segment {
+                body,
+                sent: now,
+                arrives: SimTime::MAX,
+            });
             return;
         }
         // Writes of one instant travel together, but for those that wait for their turn byte by byte.
         if !narrow
-            && let (Body::Data(more), Some(Segment { body: Body::Data(last), sent, arrives })) = (&body, pipe.queue.back_mut())
+            && let (
+                Body::Data(more),
+                Some(Segment {
+                    body: Body::Data(last),
+                    sent,
+                    arrives,
+                }),
+            ) = (&body, pipe.queue.back_mut())
             && *sent == now
             && *arrives != SimTime::MAX
         {
             last.extend_from_slice(more);
             return;
         }
-        pipe.queue.push_back(Segment { body, sent: now, arrives: SimTime::MAX });
+        pipe.queue.push_back(Segment {
+            body,
+            sent: now,
+            arrives: SimTime::MAX,
+        });
         match cut {
             true => self.stall(now, id, end),
             false => self.transmit(now, id, end, size),
@@ -72,7 +96,9 @@ impl Traffic<'_> {
 
     /// Sends the segments that wait, all at once.
     fn transmit(&mut self, now: SimTime, id: ConnId, end: usize, size: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let (arrives, flips) = self.net.link(from, to).transit(now, id.0, size);
         let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
         let arrives = arrives.max(pipe.last_arrival);
@@ -83,12 +109,15 @@ impl Traffic<'_> {
                 bytes[0] ^= 1 << bit;
             }
         }
-        self.queue.push(arrives, TimerEvent::Arrival { conn: id, end });
+        self.queue
+            .push(arrives, TimerEvent::Arrival { conn: id, end });
     }
 
     /// Nothing gets through: everything in the pipe waits for a retransmission.
     fn stall(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         self.net.tell(now, id, end, (from, to), WireEvent::HeldUp);
         let first_rto = self.net.link(from, to).rto();
         let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
@@ -103,16 +132,30 @@ impl Traffic<'_> {
         }
         let (since, rto) = match &pipe.stall {
             Some(Stall { retry: Some(_), .. }) => return,
-            Some(Stall { since, rto, retry: None }) => (*since, (*rto * 2).min(RTO_MAX)),
+            Some(Stall {
+                since,
+                rto,
+                retry: None,
+            }) => (*since, (*rto * 2).min(RTO_MAX)),
             None => (now, first_rto),
         };
         let retry = (now + rto).min(since + limit).max(now);
-        let key = self.queue.push(retry, TimerEvent::Retransmit { conn: id, end });
-        self.net.conns.get_mut(id).expect("routed").ends[end].pipe.stall = Some(Stall { since, rto, retry: Some(key) });
+        let key = self
+            .queue
+            .push(retry, TimerEvent::Retransmit { conn: id, end });
+        self.net.conns.get_mut(id).expect("routed").ends[end]
+            .pipe
+            .stall = Some(Stall {
+            since,
+            rto,
+            retry: Some(key),
+        });
     }
 
     pub(crate) fn retransmit(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let cut = self.net.is_cut(from, to);
         let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
         let limit = sender.retransmit_limit();
@@ -131,14 +174,22 @@ impl Traffic<'_> {
 
     /// Segments that `end` sent reach the other host.
     pub(crate) fn segments_arrive(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let cut = self.net.is_cut(from, to) || !self.net.nics[to].powered;
         let due = |s: &Segment| s.arrives <= now;
         let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
         if !pipe.queue.front().is_some_and(due) {
             return;
         }
-        let hello = matches!(pipe.queue.front(), Some(Segment { body: Body::Hello, .. }));
+        let hello = matches!(
+            pipe.queue.front(),
+            Some(Segment {
+                body: Body::Hello,
+                ..
+            })
+        );
         // As Linux does: with a full accept queue, the handshake's last part is dropped, and sent again.
         if cut || (hello && self.backlog_is_full(id)) {
             return self.stall(now, id, end);
@@ -146,12 +197,20 @@ impl Traffic<'_> {
         let (mut acked, mut bytes_in) = (0, 0);
         while let Some(conn) = self.net.conns.get_mut(id) {
             let [first, second] = &mut conn.ends;
-            let (sender, peer) = if end == 0 { (first, second) } else { (second, first) };
-            let Some(segment) = sender.pipe.queue.front().filter(|s| due(s)) else { break };
+            let (sender, peer) = if end == 0 {
+                (first, second)
+            } else {
+                (second, first)
+            };
+            let Some(segment) = sender.pipe.queue.front().filter(|s| due(s)) else {
+                break;
+            };
             let wanted = match (&segment.body, peer.state) {
                 (Body::Hello, _) => true,
-                (Body::Data(_), EndState::Open) | (Body::Fin, EndState::Open | EndState::Closed) => peer.error.is_none(),
-                (Body::Data(_), EndState::Closed | EndState::Gone) | (Body::Fin, EndState::Gone) => false,
+                (Body::Data(_), EndState::Open)
+                | (Body::Fin, EndState::Open | EndState::Closed) => peer.error.is_none(),
+                (Body::Data(_), EndState::Closed | EndState::Gone)
+                | (Body::Fin, EndState::Gone) => false,
             };
             if !wanted {
                 // Nobody there knows this connection, or wants the data: a reset comes back. Should it
@@ -178,7 +237,8 @@ impl Traffic<'_> {
             }
         }
         if acked > 0 {
-            self.net.tell(now, id, end, (from, to), WireEvent::Arrived(bytes_in));
+            self.net
+                .tell(now, id, end, (from, to), WireEvent::Arrived(bytes_in));
             self.acknowledge(now, id, end);
         }
         self.send_what_waits(now, id, end);
@@ -186,7 +246,9 @@ impl Traffic<'_> {
 
     /// What was written while a retransmission was in flight goes out now that it arrived.
     fn send_what_waits(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let cut = self.net.is_cut(from, to);
         let pipe = &self.net.conns.get(id).expect("routed").ends[end].pipe;
         let waiting = pipe.queue.iter().filter(|s| s.arrives == SimTime::MAX);
@@ -202,24 +264,40 @@ impl Traffic<'_> {
 
     /// The receiver's acknowledgement goes back to `end`, if the way back is open.
     fn acknowledge(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
-        let rto_if_cut = self.net.is_cut(to, from).then(|| self.net.link(from, to).rto());
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
+        let rto_if_cut = self
+            .net
+            .is_cut(to, from)
+            .then(|| self.net.link(from, to).rto());
         let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
         match (rto_if_cut, &mut sender.pipe.ack_stall) {
             (None, None) => sender.last_received = now,
             (Some(_), Some(_)) => {}
             (None, Some(_)) => self.ack_restored(id, end),
             (Some(rto), stall @ None) => {
-                let key = self.queue.push(now + rto, TimerEvent::AckProbe { conn: id, end });
-                *stall = Some(Stall { since: now, rto, retry: Some(key) });
+                let key = self
+                    .queue
+                    .push(now + rto, TimerEvent::AckProbe { conn: id, end });
+                *stall = Some(Stall {
+                    since: now,
+                    rto,
+                    retry: Some(key),
+                });
             }
         }
     }
 
     fn ack_restored(&mut self, id: ConnId, end: usize) {
-        let Some(conn) = self.net.conns.get_mut(id) else { return };
+        let Some(conn) = self.net.conns.get_mut(id) else {
+            return;
+        };
         let sender = &mut conn.ends[end];
-        if let Some(Stall { retry: Some(key), .. }) = sender.pipe.ack_stall.take() {
+        if let Some(Stall {
+            retry: Some(key), ..
+        }) = sender.pipe.ack_stall.take()
+        {
             self.queue.cancel(key);
         }
         let released = std::mem::take(&mut sender.pipe.unreported);
@@ -232,12 +310,17 @@ impl Traffic<'_> {
     }
 
     pub(crate) fn ack_probe(&mut self, now: SimTime, id: ConnId, end: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
-        let open = !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
+        let open =
+            !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
         let conn = self.net.conns.get_mut(id).expect("routed");
         let peer_gone = conn.ends[1 - end].state == EndState::Gone;
         let limit = conn.ends[end].retransmit_limit();
-        let Some(stall) = &mut conn.ends[end].pipe.ack_stall else { return };
+        let Some(stall) = &mut conn.ends[end].pipe.ack_stall else {
+            return;
+        };
         if open && !peer_gone {
             return self.ack_restored(id, end);
         }
@@ -246,7 +329,10 @@ impl Traffic<'_> {
         }
         stall.rto = (stall.rto * 2).min(RTO_MAX);
         let retry = (now + stall.rto).min(stall.since + limit);
-        stall.retry = Some(self.queue.push(retry, TimerEvent::AckProbe { conn: id, end }));
+        stall.retry = Some(
+            self.queue
+                .push(retry, TimerEvent::AckProbe { conn: id, end }),
+        );
         if open {
             // The probe reached a host that knows nothing of the connection.
             self.send_reset(now, id, 1 - end);
@@ -256,7 +342,9 @@ impl Traffic<'_> {
     /// The application at the receiving end of `end`'s pipe read this many bytes: the window opens,
     /// as soon as the receiver can say so.
     pub(super) fn window_opens(&mut self, now: SimTime, id: ConnId, end: usize, read: usize) {
-        let Some((from, to)) = self.route(id, end) else { return };
+        let Some((from, to)) = self.route(id, end) else {
+            return;
+        };
         let cut = self.net.is_cut(to, from);
         let Some(conn) = self.conn(id) else { return };
         let sender = &mut conn.ends[end];
@@ -275,13 +363,23 @@ impl Traffic<'_> {
     pub(crate) fn hurry(&mut self, now: SimTime, over: impl Fn(usize, usize) -> bool) {
         let ids: Vec<ConnId> = self.net.conns.iter().map(|(id, _)| id).collect();
         for (id, end) in ids.into_iter().flat_map(|id| [(id, 0), (id, 1)]) {
-            let Some((from, to)) = self.route(id, end).filter(|(from, to)| over(*from, *to)) else { continue };
+            let Some((from, to)) = self.route(id, end).filter(|(from, to)| over(*from, *to)) else {
+                continue;
+            };
             let latest = now + self.net.link(from, to).latency_max();
             let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
             let late = |s: &&mut Segment| s.arrives != SimTime::MAX && s.arrives > latest;
-            if pipe.queue.iter_mut().filter(late).map(|s| s.arrives = latest).count() > 0 {
+            if pipe
+                .queue
+                .iter_mut()
+                .filter(late)
+                .map(|s| s.arrives = latest)
+                .count()
+                > 0
+            {
                 pipe.last_arrival = latest;
-                self.queue.push(latest, TimerEvent::Arrival { conn: id, end });
+                self.queue
+                    .push(latest, TimerEvent::Arrival { conn: id, end });
             }
         }
     }

@@ -20,8 +20,14 @@ fn line_of(kv: &KeyValue) -> Option<String> {
 
 /// The keys, the leases, and who waits in line for what.
 pub(crate) fn contents(applied: u64, store: &Store) -> Value {
-    let all = RangeRequest { key: b"\0".to_vec().into(), range_end: b"\0".to_vec().into(), ..Default::default() };
-    let mut kvs = range(store, &all).map(|found| found.kvs).unwrap_or_default();
+    let all = RangeRequest {
+        key: b"\0".to_vec().into(),
+        range_end: b"\0".to_vec().into(),
+        ..Default::default()
+    };
+    let mut kvs = range(store, &all)
+        .map(|found| found.kvs)
+        .unwrap_or_default();
     let key = |kv: &KeyValue| {
         let mut is = json!({ "value": words(&kv.value), "revision": kv.mod_revision, "version": kv.version });
         if kv.lease != 0 {
@@ -34,9 +40,18 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
     let mut lines: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (line, kv) in kvs.iter().filter_map(|kv| Some((line_of(kv)?, kv))) {
         let place = lines.entry(line).or_default();
-        place.push(format!("lease {:x} {}", kv.lease, if place.is_empty() { "has it" } else { "waits" }));
+        place.push(format!(
+            "lease {:x} {}",
+            kv.lease,
+            if place.is_empty() { "has it" } else { "waits" }
+        ));
     }
-    let leases = store.leases().iter().map(|(id, lease)| (format!("{id:x}"), json!({ "ttl_s": lease.ttl, "keys": lease.keys.len() })));
+    let leases = store.leases().iter().map(|(id, lease)| {
+        (
+            format!("{id:x}"),
+            json!({ "ttl_s": lease.ttl, "keys": lease.keys.len() }),
+        )
+    });
     let leases: Map<String, Value> = leases.collect_tree();
     let mut contents = json!({ "applied": applied, "revision": store.revision(), "keys": keys });
     if !leases.is_empty() {

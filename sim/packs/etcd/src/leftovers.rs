@@ -23,7 +23,9 @@ impl EtcdLeftovers {
                 self.leases.insert(*lease);
                 self.ttl_max = self.ttl_max.max(*ttl);
             }
-            LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. } | LeaseOutput::Revoked => {
+            LeaseOutput::Renewed { ttl: 0 }
+            | LeaseOutput::Left { ttl: -1, .. }
+            | LeaseOutput::Revoked => {
                 _ = ask.lease().map(|lease| self.leases.remove(&lease));
             }
             LeaseOutput::Renewed { .. } | LeaseOutput::Left { .. } | LeaseOutput::Attached => {}
@@ -35,7 +37,11 @@ impl Leftovers for EtcdLeftovers {
     fn asked(&mut self, op: &squall_history::Op) {
         let Some(op) = op.get::<Op>() else { return };
         // What hangs on a lease is to be gone with it.
-        let attached = if let Op::Lease(LeaseOp::Attach { key, .. }) = op { Some(key.as_str()) } else { None };
+        let attached = if let Op::Lease(LeaseOp::Attach { key, .. }) = op {
+            Some(key.as_str())
+        } else {
+            None
+        };
         for key in op.keys().into_iter().chain(attached) {
             if !self.keys.contains(key) {
                 self.keys.insert(key.to_string());
@@ -48,24 +54,41 @@ impl Leftovers for EtcdLeftovers {
     }
 
     fn answered(&mut self, op: &squall_history::Op, answer: &Answer) {
-        if let (Some(Op::Lease(ask)), Some(Output::Lease(output))) = (op.get(), answer.output.get()) {
+        if let (Some(Op::Lease(ask)), Some(Output::Lease(output))) = (op.get(), answer.output.get())
+        {
             self.follow(ask, output);
         }
     }
 
     fn reads(&self) -> Vec<squall_history::Op> {
-        self.keys.iter().map(|key| Op::Get { key: key.clone() }.into()).collect()
+        self.keys
+            .iter()
+            .map(|key| Op::Get { key: key.clone() }.into())
+            .collect()
     }
 
     fn looks(&self) -> Vec<squall_history::Op> {
-        self.leases.iter().map(|lease| Op::Lease(LeaseOp::TimeLeft { lease: *lease }).into()).collect()
+        self.leases
+            .iter()
+            .map(|lease| Op::Lease(LeaseOp::TimeLeft { lease: *lease }).into())
+            .collect()
     }
 
     fn write_probe(&self, attempt: u64) -> Option<squall_history::Op> {
-        Some(Op::Put { key: "liveness".to_string(), value: format!("probe-{attempt}") }.into())
+        Some(
+            Op::Put {
+                key: "liveness".to_string(),
+                value: format!("probe-{attempt}"),
+            }
+            .into(),
+        )
     }
 
     fn lives(&self) -> Duration {
-        if self.leases.is_empty() { Duration::ZERO } else { Duration::from_secs(self.ttl_max) + LEASE_GRACE }
+        if self.leases.is_empty() {
+            Duration::ZERO
+        } else {
+            Duration::from_secs(self.ttl_max) + LEASE_GRACE
+        }
     }
 }

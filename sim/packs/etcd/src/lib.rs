@@ -27,11 +27,13 @@ use squall_env::{
     real::{RealNet, TokioEnv},
     timeout,
 };
-use squall_history::{ClientId, Dialect, EntryKind, Event, LogMark, NodeId, Observation, Ownership, Role, View};
+use squall_history::{
+    ClientId, Dialect, EntryKind, Event, LogMark, NodeId, Observation, Ownership, Role, View,
+};
 use squall_linear::{Found, Judged, RawHistory};
 use squall_run::{
-    Admin, BoxFuture, Checker, Client, ClientContext, EventInfo, Failpoint, Holder, Leftovers, Named, NodeContext, OwnModel, Pack,
-    RealContext, Reporter, Schema, ServiceEvents, SimEnv,
+    Admin, BoxFuture, Checker, Client, ClientContext, EventInfo, Failpoint, Holder, Leftovers,
+    Named, NodeContext, OwnModel, Pack, RealContext, Reporter, Schema, ServiceEvents, SimEnv,
 };
 use squall_scenario::workloads::WorkloadKind;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -50,14 +52,31 @@ pub struct Etcd;
 
 /// The seams of its code. Whoever dies before the end of a lease dies as elsewhere; what is decided there is to be late.
 const FAILPOINTS: [Failpoint; Seam::ALL.len()] = {
-    let mut all = [Failpoint { name: "", about: "", can_fail: false, only_late: false, only_moves: false }; Seam::ALL.len()];
+    let mut all = [Failpoint {
+        name: "",
+        about: "",
+        can_fail: false,
+        only_late: false,
+        only_moves: false,
+    }; Seam::ALL.len()];
     let mut i = 0;
     while i < all.len() {
         let seam = Seam::ALL[i];
         let only_late = matches!(seam, Seam::BeforeLeaseEnd);
-        let only_moves =
-            matches!(seam, Seam::BeforeShardFreeze | Seam::BeforeShardInstall | Seam::BeforeShardMoved | Seam::BeforeShardCollect);
-        all[i] = Failpoint { name: seam.name(), about: seam.about(), can_fail: seam.can_fail(), only_late, only_moves };
+        let only_moves = matches!(
+            seam,
+            Seam::BeforeShardFreeze
+                | Seam::BeforeShardInstall
+                | Seam::BeforeShardMoved
+                | Seam::BeforeShardCollect
+        );
+        all[i] = Failpoint {
+            name: seam.name(),
+            about: seam.about(),
+            can_fail: seam.can_fail(),
+            only_late,
+            only_moves,
+        };
         i += 1;
     }
     all
@@ -68,14 +87,23 @@ static KV: OwnModel = OwnModel {
     name: "kv",
     about: "a key-value store with revisions, as etcd's: get, put, cas, delete, range, txn; all keys at once",
     judge: |view, options| {
-        let judged = model::ops::View::of(view, |view| model::checks::linearizable::judge_kv(view.ops(), options));
+        let judged = model::ops::View::of(view, |view| {
+            model::checks::linearizable::judge_kv(view.ops(), options)
+        });
         judged.unwrap_or_else(|| {
             let why = "the history is another service's".to_string();
-            Judged { calls: 0, keys: 0, verdict: Found::Unknown(why), remarks: vec![] }
+            Judged {
+                calls: 0,
+                keys: 0,
+                verdict: Found::Unknown(why),
+                remarks: vec![],
+            }
         })
     },
     at_once: Some(|file, is_read, may_go_on| {
-        let Some(columns) = model::checks::linearizable::read_columns(file)? else { return Ok(None) };
+        let Some(columns) = model::checks::linearizable::read_columns(file)? else {
+            return Ok(None);
+        };
         is_read();
         let decided = columns.decide(may_go_on);
         // Giving back what a long history took takes as long as judging it, and the process is about to end.
@@ -128,8 +156,13 @@ impl Pack for Etcd {
     }
 
     fn schema(&self) -> Option<Schema> {
-        const HELD: &[(&str, &str)] =
-            &[("squall.raft.Entry.command", "squall.internal.Command"), ("squall.peer.ProposeRequest.command", "squall.internal.Command")];
+        const HELD: &[(&str, &str)] = &[
+            ("squall.raft.Entry.command", "squall.internal.Command"),
+            (
+                "squall.peer.ProposeRequest.command",
+                "squall.internal.Command",
+            ),
+        ];
         Some(Schema::new(squall_cluster::DESCRIPTORS, HELD).expect("they are generated"))
     }
 
@@ -146,7 +179,13 @@ impl Pack for Etcd {
     }
 
     fn bugs(&self) -> Vec<Named> {
-        Bug::ALL.iter().map(|bug| Named { name: bug.name(), about: bug.about() }).collect()
+        Bug::ALL
+            .iter()
+            .map(|bug| Named {
+                name: bug.name(),
+                about: bug.about(),
+            })
+            .collect()
     }
 
     fn failpoints(&self) -> &'static [Failpoint] {
@@ -176,8 +215,15 @@ impl Pack for Etcd {
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(async move {
             // A newcomer learns who else there is from the log.
-            let known = if node.joins { &node.hosts } else { &node.members };
-            let members = known.iter().map(|(id, addr)| (u64::from(id.0), *addr)).collect_tree();
+            let known = if node.joins {
+                &node.hosts
+            } else {
+                &node.members
+            };
+            let members = known
+                .iter()
+                .map(|(id, addr)| (u64::from(id.0), *addr))
+                .collect_tree();
             let config = NodeConfig {
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,
@@ -201,33 +247,50 @@ impl Pack for Etcd {
                 founding: !node.joins,
                 ..NodeConfig::new(u64::from(node.id.0), members)
             };
-            let observer = Arc::new(HistoryObserver { reporter: node.reporter.clone(), group: 0 });
+            let observer = Arc::new(HistoryObserver {
+                reporter: node.reporter.clone(),
+                group: 0,
+            });
             // As the server's binary, which listens before it starts, and ends when it has started.
             let asked_to_end = node.asked_to_end();
-            let started = Node::<SimEnv>::start(config, node.net.clone(), node.disk.clone(), observer).await;
+            let started =
+                Node::<SimEnv>::start(config, node.net.clone(), node.disk.clone(), observer).await;
             let (running, service) = started.map_err(|e| e.to_string())?;
             let read = running.state_reader();
             node.on_probe(move || {
                 let of_groups = (0..).zip(read());
-                of_groups.map(|(group, (applied, hash))| of_group(group, Observation::Final { applied, hash })).collect()
+                of_groups
+                    .map(|(group, (applied, hash))| {
+                        of_group(group, Observation::Final { applied, hash })
+                    })
+                    .collect()
             });
             let contents = running.store_reader(contents);
             // Group 0 has the leases of all, and everything if it is the only one.
             node.on_look(move || match contents() {
                 mut all if all.len() == 1 => all.remove(0),
-                all => (0..).zip(all).map(|(group, contents)| (format!("group {group}"), contents)).collect(),
+                all => (0..)
+                    .zip(all)
+                    .map(|(group, contents)| (format!("group {group}"), contents))
+                    .collect(),
             });
             let (admin, hosts) = (running.admin(), node.hosts.clone());
             node.on_admin(move |ask| {
                 let (admin, hosts) = (admin.clone(), hosts.clone());
                 Box::pin(async move {
                     match ask {
-                        Admin::TransferLeader { to } => admin.transfer_leader(u64::from(to.0)).await.map(drop),
+                        Admin::TransferLeader { to } => {
+                            admin.transfer_leader(u64::from(to.0)).await.map(drop)
+                        }
                         Admin::Compact { keep } => admin.compact(keep).await.map(drop),
                         Admin::Snapshot | Admin::Defragment => admin.snapshot().await,
                         Admin::AddMember { node } => insist(&admin, node, Some(hosts[&node])).await,
                         Admin::RemoveMember { node } => insist(&admin, node, None).await,
-                        Admin::MoveShard { key, to, seed } => admin.move_shard(key.as_deref().map(str::as_bytes), to, seed).await,
+                        Admin::MoveShard { key, to, seed } => {
+                            admin
+                                .move_shard(key.as_deref().map(str::as_bytes), to, seed)
+                                .await
+                        }
                     }
                 })
             });
@@ -252,24 +315,40 @@ impl Pack for Etcd {
     }
 
     fn client(&self, client: ClientContext) -> Box<dyn Client> {
-        Retrying::simulated(&client, &channels(client.op_timeout, PING_AFTER), User::new(client.op_timeout, client.sink.clone()))
+        Retrying::simulated(
+            &client,
+            &channels(client.op_timeout, PING_AFTER),
+            User::new(client.op_timeout, client.sink.clone()),
+        )
     }
 
     // These two wait for a real network. Inline, they are compiled with the command line, unoptimised, in a fraction of the time.
     #[inline]
     fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
         let user = User::new(client.op_timeout, client.sink.clone());
-        Some(Retrying::<TokioEnv, _>::real(&RealNet, &client, &channels(client.op_timeout, REAL_PING_AFTER), user))
+        Some(Retrying::<TokioEnv, _>::real(
+            &RealNet,
+            &client,
+            &channels(client.op_timeout, REAL_PING_AFTER),
+            user,
+        ))
     }
 
     #[inline]
     fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
-            let nodes = Nodes::<TokioEnv>::new(&RealNet, endpoints.iter().copied(), 1, &channels(LOOK_TIMEOUT, REAL_PING_AFTER));
+            let nodes = Nodes::<TokioEnv>::new(
+                &RealNet,
+                endpoints.iter().copied(),
+                1,
+                &channels(LOOK_TIMEOUT, REAL_PING_AFTER),
+            );
             // Revisions are promised for each shard, and nothing tells a history of clients alone which one is meant.
             let mut admin = AdminClient::new(nodes.current());
             let shards = admin.shards(ShardsRequest {});
-            if timeout::<TokioEnv, _>(LOOK_TIMEOUT, shards).await.is_ok_and(|told| told.is_ok_and(|told| !told.get_ref().shards.is_empty()))
+            if timeout::<TokioEnv, _>(LOOK_TIMEOUT, shards)
+                .await
+                .is_ok_and(|told| told.is_ok_and(|told| !told.get_ref().shards.is_empty()))
             {
                 return Err("its data is spread over shards, which cannot be recorded yet: start the members without --shards".to_string());
             }
@@ -286,7 +365,11 @@ impl Pack for Etcd {
 
 /// An administrator asks again until it is done, as long as patience lasts: there was no leader, the answer was lost, or
 /// another change was under way.
-async fn insist(admin: &squall_cluster::Admin<SimEnv>, node: NodeId, takes_in: Option<SocketAddr>) -> Result<(), String> {
+async fn insist(
+    admin: &squall_cluster::Admin<SimEnv>,
+    node: NodeId,
+    takes_in: Option<SocketAddr>,
+) -> Result<(), String> {
     let patience = SimEnv::now() + Duration::from_secs(10);
     loop {
         let answer = match takes_in {
@@ -295,7 +378,15 @@ async fn insist(admin: &squall_cluster::Admin<SimEnv>, node: NodeId, takes_in: O
         };
         match answer {
             // It was done before, and nobody said so.
-            Err(why) if why.contains(if takes_in.is_some() { "already exist" } else { "member not found" }) => return Ok(()),
+            Err(why)
+                if why.contains(if takes_in.is_some() {
+                    "already exist"
+                } else {
+                    "member not found"
+                }) =>
+            {
+                return Ok(());
+            }
             Err(_) if SimEnv::now() < patience => SimEnv::sleep(Duration::from_millis(200)).await,
             other => return other,
         }
@@ -304,7 +395,14 @@ async fn insist(admin: &squall_cluster::Admin<SimEnv>, node: NodeId, takes_in: O
 
 /// What one of a node's Raft groups did.
 fn of_group(group: u64, saw: Observation) -> Observation {
-    if group == 0 { saw } else { Observation::Group { group, saw: Box::new(saw) } }
+    if group == 0 {
+        saw
+    } else {
+        Observation::Group {
+            group,
+            saw: Box::new(saw),
+        }
+    }
 }
 
 /// The observations of one of a node's Raft groups, in the history's words.
@@ -325,11 +423,18 @@ fn node(id: u64) -> NodeId {
 
 impl Observer for HistoryObserver {
     fn of_group(&self, group: u64) -> Arc<dyn Observer> {
-        Arc::new(HistoryObserver { reporter: self.reporter.clone(), group })
+        Arc::new(HistoryObserver {
+            reporter: self.reporter.clone(),
+            group,
+        })
     }
 
     fn vote(&self, term: u64, voted_for: u64, committed: bool) {
-        self.saw(Observation::Vote { term, voted_for: Some(node(voted_for)), granted: committed });
+        self.saw(Observation::Vote {
+            term,
+            voted_for: Some(node(voted_for)),
+            granted: committed,
+        });
     }
 
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>) {
@@ -338,11 +443,20 @@ impl Observer for HistoryObserver {
             RaftRole::Candidate => Role::Candidate,
             RaftRole::Leader => Role::Leader,
         };
-        self.saw(Observation::Role { term, role, leader: leader.map(node) });
+        self.saw(Observation::Role {
+            term,
+            role,
+            leader: leader.map(node),
+        });
     }
 
     fn appended(&self, entries: &[Mark]) {
-        self.saw(Observation::Append { entries: entries.iter().map(|m| LogMark(m.index, m.term, m.hash)).collect() });
+        self.saw(Observation::Append {
+            entries: entries
+                .iter()
+                .map(|m| LogMark(m.index, m.term, m.hash))
+                .collect(),
+        });
     }
 
     fn synced(&self, index: u64) {
@@ -350,7 +464,11 @@ impl Observer for HistoryObserver {
     }
 
     fn membership(&self, index: u64, voters: &[Vec<u64>], learners: &[u64]) {
-        self.saw(Observation::Membership { index, voters: voters.into(), learners: learners.into() });
+        self.saw(Observation::Membership {
+            index,
+            voters: voters.into(),
+            learners: learners.into(),
+        });
     }
 
     fn truncated(&self, after: Option<u64>) {
@@ -366,7 +484,10 @@ impl Observer for HistoryObserver {
     }
 
     fn applied(&self, first: u64, state: &[u32]) {
-        self.saw(Observation::Apply { first, state: state.to_vec() });
+        self.saw(Observation::Apply {
+            first,
+            state: state.to_vec(),
+        });
     }
 
     fn compacted(&self, revision: u64) {
@@ -386,12 +507,26 @@ impl Observer for HistoryObserver {
     }
 
     fn slot(&self, slot: u16, epoch: u64, here: bool, holds: u32) {
-        self.saw(Observation::Shard { shard: slot.into(), epoch, here, holds });
+        self.saw(Observation::Shard {
+            shard: slot.into(),
+            epoch,
+            here,
+            holds,
+        });
     }
 
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]) {
         // Members that clients made up have numbers that no node of the run has.
-        let nodes = |ids: &[u64]| ids.iter().filter_map(|id| u32::try_from(*id).ok()).map(NodeId).collect();
-        self.saw(Observation::Members { index, voters: nodes(voters), learners: nodes(learners) });
+        let nodes = |ids: &[u64]| {
+            ids.iter()
+                .filter_map(|id| u32::try_from(*id).ok())
+                .map(NodeId)
+                .collect()
+        };
+        self.saw(Observation::Members {
+            index,
+            voters: nodes(voters),
+            learners: nodes(learners),
+        });
     }
 }

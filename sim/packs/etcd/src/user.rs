@@ -47,7 +47,12 @@ pub struct User {
 /// connection is pinged after `ping_after`: etcd ends one that pings more often than every 5 s.
 pub(crate) fn channels(op_timeout: Duration, ping_after: Duration) -> ChannelOptions {
     let dial_timeout = (op_timeout / 2).clamp(Duration::from_millis(500), Duration::from_secs(2));
-    ChannelOptions { dial_timeout, default_deadline: None, ping_after, ..Default::default() }
+    ChannelOptions {
+        dial_timeout,
+        default_deadline: None,
+        ping_after,
+        ..Default::default()
+    }
 }
 
 /// The store's revision. Histories begin with an empty store, which is at revision 1.
@@ -55,22 +60,40 @@ pub(crate) fn channels(op_timeout: Duration, ping_after: Duration) -> ChannelOpt
 /// # Errors
 /// How the node refused.
 pub(crate) async fn revision<E: Env>(node: Channel<E>, left: Duration) -> Result<i64, Status> {
-    let look = RangeRequest { key: Bytes::from_static(b"\0"), ..Default::default() };
-    let reply = KvClient::new(node).range(within(left, look)).await?.into_inner();
+    let look = RangeRequest {
+        key: Bytes::from_static(b"\0"),
+        ..Default::default()
+    };
+    let reply = KvClient::new(node)
+        .range(within(left, look))
+        .await?
+        .into_inner();
     Ok(reply.header.map_or(0, |h| h.revision))
 }
 
 impl User {
     /// Its operations take at most `op_timeout`, and what they let it hear goes into the sink.
     pub fn new(op_timeout: Duration, sink: StreamSink) -> User {
-        User { op_timeout, sink, kept: BTreeMap::new(), session: None, epochs: BTreeMap::new() }
+        User {
+            op_timeout,
+            sink,
+            kept: BTreeMap::new(),
+            session: None,
+            epochs: BTreeMap::new(),
+        }
     }
 
     /// Asks for keys, as one who goes by the revisions that it was told: where their shard has moved since, it learns that, and is to ask again.
-    async fn keys<E: Env>(&mut self, nodes: &Nodes<E>, op: &Op, how: kv::Sending) -> Result<Answer, Status> {
+    async fn keys<E: Env>(
+        &mut self,
+        nodes: &Nodes<E>,
+        op: &Op,
+        how: kv::Sending,
+    ) -> Result<Answer, Status> {
         let shard = only_shard(op);
         let known = shard.and_then(|shard| self.epochs.get(&shard));
-        how.epoch.store(known.copied().unwrap_or(0), Ordering::Relaxed);
+        how.epoch
+            .store(known.copied().unwrap_or(0), Ordering::Relaxed);
         let answer = kv::attempt(nodes.current(), op, &how).await;
         let now = match &answer {
             Ok(_) => Some(how.epoch.load(Ordering::Relaxed)).filter(|epoch| *epoch != 0),
@@ -91,26 +114,58 @@ impl<E: Env> Stub<E> for User {
         &REFUSALS
     }
 
-    async fn attempt(&mut self, nodes: &Nodes<E>, op: &Op, left: Duration) -> Result<Answer, Status> {
+    async fn attempt(
+        &mut self,
+        nodes: &Nodes<E>,
+        op: &Op,
+        left: Duration,
+    ) -> Result<Answer, Status> {
         match op {
-            Op::Get { .. } | Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. } => {
+            Op::Get { .. }
+            | Op::Put { .. }
+            | Op::Cas { .. }
+            | Op::Delete { .. }
+            | Op::Range { .. }
+            | Op::Txn { .. } => self.keys(nodes, op, kv::Sending::within(left)).await,
+            Op::DeleteRange { .. } | Op::Reads { .. } => {
                 self.keys(nodes, op, kv::Sending::within(left)).await
             }
-            Op::DeleteRange { .. } | Op::Reads { .. } => self.keys(nodes, op, kv::Sending::within(left)).await,
-            Op::Compact { .. } => kv::attempt(nodes.current(), op, &kv::Sending::within(left)).await,
+            Op::Compact { .. } => {
+                kv::attempt(nodes.current(), op, &kv::Sending::within(left)).await
+            }
             Op::Once { op, answers, anew } => self.once(nodes, op, (*answers, *anew), left).await,
-            Op::Watch { prefix, from, progress, single, without, .. } => {
+            Op::Watch {
+                prefix,
+                from,
+                progress,
+                single,
+                without,
+                ..
+            } => {
                 let (from, single, without) = (*from, *single, *without);
-                let wish = watch::Wish { prefix, single, without, from, progress: *progress, lasts: op.max_duration() };
+                let wish = watch::Wish {
+                    prefix,
+                    single,
+                    without,
+                    from,
+                    progress: *progress,
+                    lasts: op.max_duration(),
+                };
                 watch::watch(nodes.current(), &self.sink, wish, left).await
             }
             Op::Lease(ask) => self.lease(nodes, ask, left).await,
             Op::Line(ask) => self.line(nodes.current(), ask, left).await,
             Op::Member(ask) => member::attempt(nodes.current(), ask, left).await,
             Op::Hello { name } => {
-                let mut greeter = myservice::my_service_client::MyServiceClient::new(nodes.current());
-                let reply = greeter.my_method(within(left, myservice::Request { name: name.clone() })).await?.into_inner();
-                Ok(Answer::from(Output::Greeted { message: reply.message }))
+                let mut greeter =
+                    myservice::my_service_client::MyServiceClient::new(nodes.current());
+                let reply = greeter
+                    .my_method(within(left, myservice::Request { name: name.clone() }))
+                    .await?
+                    .into_inner();
+                Ok(Answer::from(Output::Greeted {
+                    message: reply.message,
+                }))
             }
         }
     }
@@ -121,7 +176,9 @@ impl<E: Env> Stub<E> for User {
 
     /// Renews nothing any more.
     fn close(&mut self) {
-        std::mem::take(&mut self.kept).values().for_each(|stop| stop.store(true, Ordering::Relaxed));
+        std::mem::take(&mut self.kept)
+            .values()
+            .for_each(|stop| stop.store(true, Ordering::Relaxed));
     }
 }
 
@@ -140,7 +197,10 @@ fn counted(revision: i64) -> u64 {
 
 /// The answer, with the revision of its header.
 fn answer(output: Output, header: Option<ResponseHeader>) -> Answer {
-    Answer { output, position: header.map(|h| counted(h.revision)) }
+    Answer {
+        output,
+        position: header.map(|h| counted(h.revision)),
+    }
 }
 
 /// The end of the range of keys that begin so; `None` for everything.
@@ -155,5 +215,8 @@ fn prefix_end(prefix: &str) -> Option<Bytes> {
 
 /// Every key that begins so, as a range: its key and its end.
 fn prefixed(prefix: &str) -> (Bytes, Bytes) {
-    prefix_end(prefix).map_or((Bytes::from_static(b"\0"), Bytes::from_static(b"\0")), |end| (bytes(prefix), end))
+    prefix_end(prefix).map_or(
+        (Bytes::from_static(b"\0"), Bytes::from_static(b"\0")),
+        |end| (bytes(prefix), end),
+    )
 }

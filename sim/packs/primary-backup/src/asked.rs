@@ -56,7 +56,8 @@ impl squall_history::Ask for Ask {
 }
 
 /// What customers may do.
-pub(crate) const WORKLOADS: &[WorkloadKind] = &[WorkloadKind::of::<Tickets>(), WorkloadKind::script(&LINES)];
+pub(crate) const WORKLOADS: &[WorkloadKind] =
+    &[WorkloadKind::of::<Tickets>(), WorkloadKind::script(&LINES)];
 
 /// What may be asked, by its word.
 const WORDS: &[(&str, Ask)] = &[("take", Ask::Take), ("last", Ask::Last)];
@@ -69,8 +70,18 @@ static LINES: Lines = Lines {
     about: "ask: take or last",
     keys: &["ask"],
     read: |decoder, _, node| decoder.word(node, SAID, WORDS).map(Op::new),
-    write: |op| op.get::<Ask>().map(|ask| ("ask", squall_history::Ask::verb(ask).into())),
-    schemas: |_| [("ask".to_string(), json!({ "enum": WORDS.iter().map(|(word, _)| word).collect::<Vec<_>>() }))].into_iter().collect(),
+    write: |op| {
+        op.get::<Ask>()
+            .map(|ask| ("ask", squall_history::Ask::verb(ask).into()))
+    },
+    schemas: |_| {
+        [(
+            "ask".to_string(),
+            json!({ "enum": WORDS.iter().map(|(word, _)| word).collect::<Vec<_>>() }),
+        )]
+        .into_iter()
+        .collect()
+    },
     probe: &|_| Op::new(Ask::Last),
     renamed: |op, _| op.clone(),
 };
@@ -106,7 +117,11 @@ impl Asks for Ticketing {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         let (takes, pace, clients) = (self.takes.0, self.pace, self.clients.0);
         drawn(self.seed, client, Ask::Last, move |draws| {
-            let ask = if draws.in_range(1..=10) <= takes { Ask::Take } else { Ask::Last };
+            let ask = if draws.in_range(1..=10) <= takes {
+                Ask::Take
+            } else {
+                Ask::Last
+            };
             (pace.pace(draws, clients), ask)
         })
     }

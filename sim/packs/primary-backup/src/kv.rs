@@ -15,7 +15,9 @@ use squall_rpc::{
     Channel, ChannelOptions, Refusals, Routes, ServerOptions, serve,
     stubs::{self, Methods},
 };
-use squall_run::{BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv};
+use squall_run::{
+    BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv,
+};
 use squall_scenario::workloads::WorkloadKind;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -83,14 +85,35 @@ impl Replica {
     /// Sends an update to every peer without waiting for the responses.
     fn broadcast(&self, key: Option<String>, value: String) {
         for peer in &self.peers {
-            let (mut peer, update) = (Grpc::new(peer.clone()), Update { from: self.id.0, key: key.clone(), value: value.clone() });
-            drop(SimEnv::spawn(async move { stubs::unary::<_, _, ()>(&mut peer, REPLICATE, Request::new(update)).await }));
+            let (mut peer, update) = (
+                Grpc::new(peer.clone()),
+                Update {
+                    from: self.id.0,
+                    key: key.clone(),
+                    value: value.clone(),
+                },
+            );
+            drop(SimEnv::spawn(async move {
+                stubs::unary::<_, _, ()>(&mut peer, REPLICATE, Request::new(update)).await
+            }));
         }
     }
 
-    fn execute(&self, Command { key, value, compare, expect }: Command) -> Result<Response<Reply>, Status> {
+    fn execute(
+        &self,
+        Command {
+            key,
+            value,
+            compare,
+            expect,
+        }: Command,
+    ) -> Result<Response<Reply>, Status> {
         let (mut state, now) = (self.state(), SimEnv::now());
-        if state.last_seen.range(..self.id).any(|(_, at)| now.since(*at) < 4 * PING) {
+        if state
+            .last_seen
+            .range(..self.id)
+            .any(|(_, at)| now.since(*at) < 4 * PING)
+        {
             return Err(Status::failed_precondition("not the primary"));
         }
         let previous = state.data.get(&key).cloned();
@@ -113,8 +136,13 @@ impl Replica {
     /// FNV-1a of the contents, for `replicas-equal`.
     fn hash(&self) -> u64 {
         let state = self.state();
-        let bytes = state.data.iter().flat_map(|(key, value)| key.bytes().chain([0]).chain(value.bytes()).chain([0]));
-        bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+        let bytes = state
+            .data
+            .iter()
+            .flat_map(|(key, value)| key.bytes().chain([0]).chain(value.bytes()).chain([0]));
+        bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+        })
     }
 }
 
@@ -128,7 +156,11 @@ impl Pack for PrimaryBackupKv {
     }
 
     fn gives(&self) -> Gives {
-        Gives { retries: true, http2: true, ..Gives::NOTHING }
+        Gives {
+            retries: true,
+            http2: true,
+            ..Gives::NOTHING
+        }
     }
 
     fn may_share_process(&self) -> bool {
@@ -136,8 +168,13 @@ impl Pack for PrimaryBackupKv {
     }
 
     fn workloads(&self) -> &'static [WorkloadKind] {
-        static SUPPORTED: LazyLock<Vec<WorkloadKind>> =
-            LazyLock::new(|| model::workloads::ALL.iter().filter(|kind| ["register", "script"].contains(&kind.name)).copied().collect());
+        static SUPPORTED: LazyLock<Vec<WorkloadKind>> = LazyLock::new(|| {
+            model::workloads::ALL
+                .iter()
+                .filter(|kind| ["register", "script"].contains(&kind.name))
+                .copied()
+                .collect()
+        });
         &SUPPORTED
     }
 
@@ -163,15 +200,36 @@ impl Pack for PrimaryBackupKv {
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(async move {
-            let options = ChannelOptions { default_deadline: Some(Duration::from_millis(500)), ..Default::default() };
+            let options = ChannelOptions {
+                default_deadline: Some(Duration::from_millis(500)),
+                ..Default::default()
+            };
             let peers = node.members.iter().filter(|(id, _)| **id != node.id);
-            let peers = peers.map(|(_, addr)| Channel::new(node.net.clone(), *addr, options.clone())).collect();
+            let peers = peers
+                .map(|(_, addr)| Channel::new(node.net.clone(), *addr, options.clone()))
+                .collect();
             let now = SimEnv::now();
-            let state = State { data: BTreeMap::new(), last_seen: node.members.keys().map(|id| (*id, now)).collect() };
-            let replica = Arc::new(Replica { id: node.id, state: Mutex::new(state), peers });
-            let listener = node.net.listen(node.members[&node.id]).await.map_err(|e| e.to_string())?;
+            let state = State {
+                data: BTreeMap::new(),
+                last_seen: node.members.keys().map(|id| (*id, now)).collect(),
+            };
+            let replica = Arc::new(Replica {
+                id: node.id,
+                state: Mutex::new(state),
+                peers,
+            });
+            let listener = node
+                .net
+                .listen(node.members[&node.id])
+                .await
+                .map_err(|e| e.to_string())?;
             let (probed, shown, pinging) = (replica.clone(), replica.clone(), replica.clone());
-            node.on_probe(move || vec![Observation::Final { applied: 0, hash: probed.hash() }]);
+            node.on_probe(move || {
+                vec![Observation::Final {
+                    applied: 0,
+                    hash: probed.hash(),
+                }]
+            });
             node.on_look(move || serde_json::json!({ "keys": shown.state().data }));
             drop(SimEnv::spawn(async move {
                 loop {
@@ -180,9 +238,19 @@ impl Pack for PrimaryBackupKv {
                 }
             }));
             let mut methods = Methods::of(SERVICE);
-            methods.unary(EXECUTE, &replica, |replica, request| Box::pin(async move { replica.execute(request.into_inner()) }));
-            methods.unary(REPLICATE, &replica, |replica, request| Box::pin(async move { Ok(replica.replicate(request.into_inner())) }));
-            serve::<SimEnv>(listener, Routes::default().add_methods(methods), ServerOptions::default()).await.map_err(|e| e.to_string())
+            methods.unary(EXECUTE, &replica, |replica, request| {
+                Box::pin(async move { replica.execute(request.into_inner()) })
+            });
+            methods.unary(REPLICATE, &replica, |replica, request| {
+                Box::pin(async move { Ok(replica.replicate(request.into_inner())) })
+            });
+            serve::<SimEnv>(
+                listener,
+                Routes::default().add_methods(methods),
+                ServerOptions::default(),
+            )
+            .await
+            .map_err(|e| e.to_string())
         })
     }
 
@@ -197,15 +265,29 @@ struct UsedKeys(BTreeSet<String>);
 
 impl Leftovers for UsedKeys {
     fn asked(&mut self, op: &squall_history::Op) {
-        self.0.extend(op.get::<Op>().into_iter().flat_map(Op::keys).map(str::to_string));
+        self.0.extend(
+            op.get::<Op>()
+                .into_iter()
+                .flat_map(Op::keys)
+                .map(str::to_string),
+        );
     }
 
     fn write_probe(&self, attempt: u64) -> Option<squall_history::Op> {
-        Some(Op::Put { key: "liveness".to_string(), value: format!("probe-{attempt}") }.into())
+        Some(
+            Op::Put {
+                key: "liveness".to_string(),
+                value: format!("probe-{attempt}"),
+            }
+            .into(),
+        )
     }
 
     fn reads(&self) -> Vec<squall_history::Op> {
-        self.0.iter().map(|key| Op::Get { key: key.clone() }.into()).collect()
+        self.0
+            .iter()
+            .map(|key| Op::Get { key: key.clone() }.into())
+            .collect()
     }
 }
 
@@ -219,17 +301,50 @@ impl Stub<SimEnv> for StoreClient {
         &REFUSALS
     }
 
-    async fn attempt(&mut self, nodes: &Nodes<SimEnv>, op: &Op, left: Duration) -> Result<Answer<Output>, Status> {
+    async fn attempt(
+        &mut self,
+        nodes: &Nodes<SimEnv>,
+        op: &Op,
+        left: Duration,
+    ) -> Result<Answer<Output>, Status> {
         let (command, output): (Command, fn(Reply) -> Output) = match op.clone() {
-            Op::Get { key } => (Command { key, ..Command::default() }, |reply| Output::Got { value: reply.previous }),
-            Op::Put { key, value } => (Command { key, value: Some(value), ..Command::default() }, |_| Output::Done),
-            Op::Cas { key, expect, value } => {
-                (Command { key, value: Some(value), compare: true, expect }, |reply| Output::Swapped { yes: reply.written })
+            Op::Get { key } => (
+                Command {
+                    key,
+                    ..Command::default()
+                },
+                |reply| Output::Got {
+                    value: reply.previous,
+                },
+            ),
+            Op::Put { key, value } => (
+                Command {
+                    key,
+                    value: Some(value),
+                    ..Command::default()
+                },
+                |_| Output::Done,
+            ),
+            Op::Cas { key, expect, value } => (
+                Command {
+                    key,
+                    value: Some(value),
+                    compare: true,
+                    expect,
+                },
+                |reply| Output::Swapped { yes: reply.written },
+            ),
+            _ => {
+                return Err(Status::unimplemented(
+                    "not supported: this store has only get, put and cas",
+                ));
             }
-            _ => return Err(Status::unimplemented("not supported: this store has only get, put and cas")),
         };
         let mut node = Grpc::new(nodes.current());
         let reply = stubs::unary(&mut node, EXECUTE, within(left, command)).await?;
-        Ok(Answer { output: output(reply.into_inner()), position: None })
+        Ok(Answer {
+            output: output(reply.into_inner()),
+            position: None,
+        })
     }
 }

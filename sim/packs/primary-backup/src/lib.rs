@@ -18,7 +18,9 @@ use squall_client::{Nodes, Retrying, Stub, within};
 use squall_env::{Env, LocalInstant, Net};
 use squall_history::{Answer, Dialect, NodeId, Observation, Op};
 use squall_rpc::{Channel, ChannelOptions, Refusals, Routes, ServerOptions, serve};
-use squall_run::{BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv};
+use squall_run::{
+    BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv,
+};
 use squall_scenario::workloads::WorkloadKind;
 use std::{
     collections::BTreeMap,
@@ -38,7 +40,11 @@ use pb::{office_client::OfficeClient, office_server};
 const PING: Duration = Duration::from_millis(100);
 
 /// How it refuses: its own messages begin with `not `, all others are a library's.
-const REFUSALS: Refusals = Refusals { before_proposing: &[(Code::FailedPrecondition, "not the primary")], own: "not ", ..Refusals::NONE };
+const REFUSALS: Refusals = Refusals {
+    before_proposing: &[(Code::FailedPrecondition, "not the primary")],
+    own: "not ",
+    ..Refusals::NONE
+};
 
 /// The broken office.
 pub struct PrimaryBackup;
@@ -63,7 +69,12 @@ impl Replica {
     /// Refuses unless this node believes that it is the primary.
     fn primary(&self) -> Result<MutexGuard<'_, State>, Status> {
         let (state, now) = (self.state(), SimEnv::now());
-        let alive = |id: &NodeId| state.heard.get(id).is_some_and(|at| now.since(*at) < 4 * PING);
+        let alive = |id: &NodeId| {
+            state
+                .heard
+                .get(id)
+                .is_some_and(|at| now.since(*at) < 4 * PING)
+        };
         match self.peers.keys().any(|id| *id < self.id && alive(id)) {
             true => Err(Status::failed_precondition("not the primary")),
             false => Ok(state),
@@ -73,7 +84,10 @@ impl Replica {
     /// Tells every backup, some time, what was taken; 0 only says that it lives.
     fn tell(&self, number: u64) {
         for (_, mut peer) in self.peers.clone() {
-            let message = pb::Ticket { from: self.id.0, number };
+            let message = pb::Ticket {
+                from: self.id.0,
+                number,
+            };
             drop(SimEnv::spawn(async move { peer.replicate(message).await }));
         }
     }
@@ -98,14 +112,22 @@ impl office_server::Office for Replica {
         if take {
             self.tell(number);
         }
-        Ok(Response::new(pb::Ticket { from: self.id.0, number }))
+        Ok(Response::new(pb::Ticket {
+            from: self.id.0,
+            number,
+        }))
     }
 
-    async fn replicate(&self, request: Request<pb::Ticket>) -> Result<Response<pb::Ticket>, Status> {
+    async fn replicate(
+        &self,
+        request: Request<pb::Ticket>,
+    ) -> Result<Response<pb::Ticket>, Status> {
         // News may come late or twice: the larger number wins, because the number never goes down. An operation that lowers it would
         // need another rule.
         let mut state = self.state();
-        state.heard.insert(NodeId(request.get_ref().from), SimEnv::now());
+        state
+            .heard
+            .insert(NodeId(request.get_ref().from), SimEnv::now());
         state.taken = state.taken.max(request.get_ref().number);
         Ok(Response::new(pb::Ticket::default()))
     }
@@ -121,7 +143,11 @@ impl Pack for PrimaryBackup {
     }
 
     fn gives(&self) -> Gives {
-        Gives { retries: true, http2: true, ..Gives::NOTHING }
+        Gives {
+            retries: true,
+            http2: true,
+            ..Gives::NOTHING
+        }
     }
 
     fn may_share_process(&self) -> bool {
@@ -146,21 +172,49 @@ impl Pack for PrimaryBackup {
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(async move {
-            let options = ChannelOptions { default_deadline: Some(Duration::from_millis(500)), ..Default::default() };
+            let options = ChannelOptions {
+                default_deadline: Some(Duration::from_millis(500)),
+                ..Default::default()
+            };
             let peers = node.members.iter().filter(|(id, _)| **id != node.id);
-            let peers = peers.map(|(id, addr)| (*id, OfficeClient::new(Channel::new(node.net.clone(), *addr, options.clone())))).collect();
+            let peers = peers
+                .map(|(id, addr)| {
+                    (
+                        *id,
+                        OfficeClient::new(Channel::new(node.net.clone(), *addr, options.clone())),
+                    )
+                })
+                .collect();
             let now = SimEnv::now();
-            let state = State { taken: 0, heard: node.members.keys().map(|id| (*id, now)).collect() };
-            let replica = Replica { id: node.id, state: Arc::new(Mutex::new(state)), peers };
-            let listener = node.net.listen(node.members[&node.id]).await.map_err(|e| e.to_string())?;
+            let state = State {
+                taken: 0,
+                heard: node.members.keys().map(|id| (*id, now)).collect(),
+            };
+            let replica = Replica {
+                id: node.id,
+                state: Arc::new(Mutex::new(state)),
+                peers,
+            };
+            let listener = node
+                .net
+                .listen(node.members[&node.id])
+                .await
+                .map_err(|e| e.to_string())?;
             let probed = replica.clone();
             // `replicas-equal` compares it: `applied` is 0 everywhere, so all offices must hold the same number in the end.
-            node.on_probe(move || vec![Observation::Final { applied: 0, hash: probed.state().taken }]);
+            node.on_probe(move || {
+                vec![Observation::Final {
+                    applied: 0,
+                    hash: probed.state().taken,
+                }]
+            });
             let seen = replica.clone();
             node.on_look(move || serde_json::json!({ "taken": seen.state().taken }));
             drop(SimEnv::spawn(replica.clone().ping()));
             let routes = Routes::default().add_methods(office_server::methods(replica));
-            serve::<SimEnv>(listener, routes, ServerOptions::default()).await.map_err(|e| e.to_string())
+            serve::<SimEnv>(listener, routes, ServerOptions::default())
+                .await
+                .map_err(|e| e.to_string())
         })
     }
 
@@ -193,9 +247,25 @@ impl Stub<SimEnv> for Customer {
         &REFUSALS
     }
 
-    async fn attempt(&mut self, nodes: &Nodes<SimEnv>, ask: &Ask, left: Duration) -> Result<Answer<Ticket>, Status> {
-        let request = within(left, pb::AskRequest { take: *ask == Ask::Take });
-        let ticket = OfficeClient::new(nodes.current()).ask(request).await?.into_inner();
-        Ok(Answer { output: Ticket(ticket.number), position: None })
+    async fn attempt(
+        &mut self,
+        nodes: &Nodes<SimEnv>,
+        ask: &Ask,
+        left: Duration,
+    ) -> Result<Answer<Ticket>, Status> {
+        let request = within(
+            left,
+            pb::AskRequest {
+                take: *ask == Ask::Take,
+            },
+        );
+        let ticket = OfficeClient::new(nodes.current())
+            .ask(request)
+            .await?
+            .into_inner();
+        Ok(Answer {
+            output: Ticket(ticket.number),
+            position: None,
+        })
     }
 }

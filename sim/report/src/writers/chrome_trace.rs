@@ -7,8 +7,14 @@ use serde_json::{Value, json};
 use squall_history::Entry;
 use std::collections::BTreeMap;
 
-pub(super) const FORMAT: Format =
-    Format { run: Some(write), shows_messages: true, ..Format::new("chrome-trace", "the run as trace events, to be opened in Perfetto") };
+pub(super) const FORMAT: Format = Format {
+    run: Some(write),
+    shows_messages: true,
+    ..Format::new(
+        "chrome-trace",
+        "the run as trace events, to be opened in Perfetto",
+    )
+};
 
 /// The processes that tracks are shown under.
 const NODES: u8 = 1;
@@ -25,13 +31,21 @@ fn lasts(process: u8, track: u64, name: &str, (from, took): (u64, u64), args: Va
 }
 
 fn named(process: u8, track: Option<u64>, name: &str) -> Value {
-    let what = if track.is_some() { "thread_name" } else { "process_name" };
+    let what = if track.is_some() {
+        "thread_name"
+    } else {
+        "process_name"
+    };
     json!({ "ph": "M", "pid": process, "tid": track.unwrap_or(0), "name": what, "args": { "name": name } })
 }
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
     let chart = chart(report, history);
-    let mut events = vec![named(NODES, None, "nodes"), named(CLIENTS, None, "clients"), named(FAULTS, None, "faults")];
+    let mut events = vec![
+        named(NODES, None, "nodes"),
+        named(CLIENTS, None, "clients"),
+        named(FAULTS, None, "faults"),
+    ];
     for (node, changes) in &chart.nodes {
         let track = u64::from(node.0);
         events.push(named(NODES, Some(track), &node.to_string()));
@@ -59,14 +73,29 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
     }
     for (track, (name, what, from, to)) in (1..).zip(&chart.faults) {
         events.push(named(FAULTS, Some(track), name));
-        events.push(lasts(FAULTS, track, name, (*from, to - from), json!({ "what": what })));
+        events.push(lasts(
+            FAULTS,
+            track,
+            name,
+            (*from, to - from),
+            json!({ "what": what }),
+        ));
     }
     let mut links: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-    for (id, (from, to, at, arrived, _, what)) in chart.messages.iter().enumerate().filter(|(_, (_, to, ..))| !to.is_empty()) {
+    for (id, (from, to, at, arrived, _, what)) in chart
+        .messages
+        .iter()
+        .enumerate()
+        .filter(|(_, (_, to, ..))| !to.is_empty())
+    {
         let next = links.len() as u64 + 1;
         let track = *links.entry((from, to)).or_insert(next);
         if track == next {
-            let name = if from == to { format!("{from}'s disk") } else { format!("{from} > {to}") };
+            let name = if from == to {
+                format!("{from}'s disk")
+            } else {
+                format!("{from} > {to}")
+            };
             events.push(named(MESSAGES, Some(track), &name));
         }
         // They overlap, so each has a number of its own.
@@ -78,7 +107,9 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
         events.push(named(MESSAGES, None, "messages"));
     }
     for (at, _) in &chart.broken {
-        events.push(json!({ "ph": "i", "s": "g", "pid": NODES, "tid": 0, "name": "violation", "ts": at }));
+        events.push(
+            json!({ "ph": "i", "s": "g", "pid": NODES, "tid": 0, "name": "violation", "ts": at }),
+        );
     }
     json!({ "displayTimeUnit": "ms", "traceEvents": events }).to_string() + "\n"
 }
@@ -91,6 +122,9 @@ mod tests {
     fn no_span_is_without_length() {
         assert_eq!(lasts(1, 2, "a", (5, 1), json!({}))["dur"], 1);
         let moment = lasts(1, 2, "a", (5, 0), json!({}));
-        assert_eq!((&moment["ph"], &moment["ts"], moment.get("dur")), (&"i".into(), &5.into(), None));
+        assert_eq!(
+            (&moment["ph"], &moment["ts"], moment.get("dur")),
+            (&"i".into(), &5.into(), None)
+        );
     }
 }

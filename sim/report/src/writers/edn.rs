@@ -5,7 +5,10 @@ use crate::RunReport;
 use squall_history::{Entry, View};
 use squall_linear::{Reads, formats::write_edn_with_reads};
 
-pub(super) const FORMAT: Format = Format { run: Some(write), ..Format::new("edn", "the operations as EDN, as in Jepsen's histories") };
+pub(super) const FORMAT: Format = Format {
+    run: Some(write),
+    ..Format::new("edn", "the operations as EDN, as in Jepsen's histories")
+};
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
     match (report.calls)(&View::new(history)) {

@@ -11,8 +11,15 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
     runs: Some(Runs::Together(sweep)),
     sweep: Some(sweep),
-    check: Some(WritesCheck { head: None, rest: check, shows_calls: false }),
-    ..Format::new("github", "annotations for a GitHub runner, one for each kind of failure")
+    check: Some(WritesCheck {
+        head: None,
+        rest: check,
+        shows_calls: false,
+    }),
+    ..Format::new(
+        "github",
+        "annotations for a GitHub runner, one for each kind of failure",
+    )
 };
 
 /// GitHub shows ten annotations of a kind a step.
@@ -23,7 +30,10 @@ const REASON_MAX: usize = 2_000;
 
 /// The data of a workflow command: nothing in it may end the line.
 fn data(text: &str) -> String {
-    printable(text).replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
+    printable(text)
+        .replace('%', "%25")
+        .replace('\r', "%0D")
+        .replace('\n', "%0A")
 }
 
 /// A property of a workflow command: nor may it end the property.
@@ -35,23 +45,65 @@ fn property(text: &str) -> String {
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;
-        let reasons = r.reasons.iter().map(|(name, why)| format!("{name}: {}", one_line(why, REASON_MAX)));
-        let lines: Vec<String> = reasons.chain(sweep.commands(r).iter().map(ToString::to_string)).collect();
-        let title = format!("{} ({}, {} seed {})", group.fingerprint, count(group.count, "run"), r.scenario, r.seed);
-        let file = sweep.selected.iter().find(|s| s.scenario == r.scenario).map_or("", |s| s.file.0.as_str());
+        let reasons = r
+            .reasons
+            .iter()
+            .map(|(name, why)| format!("{name}: {}", one_line(why, REASON_MAX)));
+        let lines: Vec<String> = reasons
+            .chain(sweep.commands(r).iter().map(ToString::to_string))
+            .collect();
+        let title = format!(
+            "{} ({}, {} seed {})",
+            group.fingerprint,
+            count(group.count, "run"),
+            r.scenario,
+            r.seed
+        );
+        let file = sweep
+            .selected
+            .iter()
+            .find(|s| s.scenario == r.scenario)
+            .map_or("", |s| s.file.0.as_str());
         // Annotate the scenario if it is a file of the repository.
-        let file = if file.is_empty() || file.starts_with('/') { String::new() } else { format!("file={},line=1,", property(file)) };
-        format!("::error {file}title={}::{}\n", property(&title), data(&lines.join("\n")))
+        let file = if file.is_empty() || file.starts_with('/') {
+            String::new()
+        } else {
+            format!("file={},line=1,", property(file))
+        };
+        format!(
+            "::error {file}title={}::{}\n",
+            property(&title),
+            data(&lines.join("\n"))
+        )
     });
     let problems = sweep.problems().into_iter().map(|problem| {
-        let command = problem.command.map_or(String::new(), |command| format!("\n{command}"));
+        let command = problem
+            .command
+            .map_or(String::new(), |command| format!("\n{command}"));
         let title = problem.scenario.unwrap_or_else(|| "squall".to_string());
-        format!("::error title={}::{}\n", property(&title), data(&(problem.message + &command)))
+        format!(
+            "::error title={}::{}\n",
+            property(&title),
+            data(&(problem.message + &command))
+        )
     });
-    let gaps = if sweep.context.strict { vec![] } else { sweep.gap_messages() };
-    let warnings = sweep.warnings().into_iter().map(|warning| ("squall", warning)).chain(gaps);
-    let warnings = warnings.map(|(title, text)| format!("::warning title={}::{}\n", property(title), data(&text)));
-    failures.chain(problems).take(ANNOTATIONS_MAX).chain(warnings.take(ANNOTATIONS_MAX)).collect()
+    let gaps = if sweep.context.strict {
+        vec![]
+    } else {
+        sweep.gap_messages()
+    };
+    let warnings = sweep
+        .warnings()
+        .into_iter()
+        .map(|warning| ("squall", warning))
+        .chain(gaps);
+    let warnings = warnings
+        .map(|(title, text)| format!("::warning title={}::{}\n", property(title), data(&text)));
+    failures
+        .chain(problems)
+        .take(ANNOTATIONS_MAX)
+        .chain(warnings.take(ANNOTATIONS_MAX))
+        .collect()
 }
 
 /// One annotation for each judge that has found something, or could not decide.
@@ -63,11 +115,24 @@ fn check(check: &CheckReport<'_>) -> String {
             Judgement::Invalid => "error",
         };
         let (file, title) = (property(&check.file), property(&finding.fingerprint()));
-        Some(format!("::{command} file={file},title={title}::{}\n", data(&one_line(&finding.why, 400))))
+        Some(format!(
+            "::{command} file={file},title={title}::{}\n",
+            data(&one_line(&finding.why, 400))
+        ))
     });
-    let remarks = if let JudgedBy::Model(by) = &check.by { &by.judged.remarks[..] } else { &[] };
-    let notes = remarks
-        .iter()
-        .map(|remark| format!("::notice file={},title=note::{}\n", property(&check.file), data(&one_line(&remark.to_string(), 400))));
-    told.take(ANNOTATIONS_MAX).chain(notes.take(ANNOTATIONS_MAX)).collect()
+    let remarks = if let JudgedBy::Model(by) = &check.by {
+        &by.judged.remarks[..]
+    } else {
+        &[]
+    };
+    let notes = remarks.iter().map(|remark| {
+        format!(
+            "::notice file={},title=note::{}\n",
+            property(&check.file),
+            data(&one_line(&remark.to_string(), 400))
+        )
+    });
+    told.take(ANNOTATIONS_MAX)
+        .chain(notes.take(ANNOTATIONS_MAX))
+        .collect()
 }

@@ -18,12 +18,24 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, history| run_page(report, history, &FailureSummary::of(report, history, &|_, _| None))),
+    run: Some(|report, history| {
+        run_page(
+            report,
+            history,
+            &FailureSummary::of(report, history, &|_, _| None),
+        )
+    }),
     runs: Some(Runs::Together(sweep::write)),
     sweep: Some(sweep::write),
-    kept: Kept::As("report.html", "the run's page, which opens at the violation"),
+    kept: Kept::As(
+        "report.html",
+        "the run's page, which opens at the violation",
+    ),
     shows_messages: true,
-    ..Format::new("html", "a page for a browser: the violation, and a timeline of nodes, clients and faults")
+    ..Format::new(
+        "html",
+        "a page for a browser: the violation, and a timeline of nodes, clients and faults",
+    )
 };
 
 const STYLE: &str = include_str!("page/style.css");
@@ -36,13 +48,20 @@ fn hash(text: &str) -> String {
 
 /// Formats a time given in milliseconds since 1970.
 fn day(at: u64) -> String {
-    let told = i64::try_from(at).ok().and_then(chrono::DateTime::from_timestamp_millis);
-    told.map_or("an unknown date".to_string(), |at| at.format("%Y-%m-%d %H:%M UTC").to_string())
+    let told = i64::try_from(at)
+        .ok()
+        .and_then(chrono::DateTime::from_timestamp_millis);
+    told.map_or("an unknown date".to_string(), |at| {
+        at.format("%Y-%m-%d %H:%M UTC").to_string()
+    })
 }
 
 /// Wraps `body` in a document that may run only `scripts`.
 fn page(title: &str, scripts: &str, body: &Markup) -> String {
-    let policy = format!("default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src {scripts}", hash(STYLE));
+    let policy = format!(
+        "default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src {scripts}",
+        hash(STYLE)
+    );
     let page = html! {
         (DOCTYPE)
         html lang="en" {

@@ -1,7 +1,9 @@
 //! `json`: one object on one line, versioned.
 
 use super::{Format, Runs, WritesCheck};
-use crate::{ByModel, CheckReport, JudgedBy, Record, RunReport, Sweep, recovery::distributions, tally::Seen};
+use crate::{
+    ByModel, CheckReport, JudgedBy, Record, RunReport, Sweep, recovery::distributions, tally::Seen,
+};
 use serde_json::{Map, Value, json};
 use squall_collections::CollectTree;
 use squall_history::Entry;
@@ -13,7 +15,11 @@ pub(super) const FORMAT: Format = Format {
     run: Some(run),
     runs: Some(Runs::Each(line)),
     sweep: Some(sweep),
-    check: Some(WritesCheck { head: None, rest: check, shows_calls: false }),
+    check: Some(WritesCheck {
+        head: None,
+        rest: check,
+        shows_calls: false,
+    }),
     ..Format::new("json", "one JSON object on one line, for programs")
 };
 
@@ -82,7 +88,11 @@ fn sweep(sweep: &Sweep) -> String {
             json!({ "fingerprint": g.fingerprint, "count": g.count, "scenario": scenario, "seed": seed, "commands": commands })
         })
         .collect();
-    let vacuous: Vec<Value> = sweep.vacuous().into_iter().map(|(s, e)| json!({ "scenario": s, "event": e })).collect();
+    let vacuous: Vec<Value> = sweep
+        .vacuous()
+        .into_iter()
+        .map(|(s, e)| json!({ "scenario": s, "event": e }))
+        .collect();
     let all = json!({
         "format": 1,
         "passed": sweep.passed(),
@@ -110,12 +120,20 @@ fn ms(time: Duration) -> f64 {
 }
 
 fn check(check: &CheckReport<'_>) -> String {
-    let mut object = json!({ "squall_check": 1, "file": check.file, "verdict": check.judgement().word() });
+    let mut object =
+        json!({ "squall_check": 1, "file": check.file, "verdict": check.judgement().word() });
     match &check.by {
         JudgedBy::Model(by) => by_model(by, &mut object),
-        JudgedBy::Checkers { verdicts, stopped, cpu } => {
+        JudgedBy::Checkers {
+            verdicts,
+            stopped,
+            cpu,
+        } => {
             object["format"] = "squall".into();
-            object["checkers"] = verdicts.iter().map(|(name, v)| ((*name).to_string(), verdict_json(v))).collect();
+            object["checkers"] = verdicts
+                .iter()
+                .map(|(name, v)| ((*name).to_string(), verdict_json(v)))
+                .collect();
             // `at`, in seconds, is the deprecated predecessor of `at_ns`.
             for (name, verdict) in *verdicts {
                 if let Verdict::Invalid(witness) = verdict {

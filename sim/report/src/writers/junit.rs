@@ -13,8 +13,15 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
     runs: Some(Runs::Together(sweep)),
     sweep: Some(sweep),
-    check: Some(WritesCheck { head: None, rest: check, shows_calls: false }),
-    ..Format::new("junit", "JUnit XML, for CI servers: a suite for each scenario, a case for each seed")
+    check: Some(WritesCheck {
+        head: None,
+        rest: check,
+        shows_calls: false,
+    }),
+    ..Format::new(
+        "junit",
+        "JUnit XML, for CI servers: a suite for each scenario, a case for each seed",
+    )
 };
 
 /// No message is longer: some servers refuse large files.
@@ -43,15 +50,32 @@ fn case(suite: &str, name: impl Into<String>, status: TestCaseStatus) -> TestCas
 
 fn failed(kind: NonSuccessKind, name: &str, message: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::non_success(kind);
-    status.set_type(name.to_string()).set_message(one_line(message, MESSAGE_MAX));
+    status
+        .set_type(name.to_string())
+        .set_message(one_line(message, MESSAGE_MAX));
     status
 }
 
 fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
-    let kind = if record.verdict == Ending::Invalid { NonSuccessKind::Failure } else { NonSuccessKind::Error };
-    let fingerprint = record.fingerprint.as_deref().unwrap_or(record.verdict.word());
-    let why: String = record.reasons.iter().map(|(name, why)| reason(name, why)).collect();
-    let commands: Vec<String> = sweep.commands(record).iter().map(ToString::to_string).collect();
+    let kind = if record.verdict == Ending::Invalid {
+        NonSuccessKind::Failure
+    } else {
+        NonSuccessKind::Error
+    };
+    let fingerprint = record
+        .fingerprint
+        .as_deref()
+        .unwrap_or(record.verdict.word());
+    let why: String = record
+        .reasons
+        .iter()
+        .map(|(name, why)| reason(name, why))
+        .collect();
+    let commands: Vec<String> = sweep
+        .commands(record)
+        .iter()
+        .map(ToString::to_string)
+        .collect();
     let mut status = failed(kind, fingerprint, fingerprint);
     status.set_description(cut(&why));
     let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
@@ -83,7 +107,12 @@ fn sweep(sweep: &Sweep) -> String {
     let mut failures_left = LISTED_FAILURES_MAX;
     // A merged shard can have records of a scenario that was not selected.
     let mut names: Vec<&str> = Vec::new();
-    for name in sweep.selected.iter().map(|s| &s.scenario).chain(sweep.failures().into_iter().map(|record| &record.scenario)) {
+    for name in sweep
+        .selected
+        .iter()
+        .map(|s| &s.scenario)
+        .chain(sweep.failures().into_iter().map(|record| &record.scenario))
+    {
         if !names.contains(&name.as_str()) {
             names.push(name);
         }
@@ -93,12 +122,20 @@ fn sweep(sweep: &Sweep) -> String {
         if sweep.is_caught(name) {
             suite.add_test_case(case(name, "canary", TestCaseStatus::success()));
         }
-        suite.add_test_cases(problems.iter().filter(|p| p.scenario.as_deref() == Some(name)).map(|p| problem_case(name, p)));
+        suite.add_test_cases(
+            problems
+                .iter()
+                .filter(|p| p.scenario.as_deref() == Some(name))
+                .map(|p| problem_case(name, p)),
+        );
         let tally = sweep.tally(name);
         let (mut passed, mut passed_time, mut unlisted) = (0, Duration::ZERO, 0);
         for (seed, run) in tally.runs() {
             let time = Duration::from_millis(run.cpu_ms.into());
-            let mut listed = match tally.record(&seed).filter(|_| run.meaning == Meaning::Failed) {
+            let mut listed = match tally
+                .record(&seed)
+                .filter(|_| run.meaning == Meaning::Failed)
+            {
                 Some(_) if failures_left == 0 => {
                     unlisted += 1;
                     continue;
@@ -124,16 +161,25 @@ fn sweep(sweep: &Sweep) -> String {
         }
         if passed > 0 {
             let mut all = case(name, "passing seeds", TestCaseStatus::success());
-            all.set_time(passed_time).set_system_out(format!("{passed} seeds passed"));
+            all.set_time(passed_time)
+                .set_system_out(format!("{passed} seeds passed"));
             suite.add_test_case(all);
         }
         if unlisted > 0 {
             let message = format!("{unlisted} more seeds failed; see records.jsonl");
-            suite.add_test_case(case(name, "other failing seeds", failed(NonSuccessKind::Failure, "truncated", &message)));
+            suite.add_test_case(case(
+                name,
+                "other failing seeds",
+                failed(NonSuccessKind::Failure, "truncated", &message),
+            ));
         }
         report.add_test_suite(suite);
     }
-    let general: Vec<TestCase> = problems.iter().filter(|p| p.scenario.is_none()).map(|p| problem_case("sweep", p)).collect();
+    let general: Vec<TestCase> = problems
+        .iter()
+        .filter(|p| p.scenario.is_none())
+        .map(|p| problem_case("sweep", p))
+        .collect();
     if !general.is_empty() {
         let mut suite = TestSuite::new("sweep");
         suite.add_test_cases(general);
@@ -154,15 +200,22 @@ fn check(check: &CheckReport<'_>) -> String {
         };
         if finding.judgement != Judgement::Valid {
             let kind = finding.fingerprint();
-            status.set_type(kind.clone()).set_message(kind).set_description(cut(&reason(&finding.judge, &finding.why)));
+            status
+                .set_type(kind.clone())
+                .set_message(kind)
+                .set_description(cut(&reason(&finding.judge, &finding.why)));
         }
         let mut case = TestCase::new(finding.judge, status);
         case.set_classname(file.clone());
         if let crate::JudgedBy::Model(by) = &check.by
             && !by.judged.remarks.is_empty()
         {
-            let notes: Vec<String> =
-                by.judged.remarks.iter().map(|remark| format!("note: {}", one_line(&remark.to_string(), 1000))).collect();
+            let notes: Vec<String> = by
+                .judged
+                .remarks
+                .iter()
+                .map(|remark| format!("note: {}", one_line(&remark.to_string(), 1000)))
+                .collect();
             case.set_system_out(notes.join("\n"));
         }
         suite.add_test_case(case);
@@ -173,7 +226,9 @@ fn check(check: &CheckReport<'_>) -> String {
 }
 
 fn text(report: &Report) -> String {
-    let mut text = xml(&report.to_string().expect("a report in memory can be written"));
+    let mut text = xml(&report
+        .to_string()
+        .expect("a report in memory can be written"));
     if !text.ends_with('\n') {
         text.push('\n');
     }
@@ -186,8 +241,20 @@ mod tests {
     use crate::Selected;
 
     fn selected(name: &str, canary: Option<&str>) -> Selected {
-        let (scenario, file, canary) = (name.to_string(), (format!("{name}.yaml"), false), canary.map(str::to_string));
-        Selected { scenario, file, canary, sometimes: vec![], checkers: vec![], faults: vec![], seeds: 3 }
+        let (scenario, file, canary) = (
+            name.to_string(),
+            (format!("{name}.yaml"), false),
+            canary.map(str::to_string),
+        );
+        Selected {
+            scenario,
+            file,
+            canary,
+            sometimes: vec![],
+            checkers: vec![],
+            faults: vec![],
+            seeds: 3,
+        }
     }
 
     fn record(seed: usize, verdict: Ending) -> Record {
@@ -198,15 +265,22 @@ mod tests {
     fn red(swept: &Sweep) -> Vec<String> {
         let xml = sweep(swept);
         let document = roxmltree::Document::parse(&xml).unwrap();
-        let red = document.descendants().filter(|node| node.has_tag_name("failure") || node.has_tag_name("error"));
-        let types: Vec<String> = red.map(|node| node.attribute("type").unwrap().to_string()).collect();
+        let red = document
+            .descendants()
+            .filter(|node| node.has_tag_name("failure") || node.has_tag_name("error"));
+        let types: Vec<String> = red
+            .map(|node| node.attribute("type").unwrap().to_string())
+            .collect();
         assert_eq!(types.is_empty(), swept.passed(), "{xml}");
         types
     }
 
     #[test]
     fn the_report_is_red_whenever_the_sweep_does_not_pass() {
-        let mut swept = Sweep::of(vec![selected("a", None), selected("b", None)], [record(0, Ending::Valid)]);
+        let mut swept = Sweep::of(
+            vec![selected("a", None), selected("b", None)],
+            [record(0, Ending::Valid)],
+        );
         assert!(red(&swept).is_empty());
         swept.context.strict = true;
         assert_eq!(red(&swept), ["not-run"]);
@@ -220,8 +294,17 @@ mod tests {
 
     #[test]
     fn a_large_sweep_has_a_bounded_number_of_cases() {
-        let verdict = |seed: usize| if seed < LISTED_FAILURES_MAX + 2 { Ending::Crashed } else { Ending::Valid };
-        let xml = sweep(&Sweep::of(vec![selected("a", None)], (0..=LISTED_RUNS_MAX).map(|seed| record(seed, verdict(seed)))));
+        let verdict = |seed: usize| {
+            if seed < LISTED_FAILURES_MAX + 2 {
+                Ending::Crashed
+            } else {
+                Ending::Valid
+            }
+        };
+        let xml = sweep(&Sweep::of(
+            vec![selected("a", None)],
+            (0..=LISTED_RUNS_MAX).map(|seed| record(seed, verdict(seed))),
+        ));
         assert_eq!(xml.matches("<testcase ").count(), LISTED_FAILURES_MAX + 2);
         assert!(xml.contains("8999 seeds passed") && xml.contains("2 more seeds failed"));
     }

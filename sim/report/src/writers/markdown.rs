@@ -10,7 +10,11 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
     runs: Some(Runs::Together(sweep)),
     sweep: Some(sweep),
-    check: Some(WritesCheck { head: None, rest: check, shows_calls: false }),
+    check: Some(WritesCheck {
+        head: None,
+        rest: check,
+        shows_calls: false,
+    }),
     ..Format::new("markdown", "a table of what failed, for a job's summary")
 };
 
@@ -41,30 +45,59 @@ fn cell(text: &str) -> String {
 
 /// Returns the job summary. Failures beyond its size limit are only counted.
 fn sweep(sweep: &Sweep) -> String {
-    let mut out = format!("## squall: {}\n\n{}\n\n", if sweep.passed() { "PASS" } else { "FAIL" }, cell(&sweep.summary()));
+    let mut out = format!(
+        "## squall: {}\n\n{}\n\n",
+        if sweep.passed() { "PASS" } else { "FAIL" },
+        cell(&sweep.summary())
+    );
     let groups = sweep.groups();
     if !groups.is_empty() {
-        out.push_str("| failure | runs | scenario | seed | reason |\n| --- | --- | --- | --- | --- |\n");
+        out.push_str(
+            "| failure | runs | scenario | seed | reason |\n| --- | --- | --- | --- | --- |\n",
+        );
     }
     // Commands are in an indented code block, where no character needs an escape.
     let mut commands = String::new();
     for (i, group) in groups.iter().enumerate() {
         let r = group.cheapest;
-        let cells = [&group.fingerprint, &group.count.to_string(), &r.scenario, &r.seed, r.main_reason()].map(cell);
+        let cells = [
+            &group.fingerprint,
+            &group.count.to_string(),
+            &r.scenario,
+            &r.seed,
+            r.main_reason(),
+        ]
+        .map(cell);
         let row = format!("| {} |\n", cells.join(" | "));
         if out.len() + commands.len() + row.len() > SUMMARY_MAX {
             out.push_str(&format!("\nand {} more\n", groups.len() - i));
             break;
         }
         out.push_str(&row);
-        commands.extend(sweep.commands(r).iter().map(|command| format!("    {command}\n")));
+        commands.extend(
+            sweep
+                .commands(r)
+                .iter()
+                .map(|command| format!("    {command}\n")),
+        );
     }
     for problem in sweep.problems() {
-        let scenario = problem.scenario.map_or(String::new(), |scenario| format!("{scenario}: "));
-        out.push_str(&format!("\n* {}{}\n", cell(&scenario), cell(&problem.message)));
+        let scenario = problem
+            .scenario
+            .map_or(String::new(), |scenario| format!("{scenario}: "));
+        out.push_str(&format!(
+            "\n* {}{}\n",
+            cell(&scenario),
+            cell(&problem.message)
+        ));
         commands.extend(problem.command.map(|command| format!("    {command}\n")));
     }
-    out.extend(sweep.warnings().iter().map(|warning| format!("\nWarning: {}\n", cell(warning))));
+    out.extend(
+        sweep
+            .warnings()
+            .iter()
+            .map(|warning| format!("\nWarning: {}\n", cell(warning))),
+    );
     if !commands.is_empty() {
         out.push_str(&format!("\nTo reproduce:\n\n{commands}"));
     }
@@ -73,14 +106,22 @@ fn sweep(sweep: &Sweep) -> String {
 
 /// Returns a row for each checker, followed by the notes.
 fn check(check: &CheckReport<'_>) -> String {
-    let mut out =
-        format!("## squall\n\n{}: {}\n\n| checker | verdict | reason |\n| --- | --- | --- |\n", cell(&check.file), check.judgement());
+    let mut out = format!(
+        "## squall\n\n{}: {}\n\n| checker | verdict | reason |\n| --- | --- | --- |\n",
+        cell(&check.file),
+        check.judgement()
+    );
     for finding in check.findings() {
         let cells = [&finding.judge, finding.judgement.word(), &finding.why].map(cell);
         out.push_str(&format!("| {} |\n", cells.join(" | ")));
     }
     if let JudgedBy::Model(by) = &check.by {
-        out.extend(by.judged.remarks.iter().map(|remark| format!("\nNote: {}\n", cell(&remark.to_string()))));
+        out.extend(
+            by.judged
+                .remarks
+                .iter()
+                .map(|remark| format!("\nNote: {}\n", cell(&remark.to_string()))),
+        );
     }
     out
 }

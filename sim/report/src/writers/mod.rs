@@ -132,8 +132,16 @@ pub struct CannotWrite {
 
 impl fmt::Display for CannotWrite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let able: Vec<&str> = Format::all_for(self.kind).map(|format| format.name).collect();
-        write!(f, "the format `{}` cannot write {}; use one of: {}", self.name, self.kind, able.join(", "))
+        let able: Vec<&str> = Format::all_for(self.kind)
+            .map(|format| format.name)
+            .collect();
+        write!(
+            f,
+            "the format `{}` cannot write {}; use one of: {}",
+            self.name,
+            self.kind,
+            able.join(", ")
+        )
     }
 }
 
@@ -159,7 +167,18 @@ impl Format {
     /// One that can write nothing yet.
     const fn new(name: &'static str, about: &'static str) -> Format {
         let (for_people, shows_messages, needs_messages) = (false, false, false);
-        Format { name, about, for_people, shows_messages, needs_messages, run: None, runs: None, sweep: None, check: None, kept: Kept::No }
+        Format {
+            name,
+            about,
+            for_people,
+            shows_messages,
+            needs_messages,
+            run: None,
+            runs: None,
+            sweep: None,
+            check: None,
+            kept: Kept::No,
+        }
     }
 
     /// The format of this name.
@@ -169,7 +188,9 @@ impl Format {
 
     /// Those that can write this.
     pub fn all_for(kind: Kind) -> impl Iterator<Item = &'static Format> {
-        REGISTRY.iter().filter(move |format| format.can_write(kind).is_ok())
+        REGISTRY
+            .iter()
+            .filter(move |format| format.can_write(kind).is_ok())
     }
 
     /// Whether it can write this; else, which formats can.
@@ -180,16 +201,25 @@ impl Format {
             Kind::Sweep => self.sweep.is_some(),
             Kind::Check => self.check.is_some(),
         };
-        if can { Ok(()) } else { Err(self.cannot_write(kind)) }
+        if can {
+            Ok(())
+        } else {
+            Err(self.cannot_write(kind))
+        }
     }
 
     fn cannot_write(&self, kind: Kind) -> CannotWrite {
-        CannotWrite { name: self.name, kind }
+        CannotWrite {
+            name: self.name,
+            kind,
+        }
     }
 
     /// One run, and the history that was judged.
     pub fn run(&self, report: &RunReport, history: &[Entry]) -> Result<String, CannotWrite> {
-        self.run.map(|write| write(report, history)).ok_or(self.cannot_write(Kind::Run))
+        self.run
+            .map(|write| write(report, history))
+            .ok_or(self.cannot_write(Kind::Run))
     }
 
     /// How it writes many runs.
@@ -199,7 +229,9 @@ impl Format {
 
     /// A sweep.
     pub fn sweep(&self, sweep: &Sweep) -> Result<String, CannotWrite> {
-        self.sweep.map(|write| write(sweep)).ok_or(self.cannot_write(Kind::Sweep))
+        self.sweep
+            .map(|write| write(sweep))
+            .ok_or(self.cannot_write(Kind::Sweep))
     }
 
     /// Of a check, what can be told before it is explained: it may be empty.
@@ -210,7 +242,9 @@ impl Format {
 
     /// Of a check, what comes after the head.
     pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, CannotWrite> {
-        self.check.map(|writes| (writes.rest)(check)).ok_or(self.cannot_write(Kind::Check))
+        self.check
+            .map(|writes| (writes.rest)(check))
+            .ok_or(self.cannot_write(Kind::Check))
     }
 
     /// Whether it says, of a check, what the calls of an order are.
@@ -230,20 +264,34 @@ impl Format {
 
 /// Returns the name and content of each report in a saved run's directory.
 pub fn kept_files(report: &RunReport, history: &[Entry]) -> Vec<(String, String)> {
-    kept_files_with(report, history, &FailureSummary::of(report, history, &|_, _| None))
+    kept_files_with(
+        report,
+        history,
+        &FailureSummary::of(report, history, &|_, _| None),
+    )
 }
 
 /// Like [`kept_files`], but the page states the rules that `summary` knows.
-pub fn kept_files_with(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> Vec<(String, String)> {
+pub fn kept_files_with(
+    report: &RunReport,
+    history: &[Entry],
+    summary: &FailureSummary,
+) -> Vec<(String, String)> {
     let mut files = Vec::new();
     for format in REGISTRY {
         match (format.kept, format.run) {
             (Kept::As(file, _), _) if format.name == Format::HTML.name => {
                 files.push((file.to_string(), run_page(report, history, summary)))
             }
-            (Kept::As(file, _), Some(write)) => files.push((file.to_string(), write(report, history))),
+            (Kept::As(file, _), Some(write)) => {
+                files.push((file.to_string(), write(report, history)))
+            }
             (Kept::EachNode(write, _), _) => {
-                files.extend(nodes_of(report, history).into_iter().map(|id| (format!("nodes/{id}.log"), write(history, id))));
+                files.extend(
+                    nodes_of(report, history)
+                        .into_iter()
+                        .map(|id| (format!("nodes/{id}.log"), write(history, id))),
+                );
             }
             (Kept::As(..), None) | (Kept::No, _) => {}
         }
@@ -253,6 +301,14 @@ pub fn kept_files_with(report: &RunReport, history: &[Entry], summary: &FailureS
 
 /// The nodes of a run: those that joined are nodes like any other.
 fn nodes_of(report: &RunReport, history: &[Entry]) -> BTreeSet<NodeId> {
-    let told = history.iter().filter_map(|e| if let squall_history::EntryKind::Node { node, .. } = e.what { Some(node.0) } else { None });
-    (1..=told.max().unwrap_or(0).max(report.nodes)).map(NodeId).collect_tree()
+    let told = history.iter().filter_map(|e| {
+        if let squall_history::EntryKind::Node { node, .. } = e.what {
+            Some(node.0)
+        } else {
+            None
+        }
+    });
+    (1..=told.max().unwrap_or(0).max(report.nodes))
+        .map(NodeId)
+        .collect_tree()
 }

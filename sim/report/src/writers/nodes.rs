@@ -13,5 +13,8 @@ pub(super) const FORMAT: Format = Format {
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
     let nodes = nodes_of(report, history).into_iter();
-    nodes.map(|id| format!("{id}\n{}", node_log(history, id))).collect::<Vec<_>>().join("\n")
+    nodes
+        .map(|id| format!("{id}\n{}", node_log(history, id)))
+        .collect::<Vec<_>>()
+        .join("\n")
 }

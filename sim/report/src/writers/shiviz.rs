@@ -28,12 +28,16 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
         }
     }
     events.tiny_sort();
-    let (mut clocks, mut sent): (BTreeMap<String, Clock>, BTreeMap<usize, Clock>) = Default::default();
+    let (mut clocks, mut sent): (BTreeMap<String, Clock>, BTreeMap<usize, Clock>) =
+        Default::default();
     let mut out = String::new();
     for (at, sends, i) in events {
         let told = &report.told[i];
         let (host, what) = match told.to {
-            To::Host(to) if !sends => (to.to_string(), format!("receives {} {} from {}", told.about, told.text, told.from)),
+            To::Host(to) if !sends => (
+                to.to_string(),
+                format!("receives {} {} from {}", told.about, told.text, told.from),
+            ),
             _ => (told.from.to_string(), in_short(told)),
         };
         let clock = clocks.entry(host.clone()).or_default();
@@ -48,7 +52,8 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
             sent.insert(i, clock.clone());
         }
         let json = serde_json::to_string(clock).expect("numbers by names");
-        writeln!(out, "{at} {}\n{host} {json}", one_line(&what, 200)).expect("a String takes whatever is written");
+        writeln!(out, "{at} {}\n{host} {json}", one_line(&what, 200))
+            .expect("a String takes whatever is written");
     }
     out
 }
@@ -75,8 +80,19 @@ mod tests {
             because: None,
         };
         let back = To::Host(client);
-        let all = [(client, To::Host(node), 1, Some(3)), (node, To::Log, 4, None), (node, back, 5, Some(8)), (node, back, 6, None)];
-        let text = write(&RunReport { told: all.into_iter().map(told).collect(), ..report(Verdict::Valid) }, &[]);
+        let all = [
+            (client, To::Host(node), 1, Some(3)),
+            (node, To::Log, 4, None),
+            (node, back, 5, Some(8)),
+            (node, back, 6, None),
+        ];
+        let text = write(
+            &RunReport {
+                told: all.into_iter().map(told).collect(),
+                ..report(Verdict::Valid)
+            },
+            &[],
+        );
         let clocks: Vec<&str> = text.lines().skip(1).step_by(2).collect();
         let expected = [
             r#"c1 {"c1":1}"#,

@@ -12,8 +12,13 @@ use squall_history::{Entry, SimTime};
 use squall_judge::{Verdict, Witness};
 use squall_linear::Lanes;
 
-pub(super) const FORMAT: Format =
-    Format { run: Some(write), ..Format::new("svg", "a picture of the whole run: nodes, clients, faults, and violations") };
+pub(super) const FORMAT: Format = Format {
+    run: Some(write),
+    ..Format::new(
+        "svg",
+        "a picture of the whole run: nodes, clients, faults, and violations",
+    )
+};
 
 /// How wide the names are, and a column of time; how high a lane is, and what stands above the first one. In the picture's own units.
 const NAMES: usize = 170;
@@ -58,26 +63,60 @@ fn marks(lane: &str) -> Vec<(usize, usize, char)> {
 
 /// The picture, as an element of a page.
 pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
-    let (first, last) = (SimTime(0), history.last().map_or(SimTime(1), |entry| entry.t));
+    let (first, last) = (
+        SimTime(0),
+        history.last().map_or(SimTime(1), |entry| entry.t),
+    );
     let scale = Lanes::new(0, COLUMNS);
     let faults = bands(history, first, last);
     let band = |from: SimTime, to: SimTime| {
         let [from, to] = [from, to].map(|at| scale.column(at.0, first.0, last.0));
-        (0..COLUMNS).map(|column| if (from..=to).contains(&column) { '▓' } else { ' ' }).collect::<String>()
+        (0..COLUMNS)
+            .map(|column| {
+                if (from..=to).contains(&column) {
+                    '▓'
+                } else {
+                    ' '
+                }
+            })
+            .collect::<String>()
     };
-    let nodes = node_lanes(history, (first, last), COLUMNS, 'C').into_iter().map(|(node, lane)| (node.to_string(), lane));
-    let clients = client_lanes(history, last, COLUMNS).into_iter().map(|(client, lane)| (client.to_string(), lane));
-    let in_force = faults.iter().take(FAULTS_MAX).map(|(fault, _, from, to)| (one_line(fault, 26), band(*from, *to)));
+    let nodes = node_lanes(history, (first, last), COLUMNS, 'C')
+        .into_iter()
+        .map(|(node, lane)| (node.to_string(), lane));
+    let clients = client_lanes(history, last, COLUMNS)
+        .into_iter()
+        .map(|(client, lane)| (client.to_string(), lane));
+    let in_force = faults
+        .iter()
+        .take(FAULTS_MAX)
+        .map(|(fault, _, from, to)| (one_line(fault, 26), band(*from, *to)));
     let lanes: Vec<(String, String)> = nodes.chain(clients).chain(in_force).collect();
     let more = faults.len().saturating_sub(FAULTS_MAX);
     let broken: Vec<(usize, &Witness)> = report
         .verdicts
         .iter()
-        .filter_map(|(_, verdict)| if let Verdict::Invalid(witness) = verdict { Some(&**witness) } else { None })
-        .map(|witness| (NAMES + COLUMN * scale.column(witness.at.0, first.0, last.0), witness))
+        .filter_map(|(_, verdict)| {
+            if let Verdict::Invalid(witness) = verdict {
+                Some(&**witness)
+            } else {
+                None
+            }
+        })
+        .map(|witness| {
+            (
+                NAMES + COLUMN * scale.column(witness.at.0, first.0, last.0),
+                witness,
+            )
+        })
         .collect();
     let (width, lowest) = (NAMES + COLUMN * COLUMNS + 10, TOP + lanes.len() * LANE);
-    let title = format!("{}{}: {}", one_line(&report.scenario, 60), one_line(&report.comma_seed(), 37), report.verdict().word());
+    let title = format!(
+        "{}{}: {}",
+        one_line(&report.scenario, 60),
+        one_line(&report.comma_seed(), 37),
+        report.verdict().word()
+    );
     html! {
         svg xmlns="http://www.w3.org/2000/svg" viewBox=(format!("0 0 {width} {}", lowest + 46)) role="img" aria-label=(title)
             font-family="system-ui, sans-serif" font-size="11" {
@@ -118,6 +157,9 @@ mod tests {
         assert_eq!(marks("··LLL x"), [(0, 2, '·'), (2, 3, 'L'), (6, 1, 'x')]);
         assert_eq!(marks("  "), []);
         let known = |sign: char| SIGNS.iter().any(|(known, ..)| *known == sign);
-        assert!("LC·x█?!─▓".chars().all(known), "every sign of a lane has a look");
+        assert!(
+            "LC·x█?!─▓".chars().all(known),
+            "every sign of a lane has a look"
+        );
     }
 }

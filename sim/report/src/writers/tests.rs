@@ -13,12 +13,34 @@ use std::time::Duration;
 const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
 
 pub(super) fn report(verdict: Verdict) -> RunReport {
-    let judging = Judging { scenario: "s", seed: "7", nodes: 2, sometimes: &[], canary: None };
-    let judged = Judged { verdicts: vec![("raft", verdict)], not_applicable: vec!["lease"], facts: Facts::default() };
+    let judging = Judging {
+        scenario: "s",
+        seed: "7",
+        nodes: 2,
+        sometimes: &[],
+        canary: None,
+    };
+    let judged = Judged {
+        verdicts: vec![("raft", verdict)],
+        not_applicable: vec!["lease"],
+        facts: Facts::default(),
+    };
     let (at, from) = (SimTime(2_000), squall_history::Party::Node(NodeId(1)));
     let (about, text) = ("WARN".to_string(), "slow".to_string());
-    let log = Told { at, from, to: squall_wire::To::Log, arrived: None, held_up: false, about, text, because: None };
-    RunReport { told: vec![log], ..RunReport::of(&judging, judged, "d1") }
+    let log = Told {
+        at,
+        from,
+        to: squall_wire::To::Log,
+        arrived: None,
+        held_up: false,
+        about,
+        text,
+        because: None,
+    };
+    RunReport {
+        told: vec![log],
+        ..RunReport::of(&judging, judged, "d1")
+    }
 }
 
 fn violation(why: &str) -> Verdict {
@@ -35,9 +57,22 @@ fn violation(why: &str) -> Verdict {
 
 /// A third node joins two.
 fn history() -> Vec<Entry> {
-    let entry = |t, node, saw| Entry { t: SimTime(t), what: EntryKind::Node { node: NodeId(node), saw } };
-    let leads = Observation::Role { term: 4, role: Role::Leader, leader: None };
-    vec![entry(1_000, 1, leads), entry(9_000, 3, Observation::Stopped)]
+    let entry = |t, node, saw| Entry {
+        t: SimTime(t),
+        what: EntryKind::Node {
+            node: NodeId(node),
+            saw,
+        },
+    };
+    let leads = Observation::Role {
+        term: 4,
+        role: Role::Leader,
+        leader: None,
+    };
+    vec![
+        entry(1_000, 1, leads),
+        entry(9_000, 3, Observation::Stopped),
+    ]
 }
 
 fn sweep(why: &str) -> Sweep {
@@ -55,8 +90,15 @@ fn sweep(why: &str) -> Sweep {
 }
 
 fn checkers<'v>(file: &str, verdicts: &'v [(&'static str, Verdict)]) -> CheckReport<'v> {
-    let by = JudgedBy::Checkers { verdicts, stopped: Some("too late"), cpu: Duration::from_millis(12) };
-    CheckReport { file: file.to_string(), by }
+    let by = JudgedBy::Checkers {
+        verdicts,
+        stopped: Some("too late"),
+        cpu: Duration::from_millis(12),
+    };
+    CheckReport {
+        file: file.to_string(),
+        by,
+    }
 }
 
 /// A format's check, head and all; `None` when it writes none.
@@ -66,13 +108,19 @@ fn checked(format: &Format, check: &CheckReport<'_>) -> Option<String> {
 
 /// Everything that a format writes, about strings like this.
 fn everything(format: &Format, text: &str) -> Vec<(Kind, String)> {
-    let verdicts = [("raft", violation(text)), ("watch", Verdict::Unknown(text.to_string()))];
+    let verdicts = [
+        ("raft", violation(text)),
+        ("watch", Verdict::Unknown(text.to_string())),
+    ];
     let runs = format.runs().ok().map(|runs| match runs {
         Runs::Each(write) => sweep(text).failures().into_iter().map(write).collect(),
         Runs::Together(write) => write(&sweep(text)),
     });
     [
-        (Kind::Run, format.run(&report(violation(text)), &history()).ok()),
+        (
+            Kind::Run,
+            format.run(&report(violation(text)), &history()).ok(),
+        ),
         (Kind::Runs, runs),
         (Kind::Sweep, format.sweep(&sweep(text)).ok()),
         (Kind::Check, checked(format, &checkers(text, &verdicts))),
@@ -84,9 +132,22 @@ fn everything(format: &Format, text: &str) -> Vec<(Kind, String)> {
 
 #[test]
 fn a_checker_that_had_nothing_to_judge_is_named_and_not_valid() {
-    let said = |format: &str| Format::named(format).unwrap().run(&report(Verdict::Valid), &history()).unwrap();
-    assert!(said("text").contains("not applicable to this run: lease\n"), "{}", said("text"));
-    assert!(said("verdicts").contains(r#""not_applicable": ["#), "{}", said("verdicts"));
+    let said = |format: &str| {
+        Format::named(format)
+            .unwrap()
+            .run(&report(Verdict::Valid), &history())
+            .unwrap()
+    };
+    assert!(
+        said("text").contains("not applicable to this run: lease\n"),
+        "{}",
+        said("text")
+    );
+    assert!(
+        said("verdicts").contains(r#""not_applicable": ["#),
+        "{}",
+        said("verdicts")
+    );
 }
 
 #[test]
@@ -94,19 +155,44 @@ fn names_are_words_and_each_format_writes_what_it_says() {
     let mut names = BTreeSet::new();
     for format in REGISTRY {
         assert!(names.insert(format.name), "{} is there twice", format.name);
-        assert!(!format.name.is_empty() && format.name.chars().all(|c| c.is_ascii_lowercase() || c == '-'), "{}", format.name);
-        assert!(format.about.len() > 15 && !format.about.ends_with('.'), "{}: {}", format.name, format.about);
+        assert!(
+            !format.name.is_empty()
+                && format
+                    .name
+                    .chars()
+                    .all(|c| c.is_ascii_lowercase() || c == '-'),
+            "{}",
+            format.name
+        );
+        assert!(
+            format.about.len() > 15 && !format.about.ends_with('.'),
+            "{}: {}",
+            format.name,
+            format.about
+        );
         assert_eq!(Format::named(format.name).unwrap().about, format.about);
         let written = everything(format, "two leaders");
         assert!(!written.is_empty(), "{} writes nothing", format.name);
         let kinds: Vec<Kind> = written.iter().map(|(kind, _)| *kind).collect();
-        let says: Vec<Kind> = Kind::ALL.iter().copied().filter(|kind| format.can_write(*kind).is_ok()).collect();
+        let says: Vec<Kind> = Kind::ALL
+            .iter()
+            .copied()
+            .filter(|kind| format.can_write(*kind).is_ok())
+            .collect();
         assert_eq!(kinds, says, "{}", format.name);
         for (kind, text) in written {
-            assert!(text.ends_with('\n') && text.len() > 5, "{} of {kind}: {text:?}", format.name);
+            assert!(
+                text.ends_with('\n') && text.len() > 5,
+                "{} of {kind}: {text:?}",
+                format.name
+            );
         }
         // Who asks for many runs may ask for one.
-        assert!(format.can_write(Kind::Runs).is_err() || format.can_write(Kind::Run).is_ok(), "{}", format.name);
+        assert!(
+            format.can_write(Kind::Runs).is_err() || format.can_write(Kind::Run).is_ok(),
+            "{}",
+            format.name
+        );
     }
     assert!(Format::named("xml").is_none());
 }
@@ -114,12 +200,25 @@ fn names_are_words_and_each_format_writes_what_it_says() {
 #[test]
 fn a_format_that_cannot_says_which_can() {
     let wide = Format::named("wide").unwrap();
-    let said = wide.run(&report(Verdict::Valid), &[]).unwrap_err().to_string();
-    assert!(said.starts_with("the format `wide` cannot write a run; use one of: text, json, junit, "), "{said}");
+    let said = wide
+        .run(&report(Verdict::Valid), &[])
+        .unwrap_err()
+        .to_string();
+    assert!(
+        said.starts_with("the format `wide` cannot write a run; use one of: text, json, junit, "),
+        "{said}"
+    );
     assert!(!said.contains("wide,"), "{said}");
     assert_eq!(wide.can_write(Kind::Run).unwrap_err().to_string(), said);
-    let said = Format::named("timeline").unwrap().sweep(&sweep("")).unwrap_err().to_string();
-    assert!(said.contains("`timeline` cannot write a sweep; use one of: text, wide, json"), "{said}");
+    let said = Format::named("timeline")
+        .unwrap()
+        .sweep(&sweep(""))
+        .unwrap_err()
+        .to_string();
+    assert!(
+        said.contains("`timeline` cannot write a sweep; use one of: text, wide, json"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -128,7 +227,9 @@ fn what_strangers_wrote_stays_text_in_every_format() {
         for (kind, text) in everything(format, HOSTILE) {
             let name = format.name;
             match name {
-                "json" | "chrome-trace" => assert_eq!(text.lines().count(), 1, "{name} of {kind}: {text}"),
+                "json" | "chrome-trace" => {
+                    assert_eq!(text.lines().count(), 1, "{name} of {kind}: {text}")
+                }
                 "junit" | "markdown" => {
                     for markup in ["<b>", "</script>", "\u{1b}", "\0", "\n::error"] {
                         assert!(!text.contains(markup), "{name} of {kind}: {markup}: {text}");
@@ -137,21 +238,44 @@ fn what_strangers_wrote_stays_text_in_every_format() {
                 // Its data and its script end once each, and nothing else does or begins.
                 "html" => {
                     let scripts = if kind == Kind::Run { 2 } else { 0 };
-                    assert_eq!(text.matches("</script").count(), scripts, "{name} of {kind}: {text}");
-                    assert!(["<b>", "<!--", "\u{1b}", "\0"].iter().all(|markup| !text.contains(markup)), "{name} of {kind}: {text}");
+                    assert_eq!(
+                        text.matches("</script").count(),
+                        scripts,
+                        "{name} of {kind}: {text}"
+                    );
+                    assert!(
+                        ["<b>", "<!--", "\u{1b}", "\0"]
+                            .iter()
+                            .all(|markup| !text.contains(markup)),
+                        "{name} of {kind}: {text}"
+                    );
                 }
                 "svg" => {
                     let markup = ["<b>", "</script>", "<!--", "\u{1b}", "\0"];
-                    assert!(markup.iter().all(|markup| !text.contains(markup)), "{name} of {kind}: {text}");
+                    assert!(
+                        markup.iter().all(|markup| !text.contains(markup)),
+                        "{name} of {kind}: {text}"
+                    );
                 }
                 "github" => {
-                    let commands = text.lines().filter(|line| line.starts_with("::error ") || line.starts_with("::warning ")).count();
+                    let commands = text
+                        .lines()
+                        .filter(|line| {
+                            line.starts_with("::error ") || line.starts_with("::warning ")
+                        })
+                        .count();
                     assert_eq!(text.lines().count(), commands, "{name} of {kind}: {text}");
                 }
                 // For people: nothing reaches the terminal, and no line is a runner's command.
                 _ => {
-                    assert!(text.chars().all(|c| !c.is_control() || c == '\n'), "{name} of {kind}: {text:?}");
-                    assert!(text.lines().all(|line| !line.starts_with("::")), "{name} of {kind}: {text}");
+                    assert!(
+                        text.chars().all(|c| !c.is_control() || c == '\n'),
+                        "{name} of {kind}: {text:?}"
+                    );
+                    assert!(
+                        text.lines().all(|line| !line.starts_with("::")),
+                        "{name} of {kind}: {text}"
+                    );
                 }
             }
         }
@@ -161,100 +285,264 @@ fn what_strangers_wrote_stays_text_in_every_format() {
 #[test]
 fn what_is_kept_of_a_run_are_the_formats_that_say_so() {
     let files = kept_files(&report(violation("two leaders")), &history());
-    let file = |name: &str| &files.iter().find(|(file, _)| file == name).unwrap_or_else(|| panic!("no {name}")).1;
+    let file = |name: &str| {
+        &files
+            .iter()
+            .find(|(file, _)| file == name)
+            .unwrap_or_else(|| panic!("no {name}"))
+            .1
+    };
     for format in REGISTRY {
-        let kept = files.iter().find(|(name, _)| format.kept_as().is_some_and(|(file, _)| file == name));
-        assert_eq!(kept.is_some(), format.kept_as().is_some(), "{}", format.name);
+        let kept = files
+            .iter()
+            .find(|(name, _)| format.kept_as().is_some_and(|(file, _)| file == name));
+        assert_eq!(
+            kept.is_some(),
+            format.kept_as().is_some(),
+            "{}",
+            format.name
+        );
         if let Some((name, text)) = kept.filter(|(name, _)| !name.starts_with("nodes/")) {
-            assert_eq!(*text, format.run(&report(violation("two leaders")), &history()).unwrap(), "{name}");
+            assert_eq!(
+                *text,
+                format
+                    .run(&report(violation("two leaders")), &history())
+                    .unwrap(),
+                "{name}"
+            );
         }
     }
     let verdict: serde_json::Value = serde_json::from_str(file("verdict.json")).unwrap();
-    assert_eq!((&verdict["fingerprint"], &verdict["format"]), (&"raft/election-safety".into(), &1.into()));
+    assert_eq!(
+        (&verdict["fingerprint"], &verdict["format"]),
+        (&"raft/election-safety".into(), &1.into())
+    );
     assert_eq!(verdict["checkers"]["raft"]["ops"], serde_json::json!([3]));
     // The third one joined.
-    assert!(file("nodes/n1.log").contains("is leader of term 4") && file("nodes/n3.log").contains("is down"), "{files:?}");
-    assert_eq!((file("nodes/n2.log").as_str(), files.iter().filter(|(name, _)| name.starts_with("nodes/")).count()), ("", 3));
-    assert!(file("report.txt").starts_with("INVALID  s (seed 7") && file("timeline.txt").contains("n1 leads term 4"), "{files:?}");
-    let nodes = Format::named("nodes").unwrap().run(&report(Verdict::Valid), &history()).unwrap();
-    assert!(nodes.starts_with("n1\n") && nodes.contains("\nn3\n") && nodes.contains("is down"), "{nodes}");
+    assert!(
+        file("nodes/n1.log").contains("is leader of term 4")
+            && file("nodes/n3.log").contains("is down"),
+        "{files:?}"
+    );
+    assert_eq!(
+        (
+            file("nodes/n2.log").as_str(),
+            files
+                .iter()
+                .filter(|(name, _)| name.starts_with("nodes/"))
+                .count()
+        ),
+        ("", 3)
+    );
+    assert!(
+        file("report.txt").starts_with("INVALID  s (seed 7")
+            && file("timeline.txt").contains("n1 leads term 4"),
+        "{files:?}"
+    );
+    let nodes = Format::named("nodes")
+        .unwrap()
+        .run(&report(Verdict::Valid), &history())
+        .unwrap();
+    assert!(
+        nodes.starts_with("n1\n") && nodes.contains("\nn3\n") && nodes.contains("is down"),
+        "{nodes}"
+    );
 }
 
 #[test]
 fn a_page_has_the_run_in_it_and_runs_no_script_but_its_own() {
     let op = OpId(3);
-    let invoke = EntryKind::Invoke { client: ClientId(2), op, ask: Untyped(serde_json::json!({ "get": "</script>" })).into() };
-    let ok = EntryKind::Ok { op, output: Untyped(serde_json::json!("a < b")).into(), position: None };
-    let asks = EntryKind::Asks { client: ClientId(2), node: NodeId(1) };
+    let invoke = EntryKind::Invoke {
+        client: ClientId(2),
+        op,
+        ask: Untyped(serde_json::json!({ "get": "</script>" })).into(),
+    };
+    let ok = EntryKind::Ok {
+        op,
+        output: Untyped(serde_json::json!("a < b")).into(),
+        position: None,
+    };
+    let asks = EntryKind::Asks {
+        client: ClientId(2),
+        node: NodeId(1),
+    };
     let entries = [(1_000_000, invoke), (1_000_000, asks), (4_000_000, ok)];
     let mut history = history();
-    history.extend(entries.map(|(t, what)| Entry { t: SimTime(t), what }));
-    let page = Format::named("html").unwrap().run(&report(violation("two leaders")), &history).unwrap();
-    let data = page.split("id=\"data\">").nth(1).and_then(|rest| rest.split("</script>").next()).expect("the page has data");
+    history.extend(entries.map(|(t, what)| Entry {
+        t: SimTime(t),
+        what,
+    }));
+    let page = Format::named("html")
+        .unwrap()
+        .run(&report(violation("two leaders")), &history)
+        .unwrap();
+    let data = page
+        .split("id=\"data\">")
+        .nth(1)
+        .and_then(|rest| rest.split("</script>").next())
+        .expect("the page has data");
     let data: serde_json::Value = serde_json::from_str(data).unwrap();
-    assert_eq!(data["ops"], serde_json::json!([[2, "{\"get\":\"</script>\"}", 1_000, 3_000, 0, "\"a < b\"", 1]]));
+    assert_eq!(
+        data["ops"],
+        serde_json::json!([[
+            2,
+            "{\"get\":\"</script>\"}",
+            1_000,
+            3_000,
+            0,
+            "\"a < b\"",
+            1
+        ]])
+    );
     assert_eq!(data["broken"], serde_json::json!([[5, [0]]]));
     assert_eq!(data["nodes"]["1"], serde_json::json!([[1, "L", 4]]));
     // The browser is told the hash of what stands there.
-    let between = |from: &str, to: &str| page.rsplit(from).next().and_then(|rest| rest.split(to).next()).expect("it is there").to_string();
-    for text in [between("<script>", "</script>"), between("<style>", "</style>")] {
+    let between = |from: &str, to: &str| {
+        page.rsplit(from)
+            .next()
+            .and_then(|rest| rest.split(to).next())
+            .expect("it is there")
+            .to_string()
+    };
+    for text in [
+        between("<script>", "</script>"),
+        between("<style>", "</style>"),
+    ] {
         let hash = BASE64_STANDARD.encode(Sha256::digest(&text));
-        assert!(page.contains(&format!("'sha256-{hash}'")) || page.contains(&format!("&#39;sha256-{hash}&#39;")), "{}", &page[..800]);
+        assert!(
+            page.contains(&format!("'sha256-{hash}'"))
+                || page.contains(&format!("&#39;sha256-{hash}&#39;")),
+            "{}",
+            &page[..800]
+        );
     }
-    assert!(!page.contains(" style=") && !page.contains("onclick"), "the browser would refuse it");
+    assert!(
+        !page.contains(" style=") && !page.contains("onclick"),
+        "the browser would refuse it"
+    );
 }
 
 #[test]
 fn what_came_before_a_violation_is_on_the_page_however_long_the_run_was() {
     let vote = |t| Entry {
         t: SimTime(t),
-        what: EntryKind::Node { node: NodeId(1), saw: Observation::Vote { term: t, voted_for: None, granted: false } },
+        what: EntryKind::Node {
+            node: NodeId(1),
+            saw: Observation::Vote {
+                term: t,
+                voted_for: None,
+                granted: false,
+            },
+        },
     };
     // A vote each second; the violation is with the last one.
     let history: Vec<Entry> = (1..=3_000).map(|n| vote(n * 1_000_000_000)).collect();
-    let late = Witness { kind: "k", summary: "s".into(), details: vec![], at: SimTime(3_000_000_000_000), ops: vec![], surviving: vec![] };
+    let late = Witness {
+        kind: "k",
+        summary: "s".into(),
+        details: vec![],
+        at: SimTime(3_000_000_000_000),
+        ops: vec![],
+        surviving: vec![],
+    };
     let told = crate::chart::chart(&report(Verdict::Invalid(Box::new(late))), &history).told;
-    assert_eq!(told.len(), 2_002, "the first 2,000, a word about the rest, and the last one");
-    assert!(told[2_000].2.contains("nodes' logs") && told[2_001].2.contains("term 3000"), "{:?}", &told[1_999..]);
+    assert_eq!(
+        told.len(),
+        2_002,
+        "the first 2,000, a word about the rest, and the last one"
+    );
+    assert!(
+        told[2_000].2.contains("nodes' logs") && told[2_001].2.contains("term 3000"),
+        "{:?}",
+        &told[1_999..]
+    );
 }
 
 #[test]
 fn a_trace_has_a_track_for_each_node() {
-    let trace = Format::named("chrome-trace").unwrap().run(&report(violation("two leaders")), &history()).unwrap();
+    let trace = Format::named("chrome-trace")
+        .unwrap()
+        .run(&report(violation("two leaders")), &history())
+        .unwrap();
     let trace: serde_json::Value = serde_json::from_str(&trace).unwrap();
     let events = trace["traceEvents"].as_array().unwrap();
-    let leads = events.iter().find(|event| event["name"] == "leader, term 4").expect("n1 leads");
+    let leads = events
+        .iter()
+        .find(|event| event["name"] == "leader, term 4")
+        .expect("n1 leads");
     // From 1 to 9 microseconds: to the end of the run.
-    assert_eq!((&leads["ph"], &leads["tid"], &leads["ts"], &leads["dur"]), (&"X".into(), &1.into(), &1.into(), &8.into()));
-    assert!(events.iter().any(|event| event["ph"] == "i" && event["ts"] == 5), "{trace}");
-    assert!(events.iter().all(|event| event["pid"].is_u64() && event["tid"].is_u64() && event["name"].is_string()), "{trace}");
+    assert_eq!(
+        (&leads["ph"], &leads["tid"], &leads["ts"], &leads["dur"]),
+        (&"X".into(), &1.into(), &1.into(), &8.into())
+    );
+    assert!(
+        events
+            .iter()
+            .any(|event| event["ph"] == "i" && event["ts"] == 5),
+        "{trace}"
+    );
+    assert!(
+        events.iter().all(|event| event["pid"].is_u64()
+            && event["tid"].is_u64()
+            && event["name"].is_string()),
+        "{trace}"
+    );
 }
 
 #[test]
 fn one_run_is_a_suite_an_annotation_and_a_row() {
-    let of = |name: &str, verdict: Verdict| Format::named(name).unwrap().run(&report(verdict), &history()).unwrap();
+    let of = |name: &str, verdict: Verdict| {
+        Format::named(name)
+            .unwrap()
+            .run(&report(verdict), &history())
+            .unwrap()
+    };
     let xml = of("junit", violation("two leaders"));
-    assert!(xml.contains("<testsuite name=\"s\" tests=\"1\"") && xml.contains("failures=\"1\"") && xml.contains("two leaders"), "{xml}");
+    assert!(
+        xml.contains("<testsuite name=\"s\" tests=\"1\"")
+            && xml.contains("failures=\"1\"")
+            && xml.contains("two leaders"),
+        "{xml}"
+    );
     assert!(of("junit", Verdict::Valid).contains("failures=\"0\""));
-    assert!(of("github", violation("two leaders")).starts_with("::error title=raft/election-safety"));
+    assert!(
+        of("github", violation("two leaders")).starts_with("::error title=raft/election-safety")
+    );
     assert_eq!(of("github", Verdict::Valid), "");
-    assert!(of("markdown", violation("two leaders")).contains("| raft/election-safety | 1 | s | 7 | two leaders |"));
+    assert!(
+        of("markdown", violation("two leaders"))
+            .contains("| raft/election-safety | 1 | s | 7 | two leaders |")
+    );
 }
 
 #[test]
 fn whatever_a_strict_reader_of_xml_refuses_is_not_in_what_is_written_for_one() {
-    let odd: String = ('\0'..=' ').chain("<&\"'>]]>\u{7f}\u{85}\u{2028}\u{d7ff}\u{e000}\u{fffe}\u{ffff}\u{10ffff}".chars()).collect();
+    let odd: String = ('\0'..=' ')
+        .chain("<&\"'>]]>\u{7f}\u{85}\u{2028}\u{d7ff}\u{e000}\u{fffe}\u{ffff}\u{10ffff}".chars())
+        .collect();
     for name in ["junit", "svg"] {
-        let written = Format::named(name).unwrap().run(&report(violation(&format!("before{odd}behind"))), &history()).unwrap();
+        let written = Format::named(name)
+            .unwrap()
+            .run(
+                &report(violation(&format!("before{odd}behind"))),
+                &history(),
+            )
+            .unwrap();
         let read = roxmltree::Document::parse(&written).unwrap_or_else(|e| panic!("{name}: {e}"));
         let texts: String = read.descendants().filter_map(|node| node.text()).collect();
-        assert!(texts.contains("before") && texts.contains("behind"), "{name}: {texts}");
+        assert!(
+            texts.contains("before") && texts.contains("behind"),
+            "{name}: {texts}"
+        );
     }
 }
 
 #[test]
 fn a_check_by_checkers_is_told_judge_by_judge_and_so_is_why_it_ended() {
-    let verdicts = [("raft", violation("two leaders")), ("watch", Verdict::Valid)];
+    let verdicts = [
+        ("raft", violation("two leaders")),
+        ("watch", Verdict::Valid),
+    ];
     let check = checkers("h.jsonl", &verdicts);
     assert_eq!(check.judgement(), Judgement::Invalid);
     let of = |name: &str| checked(Format::named(name).unwrap(), &check).unwrap();
@@ -262,11 +550,18 @@ fn a_check_by_checkers_is_told_judge_by_judge_and_so_is_why_it_ended() {
     assert!(text.starts_with("INVALID  h.jsonl\n raft             invalid\n   at 0.000005s: two leaders\n   and more\n"), "{text}");
     assert!(text.ends_with("\n\ntoo late\n"), "{text}");
     let json: serde_json::Value = serde_json::from_str(&of("json")).unwrap();
-    assert_eq!((&json["verdict"], &json["why"], &json["cpu_ms"]), (&"invalid".into(), &"too late".into(), &12.0.into()));
-    assert_eq!((&json["checkers"]["watch"]["verdict"], &json["format"]), (&"valid".into(), &"squall".into()));
+    assert_eq!(
+        (&json["verdict"], &json["why"], &json["cpu_ms"]),
+        (&"invalid".into(), &"too late".into(), &12.0.into())
+    );
+    assert_eq!(
+        (&json["checkers"]["watch"]["verdict"], &json["format"]),
+        (&"valid".into(), &"squall".into())
+    );
     let xml = of("junit");
     assert!(
-        xml.contains("<testsuite name=\"h.jsonl\" tests=\"3\"") && xml.contains("failures=\"1\" errors=\"1\"")
+        xml.contains("<testsuite name=\"h.jsonl\" tests=\"3\"")
+            && xml.contains("failures=\"1\" errors=\"1\"")
             || xml.contains("errors=\"1\" failures=\"1\""),
         "{xml}"
     );
@@ -276,13 +571,33 @@ fn a_check_by_checkers_is_told_judge_by_judge_and_so_is_why_it_ended() {
         "::error file=h.jsonl,title=raft/election-safety::two leaders\n::warning file=h.jsonl,title=the others/unknown::too late\n"
     );
     let page = of("markdown");
-    assert!(page.contains("h.jsonl: invalid") && page.contains("| raft | invalid | two leaders |\n| watch | valid |  |\n"), "{page}");
+    assert!(
+        page.contains("h.jsonl: invalid")
+            && page.contains("| raft | invalid | two leaders |\n| watch | valid |  |\n"),
+        "{page}"
+    );
 }
 
-fn by_model<'h>(judged: &'h squall_linear::Judged, whole: bool, history: Option<&'h RawHistory>) -> CheckReport<'h> {
+fn by_model<'h>(
+    judged: &'h squall_linear::Judged,
+    whole: bool,
+    history: Option<&'h RawHistory>,
+) -> CheckReport<'h> {
     let took = (Duration::from_micros(1_500), Duration::from_micros(2_500));
-    let by = ByModel { model: "register", format: "edn", judged, history, witness: true, whole, took, peak_mb: 12.4 };
-    CheckReport { file: "h.edn".to_string(), by: JudgedBy::Model(by) }
+    let by = ByModel {
+        model: "register",
+        format: "edn",
+        judged,
+        history,
+        witness: true,
+        whole,
+        took,
+        peak_mb: 12.4,
+    };
+    CheckReport {
+        file: "h.edn".to_string(),
+        by: JudgedBy::Model(by),
+    }
 }
 
 #[test]
@@ -290,22 +605,51 @@ fn a_check_by_a_model_says_what_it_found() {
     let edn = "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0, :type :ok, :f :write, :value 1}\n\
                {:process 1, :type :invoke, :f :read, :value nil}\n{:process 1, :type :ok, :f :read, :value 2}\n";
     let (_, history): (_, RawHistory) = formats::read(edn, Default::default()).unwrap();
-    let model = squall_linear::MODELS.iter().find(|m| m.name == "register").unwrap();
+    let model = squall_linear::MODELS
+        .iter()
+        .find(|m| m.name == "register")
+        .unwrap();
     let judged = (model.judge)(&history, &mut Options::default()).unwrap();
-    let of = |name: &str, check: &CheckReport<'_>| checked(Format::named(name).unwrap(), check).unwrap();
+    let of =
+        |name: &str, check: &CheckReport<'_>| checked(Format::named(name).unwrap(), check).unwrap();
     let check = by_model(&judged, true, Some(&history));
     let text = of("text", &check);
-    assert!(text.starts_with("INVALID  h.edn as register: 2 calls, 1 key\n1.5 ms to read, 2.5 ms to check (CPU)\n"), "{text}");
-    assert!(text.contains("Call 2, `read: 2` by 1, cannot be linearized.") && text.contains("├─────┤\n"), "{text}");
+    assert!(
+        text.starts_with(
+            "INVALID  h.edn as register: 2 calls, 1 key\n1.5 ms to read, 2.5 ms to check (CPU)\n"
+        ),
+        "{text}"
+    );
+    assert!(
+        text.contains("Call 2, `read: 2` by 1, cannot be linearized.")
+            && text.contains("├─────┤\n"),
+        "{text}"
+    );
     let json: serde_json::Value = serde_json::from_str(&of("json", &check)).unwrap();
-    assert_eq!((&json["counterexample"]["call"], &json["peak_mb"], &json["calls"]), (&2.into(), &12.0.into(), &2.into()));
-    assert!(of("github", &check).starts_with("::error file=h.edn,title=register/no-order::call 2 cannot be linearized"));
+    assert_eq!(
+        (
+            &json["counterexample"]["call"],
+            &json["peak_mb"],
+            &json["calls"]
+        ),
+        (&2.into(), &12.0.into(), &2.into())
+    );
+    assert!(
+        of("github", &check)
+            .starts_with("::error file=h.edn,title=register/no-order::call 2 cannot be linearized")
+    );
     // What was found of a history without an end is no verdict.
-    let judged = squall_linear::Judged { verdict: Found::Linearizable(vec![]), ..judged };
+    let judged = squall_linear::Judged {
+        verdict: Found::Linearizable(vec![]),
+        ..judged
+    };
     let check = by_model(&judged, false, None);
     assert_eq!(check.judgement(), Judgement::Unknown);
     assert!(of("text", &check).contains("(CPU); the history is truncated\n"));
-    assert!(of("github", &check).starts_with("::warning file=h.edn,title=register/unknown::the history is truncated"));
+    assert!(
+        of("github", &check)
+            .starts_with("::warning file=h.edn,title=register/unknown::the history is truncated")
+    );
 }
 
 #[test]
@@ -313,9 +657,22 @@ fn a_run_fits_into_a_terminal() {
     let ops: Vec<OpId> = (1..=4).map(OpId).collect();
     let mut history = history();
     for (op, t) in ops.iter().zip(1..) {
-        let ask = EntryKind::Invoke { client: ClientId(2), op: *op, ask: Untyped("a question with many words in it".into()).into() };
-        let ok = EntryKind::Ok { op: *op, output: Untyped("an answer that is no shorter than its question".into()).into(), position: None };
-        history.extend([(t * 1_000_000, ask), (t * 1_000_000 + 500_000, ok)].map(|(t, what)| Entry { t: SimTime(t), what }));
+        let ask = EntryKind::Invoke {
+            client: ClientId(2),
+            op: *op,
+            ask: Untyped("a question with many words in it".into()).into(),
+        };
+        let ok = EntryKind::Ok {
+            op: *op,
+            output: Untyped("an answer that is no shorter than its question".into()).into(),
+            position: None,
+        };
+        history.extend(
+            [(t * 1_000_000, ask), (t * 1_000_000 + 500_000, ok)].map(|(t, what)| Entry {
+                t: SimTime(t),
+                what,
+            }),
+        );
     }
     let late = Witness {
         kind: "k",
@@ -326,37 +683,113 @@ fn a_run_fits_into_a_terminal() {
         surviving: vec![],
     };
     for columns in [80, 120] {
-        let report = RunReport { columns: Some(columns), ..report(Verdict::Invalid(Box::new(late.clone()))) };
+        let report = RunReport {
+            columns: Some(columns),
+            ..report(Verdict::Invalid(Box::new(late.clone())))
+        };
         let text = crate::fit(&Format::TEXT.run(&report, &history).unwrap(), columns);
-        assert!(text.lines().all(|line| line.chars().count() <= columns) && text.contains("├"), "{columns}:\n{text}");
+        assert!(
+            text.lines().all(|line| line.chars().count() <= columns) && text.contains("├"),
+            "{columns}:\n{text}"
+        );
     }
 }
 
 #[test]
 fn the_order_that_is_left_is_drawn_through_the_operations() {
-    let ask = |op, text: &str| EntryKind::Invoke { client: ClientId(op as u32), op: OpId(op), ask: Untyped(text.into()).into() };
-    let ok = |op, text: &str| EntryKind::Ok { op: OpId(op), output: Untyped(text.into()).into(), position: None };
-    let happened = [ask(1, "add 1"), ask(2, "add 2"), ok(2, "done"), ok(1, "done"), ask(3, "look"), ok(3, "nothing")];
-    let history: Vec<Entry> = (0..).zip(happened).map(|(t, what)| Entry { t: SimTime(t), what }).collect();
+    let ask = |op, text: &str| EntryKind::Invoke {
+        client: ClientId(op as u32),
+        op: OpId(op),
+        ask: Untyped(text.into()).into(),
+    };
+    let ok = |op, text: &str| EntryKind::Ok {
+        op: OpId(op),
+        output: Untyped(text.into()).into(),
+        position: None,
+    };
+    let happened = [
+        ask(1, "add 1"),
+        ask(2, "add 2"),
+        ok(2, "done"),
+        ok(1, "done"),
+        ask(3, "look"),
+        ok(3, "nothing"),
+    ];
+    let history: Vec<Entry> = (0..)
+        .zip(happened)
+        .map(|(t, what)| Entry {
+            t: SimTime(t),
+            what,
+        })
+        .collect();
     let ids = |ids: &[u64]| ids.iter().map(|id| squall_linear::CallId(*id)).collect();
-    let surviving = vec![squall_linear::Surviving { order: ids(&[2, 1]), leaves: "both <b>".into() }];
-    let (summary, ops) = ("nobody saw them".to_string(), vec![OpId(1), OpId(2), OpId(3)]);
-    let witness = Witness { kind: "no-order", summary, details: vec![], at: SimTime(5), ops, surviving };
+    let surviving = vec![squall_linear::Surviving {
+        order: ids(&[2, 1]),
+        leaves: "both <b>".into(),
+    }];
+    let (summary, ops) = (
+        "nobody saw them".to_string(),
+        vec![OpId(1), OpId(2), OpId(3)],
+    );
+    let witness = Witness {
+        kind: "no-order",
+        summary,
+        details: vec![],
+        at: SimTime(5),
+        ops,
+        surviving,
+    };
     let report = report(Verdict::Invalid(Box::new(witness)));
-    let page = Format::named("html").unwrap().run(&report, &history).unwrap();
-    let figure = page.split("<figure>").nth(1).and_then(|rest| rest.split("</figure>").next()).expect("there is one");
-    assert!(figure.contains("leaves <code>both &lt;b&gt;</code>"), "{figure}");
+    let page = Format::named("html")
+        .unwrap()
+        .run(&report, &history)
+        .unwrap();
+    let figure = page
+        .split("<figure>")
+        .nth(1)
+        .and_then(|rest| rest.split("</figure>").next())
+        .expect("there is one");
+    assert!(
+        figure.contains("leaves <code>both &lt;b&gt;</code>"),
+        "{figure}"
+    );
     // The second one happened first; and the last one nowhere.
-    let heights: Vec<&str> = figure.split("cy=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
+    let heights: Vec<&str> = figure
+        .split("cy=\"")
+        .skip(1)
+        .filter_map(|rest| rest.split('"').next())
+        .collect();
     assert_eq!(heights, ["36", "12"], "{figure}");
     assert_eq!(figure.matches("class=\"failed\"").count(), 1, "{figure}");
-    assert!(Format::named("verdicts").unwrap().run(&report, &history).unwrap().contains("\"surviving\""));
+    assert!(
+        Format::named("verdicts")
+            .unwrap()
+            .run(&report, &history)
+            .unwrap()
+            .contains("\"surviving\"")
+    );
 }
 
 #[test]
 fn a_plan_that_was_written_by_hand_has_no_seed_and_nothing_is_said_of_one() {
-    let by_hand = RunReport { seed: String::new(), ..report(Verdict::Valid) };
-    let written = |name| Format::named(name).unwrap().run(&by_hand, &history()).unwrap();
-    assert!(written("text").starts_with("VALID  s (2 nodes, "), "{}", written("text"));
-    assert!(written("svg").contains("aria-label=\"s: valid\""), "{}", written("svg"));
+    let by_hand = RunReport {
+        seed: String::new(),
+        ..report(Verdict::Valid)
+    };
+    let written = |name| {
+        Format::named(name)
+            .unwrap()
+            .run(&by_hand, &history())
+            .unwrap()
+    };
+    assert!(
+        written("text").starts_with("VALID  s (2 nodes, "),
+        "{}",
+        written("text")
+    );
+    assert!(
+        written("svg").contains("aria-label=\"s: valid\""),
+        "{}",
+        written("svg")
+    );
 }

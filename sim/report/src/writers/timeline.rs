@@ -17,8 +17,12 @@ use squall_history::{Entry, EntryKind, Observation, Role, SimTime};
 use squall_linear::Lanes;
 use std::fmt::Write as _;
 
-pub(super) const FORMAT: Format =
-    Format { for_people: true, run: Some(write), kept: Kept::As("timeline.txt", ABOUT), ..Format::new("timeline", ABOUT) };
+pub(super) const FORMAT: Format = Format {
+    for_people: true,
+    run: Some(write),
+    kept: Kept::As("timeline.txt", ABOUT),
+    ..Format::new("timeline", ABOUT)
+};
 
 const ABOUT: &str = "the whole run as text: nodes, leaders and terms, clients, faults";
 
@@ -41,10 +45,22 @@ fn write(_: &RunReport, history: &[Entry]) -> String {
     draw_bands(&mut lanes, history, (first, last), FAULTS_MAX, 60);
     let mut out = lanes.text();
     let infallible = "a String takes whatever is written";
-    writeln!(out, "\n  L leader  · running  x down     █ ok  ? unknown  ! failed  ─ pending").expect(infallible);
+    writeln!(
+        out,
+        "\n  L leader  · running  x down     █ ok  ? unknown  ! failed  ─ pending"
+    )
+    .expect(infallible);
     writeln!(out, "\n  leaders:").expect(infallible);
     let leaders = history.iter().filter_map(|e| match &e.what {
-        EntryKind::Node { node, saw: Observation::Role { term, role: Role::Leader, .. } } => Some((e.t, *node, *term)),
+        EntryKind::Node {
+            node,
+            saw:
+                Observation::Role {
+                    term,
+                    role: Role::Leader,
+                    ..
+                },
+        } => Some((e.t, *node, *term)),
         _ => None,
     });
     let leaders: Vec<_> = leaders.collect();

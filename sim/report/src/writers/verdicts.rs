@@ -10,7 +10,10 @@ use squall_judge::Verdict;
 pub(super) const FORMAT: Format = Format {
     run: Some(write),
     kept: Kept::As("verdict.json", "each checker's verdict, with its witness"),
-    ..Format::new("verdicts", "each checker's verdict with its witness, as JSON")
+    ..Format::new(
+        "verdicts",
+        "each checker's verdict with its witness, as JSON",
+    )
 };
 
 /// The version of what is written.

@@ -2,5 +2,8 @@
 
 use super::{Format, text};
 
-pub(super) const FORMAT: Format =
-    Format { for_people: true, sweep: Some(|sweep| text::sweep(sweep, true)), ..Format::new("wide", "as text, with more columns") };
+pub(super) const FORMAT: Format = Format {
+    for_people: true,
+    sweep: Some(|sweep| text::sweep(sweep, true)),
+    ..Format::new("wide", "as text, with more columns")
+};

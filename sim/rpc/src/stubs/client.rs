@@ -27,14 +27,26 @@ impl<A: Message + Default> Future for Answer<'_, A> {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let (metadata, bytes, extensions) = ready!(self.0.as_mut().poll(cx))?.into_parts();
-        Poll::Ready(Ok(Response::from_parts(metadata, decode(bytes)?, extensions)))
+        Poll::Ready(Ok(Response::from_parts(
+            metadata,
+            decode(bytes)?,
+            extensions,
+        )))
     }
 }
 
 /// One message each way.
-pub fn unary<'a, E: Env, Q: Message, A>(grpc: &'a mut Grpc<Channel<E>>, path: &'static str, request: Request<Q>) -> Answer<'a, A> {
+pub fn unary<'a, E: Env, Q: Message, A>(
+    grpc: &'a mut Grpc<Channel<E>>,
+    path: &'static str,
+    request: Request<Q>,
+) -> Answer<'a, A> {
     #[inline(never)]
-    fn call<'a, E: Env>(grpc: &'a mut Grpc<Channel<E>>, path: &'static str, request: Request<Vec<u8>>) -> Calling<'a, Bytes> {
+    fn call<'a, E: Env>(
+        grpc: &'a mut Grpc<Channel<E>>,
+        path: &'static str,
+        request: Request<Vec<u8>>,
+    ) -> Calling<'a, Bytes> {
         Box::pin(grpc.unary(request, PathAndQuery::from_static(path), RAW))
     }
     Answer(call(grpc, path, request.map(encode)), PhantomData)
@@ -46,7 +58,10 @@ pub fn client_streaming<'a, E: Env, A>(
     path: &'static str,
     request: Request<impl Stream<Item: Message + 'static> + Send + 'static>,
 ) -> Answer<'a, A> {
-    Answer(Box::pin(grpc.client_streaming(request.map(encoded), PathAndQuery::from_static(path), RAW)), PhantomData)
+    Answer(
+        Box::pin(grpc.client_streaming(request.map(encoded), PathAndQuery::from_static(path), RAW)),
+        PhantomData,
+    )
 }
 
 /// One message, answered by many.
@@ -64,5 +79,9 @@ pub fn streaming<'a, E: Env, A: Message + Default + 'static>(
     path: &'static str,
     request: Request<impl Stream<Item: Message + 'static> + Send + 'static>,
 ) -> Calling<'a, Streaming<A>> {
-    Box::pin(grpc.streaming(request.map(encoded), PathAndQuery::from_static(path), Reading(decode)))
+    Box::pin(grpc.streaming(
+        request.map(encoded),
+        PathAndQuery::from_static(path),
+        Reading(decode),
+    ))
 }

@@ -37,24 +37,41 @@ impl Routes {
     /// # Panics
     /// If it has one of that name.
     pub fn add_methods(self, methods: Methods) -> Routes {
-        self.add_route(methods.service, Arc::new(move |request| methods.call(request).unwrap_or_else(refused)))
+        self.add_route(
+            methods.service,
+            Arc::new(move |request| methods.call(request).unwrap_or_else(refused)),
+        )
     }
 }
 
 impl Methods {
     /// None yet, of `package.Service`.
     pub fn of(service: &'static str) -> Methods {
-        Methods { service, endpoints: vec![], message_bytes_max: MESSAGE_BYTES_MAX, guard: None }
+        Methods {
+            service,
+            endpoints: vec![],
+            message_bytes_max: MESSAGE_BYTES_MAX,
+            guard: None,
+        }
     }
 
     /// A request with a message of more bytes is refused. Without this, 4 MiB.
     pub fn max_decoding_message_size(self, bytes: usize) -> Methods {
-        Methods { message_bytes_max: bytes, ..self }
+        Methods {
+            message_bytes_max: bytes,
+            ..self
+        }
     }
 
     /// Looks at the headers of each request first, and may refuse it.
-    pub fn guarded(self, guard: impl Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync + 'static) -> Methods {
-        Methods { guard: Some(Box::new(guard)), ..self }
+    pub fn guarded(
+        self,
+        guard: impl Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync + 'static,
+    ) -> Methods {
+        Methods {
+            guard: Some(Box::new(guard)),
+            ..self
+        }
     }
 
     fn call(&self, request: http::Request<Incoming>) -> Result<Answering, Status> {
@@ -62,7 +79,11 @@ impl Methods {
             guard(request.headers())?;
         }
         let asked = request.uri().path();
-        let (_, endpoint) = self.endpoints.iter().find(|(path, _)| *path == asked).ok_or_else(|| unknown_method(asked))?;
+        let (_, endpoint) = self
+            .endpoints
+            .iter()
+            .find(|(path, _)| *path == asked)
+            .ok_or_else(|| unknown_method(asked))?;
         Ok(endpoint(request, self.message_bytes_max))
     }
 
@@ -72,7 +93,10 @@ impl Methods {
         handler: Handler<Q, A>,
         answer: fn(Handler<Q, A>, http::Request<Incoming>, usize) -> Answering,
     ) {
-        self.endpoints.push((path, Box::new(move |request, limit| answer(Handler(handler.0.clone()), request, limit))));
+        self.endpoints.push((
+            path,
+            Box::new(move |request, limit| answer(Handler(handler.0.clone()), request, limit)),
+        ));
     }
 
     /// One message each way.
@@ -86,12 +110,18 @@ impl Methods {
     }
 
     fn add_unary(&mut self, path: &'static str, handler: Handler<Bytes, Vec<u8>>) {
-        self.add(path, handler, |handler, request, limit| Box::pin(async move { grpc(RAW, limit).unary(handler, request).await }));
+        self.add(path, handler, |handler, request, limit| {
+            Box::pin(async move { grpc(RAW, limit).unary(handler, request).await })
+        });
     }
 
     /// One message, answered by many.
-    pub fn server_streaming<S, Q, A, M>(&mut self, path: &'static str, service: &Arc<S>, method: Method<S, Q, A>)
-    where
+    pub fn server_streaming<S, Q, A, M>(
+        &mut self,
+        path: &'static str,
+        service: &Arc<S>,
+        method: Method<S, Q, A>,
+    ) where
         S: Send + Sync + 'static,
         Q: Message + Default + 'static,
         A: Stream<Item = Result<M, Status>> + Send + 'static,
@@ -107,28 +137,52 @@ impl Methods {
     }
 
     /// Many messages, answered by one.
-    pub fn client_streaming<S, Q, A>(&mut self, path: &'static str, service: &Arc<S>, method: Method<S, Streaming<Q>, A>)
-    where
+    pub fn client_streaming<S, Q, A>(
+        &mut self,
+        path: &'static str,
+        service: &Arc<S>,
+        method: Method<S, Streaming<Q>, A>,
+    ) where
         S: Send + Sync + 'static,
         Q: Message + Default + 'static,
         A: Message + 'static,
     {
-        self.add(path, Handler::new(service, Ok, method, encode), |handler, request, limit| {
-            Box::pin(async move { grpc(Reading(decode), limit).client_streaming(handler, request).await })
-        });
+        self.add(
+            path,
+            Handler::new(service, Ok, method, encode),
+            |handler, request, limit| {
+                Box::pin(async move {
+                    grpc(Reading(decode), limit)
+                        .client_streaming(handler, request)
+                        .await
+                })
+            },
+        );
     }
 
     /// Many messages each way.
-    pub fn streaming<S, Q, A, M>(&mut self, path: &'static str, service: &Arc<S>, method: Method<S, Streaming<Q>, A>)
-    where
+    pub fn streaming<S, Q, A, M>(
+        &mut self,
+        path: &'static str,
+        service: &Arc<S>,
+        method: Method<S, Streaming<Q>, A>,
+    ) where
         S: Send + Sync + 'static,
         Q: Message + Default + 'static,
         A: Stream<Item = Result<M, Status>> + Send + 'static,
         M: Message + 'static,
     {
-        self.add(path, Handler::new(service, Ok, method, encoded), |handler, request, limit| {
-            Box::pin(async move { grpc(Reading(decode), limit).streaming(handler, request).await })
-        });
+        self.add(
+            path,
+            Handler::new(service, Ok, method, encoded),
+            |handler, request, limit| {
+                Box::pin(async move {
+                    grpc(Reading(decode), limit)
+                        .streaming(handler, request)
+                        .await
+                })
+            },
+        );
     }
 }
 

@@ -22,7 +22,13 @@ fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
         failpoints: &[],
         checkers: checks::ALL.iter().map(|checker| checker.name).collect(),
     };
-    squall_scenario::parse(name, source, &Vocabulary { services: vec![Arc::new(etcd)] })
+    squall_scenario::parse(
+        name,
+        source,
+        &Vocabulary {
+            services: vec![Arc::new(etcd)],
+        },
+    )
 }
 
 fuzz_target!(|data: &[u8]| {
@@ -38,8 +44,12 @@ fuzz_target!(|data: &[u8]| {
     for seed in 0..2 {
         let planned = plan(&scenario, seed);
         let text = planned.to_yaml_text();
-        let back = parse("plan", &text).unwrap_or_else(|e| panic!("a plan is refused:\n{e}\n{text}"));
-        assert!(squall_scenario::Plan::try_from(back.clone()).is_ok(), "{text}");
+        let back =
+            parse("plan", &text).unwrap_or_else(|e| panic!("a plan is refused:\n{e}\n{text}"));
+        assert!(
+            squall_scenario::Plan::try_from(back.clone()).is_ok(),
+            "{text}"
+        );
         assert_eq!(back.to_yaml_text(), text);
     }
 });

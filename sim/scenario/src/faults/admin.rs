@@ -49,7 +49,9 @@ impl Kind for TransferLeader {
     const EXAMPLE: &'static str = "transfer-leader: { to: one-follower }";
 
     fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
-        TransferLeader { to: OfNodes(Target::OneFollower) }
+        TransferLeader {
+            to: OfNodes(Target::OneFollower),
+        }
     }
 }
 
@@ -59,7 +61,9 @@ impl Kind for Compact {
     const EXAMPLE: &'static str = "compact: { keep: 10 }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Compact { keep: Number(*draws.pick(&[0, 10, 100, 500])) }
+        Compact {
+            keep: Number(*draws.pick(&[0, 10, 100, 500])),
+        }
     }
 }
 
@@ -69,7 +73,13 @@ impl Kind for Snapshot {
     const EXAMPLE: &'static str = "snapshot: { target: all }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Snapshot { target: OfNodes(draws.pick(&[Target::One, Target::LEADER, Target::Majority, Target::All]).clone()) }
+        Snapshot {
+            target: OfNodes(
+                draws
+                    .pick(&[Target::One, Target::LEADER, Target::Majority, Target::All])
+                    .clone(),
+            ),
+        }
     }
 }
 
@@ -79,7 +89,13 @@ impl Kind for Defragment {
     const EXAMPLE: &'static str = "defragment: { target: one }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Defragment { target: OfNodes(draws.pick(&[Target::One, Target::LEADER, Target::All]).clone()) }
+        Defragment {
+            target: OfNodes(
+                draws
+                    .pick(&[Target::One, Target::LEADER, Target::All])
+                    .clone(),
+            ),
+        }
     }
 }
 
@@ -89,7 +105,13 @@ fn now(node: NodeId, ask: Admin) -> Vec<(Duration, Effect)> {
 
 impl Acts for TransferringLeader {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        match (view.leader, self.to.nodes(view).into_iter().find(|node| Some(*node) != view.leader)) {
+        match (
+            view.leader,
+            self.to
+                .nodes(view)
+                .into_iter()
+                .find(|node| Some(*node) != view.leader),
+        ) {
             (Some(leader), Some(to)) => now(leader, Admin::TransferLeader { to }),
             _ => vec![],
         }
@@ -98,7 +120,9 @@ impl Acts for TransferringLeader {
 
 impl Acts for Compacting {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(view.leader.into_iter().collect(), |node| now(node, Admin::Compact { keep: self.keep.0 }))
+        to_each(view.leader.into_iter().collect(), |node| {
+            now(node, Admin::Compact { keep: self.keep.0 })
+        })
     }
 
     fn target(&self) -> Option<Chosen> {

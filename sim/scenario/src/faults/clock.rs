@@ -105,13 +105,24 @@ const DRIFT_MAX_PPM: i64 = 100_000;
 const LASTS: Span = Span::millis(500, 5_000);
 
 fn target(draws: &mut SeededStream) -> Target {
-    draws.pick(&[Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::All]).clone()
+    draws
+        .pick(&[
+            Target::One,
+            Target::LEADER,
+            Target::LEADER,
+            Target::Minority,
+            Target::All,
+        ])
+        .clone()
 }
 
 /// A number of seconds, ahead or back.
 fn shift(draws: &mut SeededStream) -> Shift {
     let nanos = *draws.pick(&[1, 10, 3600]) * 1_000_000_000;
-    Shift(Range { min: -nanos, max: nanos })
+    Shift(Range {
+        min: -nanos,
+        max: nanos,
+    })
 }
 
 impl Kind for Skew {
@@ -121,7 +132,11 @@ impl Kind for Skew {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Skew { target: target(draws), by: shift(draws), lasts: LASTS }
+        Skew {
+            target: target(draws),
+            by: shift(draws),
+            lasts: LASTS,
+        }
     }
 }
 
@@ -132,18 +147,27 @@ impl Kind for Jump {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Jump { target: target(draws), by: shift(draws) }
+        Jump {
+            target: target(draws),
+            by: shift(draws),
+        }
     }
 }
 
 impl Kind for Strobe {
     const NAME: &'static str = "clock-strobe";
     const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str = "clock: { strobe: { target: leader, by: 500ms, period: 20ms, for: 2s } }";
+    const EXAMPLE: &'static str =
+        "clock: { strobe: { target: leader, by: 500ms, period: 20ms, for: 2s } }";
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Strobe { target: target(draws), by: shift(draws), period: Duration::from_millis(50), lasts: LASTS }
+        Strobe {
+            target: target(draws),
+            by: shift(draws),
+            period: Duration::from_millis(50),
+            lasts: LASTS,
+        }
     }
 }
 
@@ -154,8 +178,15 @@ impl Kind for Drift {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let rate = RateError(Range { min: -DRIFT_MAX_PPM, max: DRIFT_MAX_PPM });
-        Drift { target: target(draws), rate, lasts: LASTS }
+        let rate = RateError(Range {
+            min: -DRIFT_MAX_PPM,
+            max: DRIFT_MAX_PPM,
+        });
+        Drift {
+            target: target(draws),
+            rate,
+            lasts: LASTS,
+        }
     }
 }
 
@@ -166,7 +197,10 @@ impl Kind for Leap {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Leap { target: target(draws), by: Span::millis(0, *draws.pick(&[300, 2_000, 8_000])) }
+        Leap {
+            target: target(draws),
+            by: Span::millis(0, *draws.pick(&[300, 2_000, 8_000])),
+        }
     }
 }
 
@@ -177,18 +211,40 @@ impl Kind for Reset {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Reset { target: target(draws) }
+        Reset {
+            target: target(draws),
+        }
     }
 }
 
 /// These changes of the clocks of each of those.
-fn changed(target: &Chosen, view: &ClusterView, changes: &[(Duration, ClockChange)]) -> Vec<(Duration, Effect)> {
-    to_each(target.resolve(view), |party| changes.iter().map(|(at, change)| (*at, Effect::Clock { party, change: *change })).collect())
+fn changed(
+    target: &Chosen,
+    view: &ClusterView,
+    changes: &[(Duration, ClockChange)],
+) -> Vec<(Duration, Effect)> {
+    to_each(target.resolve(view), |party| {
+        changes
+            .iter()
+            .map(|(at, change)| {
+                (
+                    *at,
+                    Effect::Clock {
+                        party,
+                        change: *change,
+                    },
+                )
+            })
+            .collect()
+    })
 }
 
 impl Acts for Skewing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let there_and_back = [(Duration::ZERO, ClockChange::Wall(self.by)), (self.lasts, ClockChange::Wall(-self.by))];
+        let there_and_back = [
+            (Duration::ZERO, ClockChange::Wall(self.by)),
+            (self.lasts, ClockChange::Wall(-self.by)),
+        ];
         changed(&self.target, view, &there_and_back)
     }
 
@@ -199,15 +255,32 @@ impl Acts for Skewing {
 
 impl Acts for Jumping {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(&self.target, view, &[(Duration::ZERO, ClockChange::Wall(self.by))])
+        changed(
+            &self.target,
+            view,
+            &[(Duration::ZERO, ClockChange::Wall(self.by))],
+        )
     }
 }
 
 impl Acts for Strobing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let times = (self.lasts.as_nanos() / self.period.as_nanos().max(1)) as u32 / 2 * 2 + 2;
-        let change = |i: u32| (self.period * i, ClockChange::Wall(if i.is_multiple_of(2) { self.by } else { -self.by }));
-        changed(&self.target, view, &(0..times).map(change).collect::<Vec<_>>())
+        let change = |i: u32| {
+            (
+                self.period * i,
+                ClockChange::Wall(if i.is_multiple_of(2) {
+                    self.by
+                } else {
+                    -self.by
+                }),
+            )
+        };
+        changed(
+            &self.target,
+            view,
+            &(0..times).map(change).collect::<Vec<_>>(),
+        )
     }
 
     fn max_duration(&self) -> Duration {
@@ -217,7 +290,14 @@ impl Acts for Strobing {
 
 impl Acts for Drifting {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(&self.target, view, &[(Duration::ZERO, ClockChange::Rate(self.rate)), (self.lasts, ClockChange::Rate(0))])
+        changed(
+            &self.target,
+            view,
+            &[
+                (Duration::ZERO, ClockChange::Rate(self.rate)),
+                (self.lasts, ClockChange::Rate(0)),
+            ],
+        )
     }
 
     fn max_duration(&self) -> Duration {
@@ -227,7 +307,11 @@ impl Acts for Drifting {
 
 impl Acts for Leaping {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(&self.target, view, &[(Duration::ZERO, ClockChange::Leap(self.by))])
+        changed(
+            &self.target,
+            view,
+            &[(Duration::ZERO, ClockChange::Leap(self.by))],
+        )
     }
 }
 

@@ -42,7 +42,11 @@ impl Kind for CrashLoop {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         CrashLoop {
-            target: OfNodes(draws.pick(&[Target::One, Target::LEADER, Target::Minority]).clone()),
+            target: OfNodes(
+                draws
+                    .pick(&[Target::One, Target::LEADER, Target::Minority])
+                    .clone(),
+            ),
             up: *draws.pick(&[Span::millis(10, 200), Span::millis(100, 1_200)]),
             down: Span::millis(0, 400),
             power_loss: draws.ratio(1, 2),

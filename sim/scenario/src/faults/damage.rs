@@ -79,12 +79,25 @@ const CUT: Bytes = Bytes(4 << 10);
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
 /// Whose power goes, when that is drawn.
-const POWERLESS: [Target; 5] = [Target::One, Target::LEADER, Target::Minority, Target::Majority, Target::All];
+const POWERLESS: [Target; 5] = [
+    Target::One,
+    Target::LEADER,
+    Target::Minority,
+    Target::Majority,
+    Target::All,
+];
 
 /// Whose files are damaged, and which, when that is drawn.
 fn damaged(draws: &mut SeededStream) -> (OfNodes, Option<PathPrefix>) {
-    let target = draws.pick(&[Target::One, Target::LEADER, Target::OneFollower]).clone();
-    (OfNodes(target), draws.pick(&[None, Some("wal"), Some("snap")]).map(|files| PathPrefix(files.to_string())))
+    let target = draws
+        .pick(&[Target::One, Target::LEADER, Target::OneFollower])
+        .clone();
+    (
+        OfNodes(target),
+        draws
+            .pick(&[None, Some("wal"), Some("snap")])
+            .map(|files| PathPrefix(files.to_string())),
+    )
 }
 
 impl Kind for LoseUnsynced {
@@ -93,41 +106,60 @@ impl Kind for LoseUnsynced {
     const EXAMPLE: &'static str = "disk: { lose-unsynced: { target: all, restart_after: 500ms } }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        LoseUnsynced { target: OfNodes(draws.pick(&POWERLESS).clone()), restart_after: RESTART_AFTER }
+        LoseUnsynced {
+            target: OfNodes(draws.pick(&POWERLESS).clone()),
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
 impl Kind for TornWrite {
     const NAME: &'static str = "disk-torn-write";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { torn-write: { target: minority, restart_after: 500ms } }";
+    const EXAMPLE: &'static str =
+        "disk: { torn-write: { target: minority, restart_after: 500ms } }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        TornWrite { target: OfNodes(draws.pick(&POWERLESS).clone()), restart_after: RESTART_AFTER }
+        TornWrite {
+            target: OfNodes(draws.pick(&POWERLESS).clone()),
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
 impl Kind for BitFlip {
     const NAME: &'static str = "disk-bitflip";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { bitflip: { target: one, files: wal, bits: 2, restart_after: 500ms } }";
+    const EXAMPLE: &'static str =
+        "disk: { bitflip: { target: one, files: wal, bits: 2, restart_after: 500ms } }";
     const DESTROYS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, files) = damaged(draws);
-        BitFlip { target, files, bits: Number(*draws.pick(&[1, 1, 8, 100])), restart_after: RESTART_AFTER }
+        BitFlip {
+            target,
+            files,
+            bits: Number(*draws.pick(&[1, 1, 8, 100])),
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
 impl Kind for Truncate {
     const NAME: &'static str = "disk-truncate";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { truncate: { target: one, files: wal, bytes: 4KiB, restart_after: 500ms } }";
+    const EXAMPLE: &'static str =
+        "disk: { truncate: { target: one, files: wal, bytes: 4KiB, restart_after: 500ms } }";
     const DESTROYS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, files) = damaged(draws);
-        Truncate { target, files, bytes: *draws.pick(&[Bytes(64), CUT, Bytes(64 << 10)]), restart_after: RESTART_AFTER }
+        Truncate {
+            target,
+            files,
+            bytes: *draws.pick(&[Bytes(64), CUT, Bytes(64 << 10)]),
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
@@ -138,7 +170,10 @@ impl Kind for Wipe {
     const DESTROYS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Wipe { target: OfNodes(draws.pick(&[Target::One, Target::LEADER]).clone()), restart_after: RESTART_AFTER }
+        Wipe {
+            target: OfNodes(draws.pick(&[Target::One, Target::LEADER]).clone()),
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
@@ -151,18 +186,31 @@ fn then_boots(
 ) -> Vec<(Duration, Effect)> {
     to_each(target.nodes(view), |node| {
         let boot = restart_after.map(|after| (after, Effect::Boot { node }));
-        now(node).into_iter().map(|effect| (Duration::ZERO, effect)).chain(boot).collect()
+        now(node)
+            .into_iter()
+            .map(|effect| (Duration::ZERO, effect))
+            .chain(boot)
+            .collect()
     })
 }
 
 /// The power goes if it boots later; the damage is done either way.
 fn damage(node: NodeId, restart_after: Option<Duration>, damage: Damage) -> Vec<Effect> {
-    restart_after.map(|_| end(node, true)).into_iter().chain([Effect::Damage { node, damage }]).collect()
+    restart_after
+        .map(|_| end(node, true))
+        .into_iter()
+        .chain([Effect::Damage { node, damage }])
+        .collect()
 }
 
 impl Acts for LosingUnsynced {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let lost = |node| vec![Effect::Kill { node, power_loss: Some(PowerLoss::Everything) }];
+        let lost = |node| {
+            vec![Effect::Kill {
+                node,
+                power_loss: Some(PowerLoss::Everything),
+            }]
+        };
         then_boots(&self.target, view, self.restart_after, lost)
     }
 
@@ -173,7 +221,12 @@ impl Acts for LosingUnsynced {
 
 impl Acts for TearingWrites {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let torn = |node| vec![Effect::Kill { node, power_loss: Some(PowerLoss::Torn) }];
+        let torn = |node| {
+            vec![Effect::Kill {
+                node,
+                power_loss: Some(PowerLoss::Torn),
+            }]
+        };
         then_boots(&self.target, view, self.restart_after, torn)
     }
 
@@ -185,7 +238,16 @@ impl Acts for TearingWrites {
 impl Acts for FlippingBits {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let files = self.files.as_ref().map(|files| files.0.clone());
-        let flip = |node| damage(node, self.restart_after, Damage::Flip { files: files.clone(), bits: self.bits.0 });
+        let flip = |node| {
+            damage(
+                node,
+                self.restart_after,
+                Damage::Flip {
+                    files: files.clone(),
+                    bits: self.bits.0,
+                },
+            )
+        };
         then_boots(&self.target, view, self.restart_after, flip)
     }
 
@@ -197,7 +259,16 @@ impl Acts for FlippingBits {
 impl Acts for Truncating {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let files = self.files.as_ref().map(|files| files.0.clone());
-        let cut = |node| damage(node, self.restart_after, Damage::Cut { files: files.clone(), bytes: self.bytes.0.max(1) });
+        let cut = |node| {
+            damage(
+                node,
+                self.restart_after,
+                Damage::Cut {
+                    files: files.clone(),
+                    bytes: self.bytes.0.max(1),
+                },
+            )
+        };
         then_boots(&self.target, view, self.restart_after, cut)
     }
 
@@ -208,7 +279,9 @@ impl Acts for Truncating {
 
 impl Acts for Wiping {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        then_boots(&self.target, view, self.restart_after, |node| vec![Effect::Wipe { node }])
+        then_boots(&self.target, view, self.restart_after, |node| {
+            vec![Effect::Wipe { node }]
+        })
     }
 
     fn max_duration(&self) -> Duration {

@@ -124,13 +124,23 @@ const LASTS: Span = Span::millis(300, 5_000);
 impl Kind for Delay {
     const NAME: &'static str = "delay";
     const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "delay: { target: leader, by: 20ms..200ms, direction: from, for: 5s }";
+    const EXAMPLE: &'static str =
+        "delay: { target: leader, by: 20ms..200ms, direction: from, for: 5s }";
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = reach::draw(draws);
-        let by = *draws.pick(&[Span::millis(5, 50), Span::millis(20, 300), Span::millis(200, 1_500)]);
-        Delay { target, by: Each(by), reach, lasts: LASTS }
+        let by = *draws.pick(&[
+            Span::millis(5, 50),
+            Span::millis(20, 300),
+            Span::millis(200, 1_500),
+        ]);
+        Delay {
+            target,
+            by: Each(by),
+            reach,
+            lasts: LASTS,
+        }
     }
 }
 
@@ -142,19 +152,30 @@ impl Kind for Loss {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = reach::draw(draws);
-        Loss { target, rate: Probability::percent(*draws.pick(&[2, 10, 40])), reach, lasts: LASTS }
+        Loss {
+            target,
+            rate: Probability::percent(*draws.pick(&[2, 10, 40])),
+            reach,
+            lasts: LASTS,
+        }
     }
 }
 
 impl Kind for Bandwidth {
     const NAME: &'static str = "bandwidth";
     const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "bandwidth: { target: leader, limit: 64KiB/s, direction: from, for: 3s }";
+    const EXAMPLE: &'static str =
+        "bandwidth: { target: leader, limit: 64KiB/s, direction: from, for: 3s }";
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = reach::draw(draws);
-        Bandwidth { target, limit: ByteRate(*draws.pick(&[8 << 10, 32 << 10, 256 << 10])), reach, lasts: LASTS }
+        Bandwidth {
+            target,
+            limit: ByteRate(*draws.pick(&[8 << 10, 32 << 10, 256 << 10])),
+            reach,
+            lasts: LASTS,
+        }
     }
 }
 
@@ -166,8 +187,17 @@ impl Kind for Reorder {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = reach::draw(draws);
-        let by = *draws.pick(&[Span::millis(0, 30), Span::millis(0, 300), Span::millis(0, 1_500)]);
-        Reorder { target, by: Each(by), reach, lasts: LASTS }
+        let by = *draws.pick(&[
+            Span::millis(0, 30),
+            Span::millis(0, 300),
+            Span::millis(0, 1_500),
+        ]);
+        Reorder {
+            target,
+            by: Each(by),
+            reach,
+            lasts: LASTS,
+        }
     }
 }
 
@@ -179,7 +209,12 @@ impl Kind for Corrupt {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = reach::draw(draws);
-        Corrupt { target, rate: Probability::percent(*draws.pick(&[1, 5, 30])), reach, lasts: LASTS }
+        Corrupt {
+            target,
+            rate: Probability::percent(*draws.pick(&[1, 5, 30])),
+            reach,
+            lasts: LASTS,
+        }
     }
 }
 
@@ -191,17 +226,37 @@ impl Kind for Duplicate {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = reach::draw_of_peers(draws);
-        Duplicate { target, rate: Probability::percent(*draws.pick(&[5, 30, 100])), direction: reach.direction, lasts: LASTS }
+        Duplicate {
+            target,
+            rate: Probability::percent(*draws.pick(&[5, 30, 100])),
+            direction: reach.direction,
+            lasts: LASTS,
+        }
     }
 }
 
 /// The links are worse for this long.
-fn worse(reach: &Reach, target: &Chosen, view: &ClusterView, change: LinkChange, lasts: Duration) -> Vec<(Duration, Effect)> {
+fn worse(
+    reach: &Reach,
+    target: &Chosen,
+    view: &ClusterView,
+    change: LinkChange,
+    lasts: Duration,
+) -> Vec<(Duration, Effect)> {
     let links = reach.pairs(target, view);
     if links.is_empty() {
         return vec![];
     }
-    vec![(Duration::ZERO, Effect::DegradeLink { links: links.clone(), change }), (lasts, Effect::RestoreLink { links, change })]
+    vec![
+        (
+            Duration::ZERO,
+            Effect::DegradeLink {
+                links: links.clone(),
+                change,
+            },
+        ),
+        (lasts, Effect::RestoreLink { links, change }),
+    ]
 }
 
 macro_rules! acts {
@@ -231,8 +286,17 @@ acts! {
 
 impl Acts for Duplicating {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let reach = Reach { direction: self.direction, links: Links::Peers };
-        worse(&reach, &self.target, view, LinkChange::Duplicate(self.rate), self.lasts)
+        let reach = Reach {
+            direction: self.direction,
+            links: Links::Peers,
+        };
+        worse(
+            &reach,
+            &self.target,
+            view,
+            LinkChange::Duplicate(self.rate),
+            self.lasts,
+        )
     }
 
     fn max_duration(&self) -> Duration {

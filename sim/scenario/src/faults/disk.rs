@@ -85,16 +85,31 @@ fn target(draws: &mut SeededStream, targets: &[Target]) -> OfNodes {
     OfNodes(draws.pick(targets).clone())
 }
 
-const MOST: [Target; 5] = [Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::All];
+const MOST: [Target; 5] = [
+    Target::One,
+    Target::LEADER,
+    Target::LEADER,
+    Target::Minority,
+    Target::All,
+];
 
 impl Kind for Slow {
     const NAME: &'static str = "disk-slow";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { slow: { target: leader, latency: 20ms..80ms, for: 5s } }";
+    const EXAMPLE: &'static str =
+        "disk: { slow: { target: leader, latency: 20ms..80ms, for: 5s } }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let latency = *draws.pick(&[Span::millis(5, 30), Span::millis(20, 200), Span::millis(200, 1_500)]);
-        Slow { target: target(draws, &MOST), latency: Each(latency), lasts: LASTS }
+        let latency = *draws.pick(&[
+            Span::millis(5, 30),
+            Span::millis(20, 200),
+            Span::millis(200, 1_500),
+        ]);
+        Slow {
+            target: target(draws, &MOST),
+            latency: Each(latency),
+            lasts: LASTS,
+        }
     }
 }
 
@@ -106,8 +121,18 @@ impl Kind for Full {
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let leaves = Bytes(*draws.pick(&[0, 0, 4 << 10, 100 << 10]));
         // Clients only see a full disk if no quorum has space.
-        let targets = [Target::One, Target::LEADER, Target::Majority, Target::All, Target::All];
-        Full { target: target(draws, &targets), leaves, lasts: LASTS }
+        let targets = [
+            Target::One,
+            Target::LEADER,
+            Target::Majority,
+            Target::All,
+            Target::All,
+        ];
+        Full {
+            target: target(draws, &targets),
+            leaves,
+            lasts: LASTS,
+        }
     }
 }
 
@@ -118,23 +143,38 @@ impl Kind for IoError {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         use DiskAccess::{Sync, Write};
-        let fails = Set(draws.pick(&[vec![Sync], vec![Sync], vec![Write], vec![Write, Sync]]).clone());
+        let fails = Set(draws
+            .pick(&[vec![Sync], vec![Sync], vec![Write], vec![Write, Sync]])
+            .clone());
         let errno = *draws.pick(&[Errno::Eio, Errno::Eio, Errno::Erofs]);
         let rate = Probability::percent(*draws.pick(&[2, 20, 100]));
         let target = target(draws, &[Target::One, Target::LEADER, Target::Minority]);
-        IoError { target, fails, errno, rate, lasts: LASTS, restart_after: RESTART_AFTER }
+        IoError {
+            target,
+            fails,
+            errno,
+            rate,
+            lasts: LASTS,
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
 impl Kind for Misdirect {
     const NAME: &'static str = "disk-misdirect";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }";
+    const EXAMPLE: &'static str =
+        "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }";
     const DESTROYS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let rate = Probability::percent(*draws.pick(&[2, 10, 50]));
-        Misdirect { target: target(draws, &[Target::One, Target::LEADER]), rate, lasts: LASTS, restart_after: RESTART_AFTER }
+        Misdirect {
+            target: target(draws, &[Target::One, Target::LEADER]),
+            rate,
+            lasts: LASTS,
+            restart_after: RESTART_AFTER,
+        }
     }
 }
 
@@ -148,16 +188,40 @@ fn worse(
 ) -> Vec<(Duration, Effect)> {
     to_each(target.nodes(view), |node| {
         let (worse, better) = (change.clone(), change.clone());
-        let mut effects =
-            vec![(Duration::ZERO, Effect::DegradeDisk { node, change: worse }), (lasts, Effect::RestoreDisk { node, change: better })];
-        effects.extend(after(node).into_iter().map(|(later, effect)| (lasts + later, effect)));
+        let mut effects = vec![
+            (
+                Duration::ZERO,
+                Effect::DegradeDisk {
+                    node,
+                    change: worse,
+                },
+            ),
+            (
+                lasts,
+                Effect::RestoreDisk {
+                    node,
+                    change: better,
+                },
+            ),
+        ];
+        effects.extend(
+            after(node)
+                .into_iter()
+                .map(|(later, effect)| (lasts + later, effect)),
+        );
         effects
     })
 }
 
 impl Acts for Slowing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        worse(&self.target, view, &DiskChange::Slow(self.latency.0), self.lasts, |_| vec![])
+        worse(
+            &self.target,
+            view,
+            &DiskChange::Slow(self.latency.0),
+            self.lasts,
+            |_| vec![],
+        )
     }
 
     fn max_duration(&self) -> Duration {
@@ -167,7 +231,15 @@ impl Acts for Slowing {
 
 impl Acts for Filling {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        worse(&self.target, view, &DiskChange::Full { leaves: self.leaves.0 }, self.lasts, |_| vec![])
+        worse(
+            &self.target,
+            view,
+            &DiskChange::Full {
+                leaves: self.leaves.0,
+            },
+            self.lasts,
+            |_| vec![],
+        )
     }
 
     fn max_duration(&self) -> Duration {
@@ -177,8 +249,17 @@ impl Acts for Filling {
 
 impl Acts for Failing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let change = DiskChange::Errors { on: self.fails.clone(), errno: self.errno, rate: self.rate };
-        let boot = |node| self.restart_after.map(|after| (after, Effect::Boot { node })).into_iter().collect();
+        let change = DiskChange::Errors {
+            on: self.fails.clone(),
+            errno: self.errno,
+            rate: self.rate,
+        };
+        let boot = |node| {
+            self.restart_after
+                .map(|after| (after, Effect::Boot { node }))
+                .into_iter()
+                .collect()
+        };
         worse(&self.target, view, &change, self.lasts, boot)
     }
 
@@ -191,10 +272,19 @@ impl Acts for Misdirecting {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         // The cache hides what went astray: the power must go.
         let reboot = |node| match self.restart_after {
-            Some(after) => vec![(Duration::ZERO, end(node, true)), (after, Effect::Boot { node })],
+            Some(after) => vec![
+                (Duration::ZERO, end(node, true)),
+                (after, Effect::Boot { node }),
+            ],
             None => vec![],
         };
-        worse(&self.target, view, &DiskChange::Misdirect { rate: self.rate }, self.lasts, reboot)
+        worse(
+            &self.target,
+            view,
+            &DiskChange::Misdirect { rate: self.rate },
+            self.lasts,
+            reboot,
+        )
     }
 
     fn max_duration(&self) -> Duration {

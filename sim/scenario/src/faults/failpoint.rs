@@ -24,9 +24,12 @@ impl Value for Point {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let all = every(decoder.services(), |service| service.failpoints.to_vec());
-        let words: Vec<(&str, Failpoint)> = all.into_iter().map(|point| (point.name, point)).collect();
+        let words: Vec<(&str, Failpoint)> =
+            all.into_iter().map(|point| (point.name, point)).collect();
         let names = |service: &Service| service.failpoints.iter().map(|point| point.name).collect();
-        decoder.word_of_service(node, "a failpoint", &words, names).map(Point)
+        decoder
+            .word_of_service(node, "a failpoint", &words, names)
+            .map(Point)
     }
 
     fn write(&self) -> Yaml {
@@ -38,7 +41,12 @@ impl Value for Point {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::words(vocabulary.all(|service| service.failpoints.to_vec()).iter().map(|point| point.name))
+        schema::words(
+            vocabulary
+                .all(|service| service.failpoints.to_vec())
+                .iter()
+                .map(|point| point.name),
+        )
     }
 }
 
@@ -91,19 +99,35 @@ arguments! {
 
 fn check(it: &Seam, check: &mut Check<'_>) {
     match it.by {
-        None if it.action.is_slow() => _ = check.wrong("action", "the actions `pause` and `delay` need a duration in `by`"),
-        Some(_) if !it.action.is_slow() => _ = check.wrong("by", "`by` applies only to the actions `pause` and `delay`"),
+        None if it.action.is_slow() => {
+            _ = check.wrong(
+                "action",
+                "the actions `pause` and `delay` need a duration in `by`",
+            )
+        }
+        Some(_) if !it.action.is_slow() => {
+            _ = check.wrong("by", "`by` applies only to the actions `pause` and `delay`")
+        }
         _ => {}
     }
     if it.errno.is_some() && it.action != Action::Error {
         check.wrong("errno", "`errno` needs `action: error`");
     }
     if it.action == Action::Error && !it.point.0.can_fail {
-        check.wrong("action", format!("`action: error` does not apply to `{}`: the step after it cannot fail", it.point.0.name));
+        check.wrong(
+            "action",
+            format!(
+                "`action: error` does not apply to `{}`: the step after it cannot fail",
+                it.point.0.name
+            ),
+        );
     }
     // An error ends the node too.
     if it.restart_after.is_some() && it.action.is_slow() {
-        check.wrong("restart_after", "`restart_after` applies only to actions that end the process");
+        check.wrong(
+            "restart_after",
+            "`restart_after` applies only to actions that end the process",
+        );
     }
 }
 
@@ -113,10 +137,22 @@ impl Kind for Seam {
     const EXAMPLE: &'static str = "failpoint: { point: after-log-sync, target: leader, action: kill, for: 3s, restart_after: 500ms }";
 
     fn draw(draws: &mut SeededStream, service: &Service) -> Self {
-        let points: Vec<Failpoint> = service.failpoints.iter().copied().filter(|point| !point.only_moves).collect();
+        let points: Vec<Failpoint> = service
+            .failpoints
+            .iter()
+            .copied()
+            .filter(|point| !point.only_moves)
+            .collect();
         let point = *draws.pick(&points);
         let action = loop {
-            let action = *draws.pick(&[Action::Kill, Action::PowerLoss, Action::PowerLoss, Action::Pause, Action::Delay, Action::Error]);
+            let action = *draws.pick(&[
+                Action::Kill,
+                Action::PowerLoss,
+                Action::PowerLoss,
+                Action::Pause,
+                Action::Delay,
+                Action::Error,
+            ]);
             if action != Action::Error || point.can_fail {
                 break action;
             }
@@ -137,15 +173,29 @@ impl Kind for Seam {
                 restart_after: None,
             };
         }
-        let target = draws.pick(&[Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::All]).clone();
+        let target = draws
+            .pick(&[
+                Target::One,
+                Target::LEADER,
+                Target::LEADER,
+                Target::Minority,
+                Target::All,
+            ])
+            .clone();
         Seam {
             point,
             target: OfNodes(target),
             action,
-            by: action.is_slow().then(|| *draws.pick(&[Span::millis(5, 100), Span::millis(100, 2_000)])),
+            by: action
+                .is_slow()
+                .then(|| *draws.pick(&[Span::millis(5, 100), Span::millis(100, 2_000)])),
             errno: None,
             skip: Number(*draws.pick(&[0, 0, 3, 20])),
-            times: Number(if action == Action::Delay { *draws.pick(&[1, 20]) } else { 1 }),
+            times: Number(if action == Action::Delay {
+                *draws.pick(&[1, 20])
+            } else {
+                1
+            }),
             lasts: Span::millis(500, 4_000),
             restart_after: (!action.is_slow()).then(|| Span::millis(0, 1_500)),
         }
@@ -163,10 +213,25 @@ impl Acts for Armament {
             Action::Error => Strike::Error(self.errno.unwrap_or(Errno::Eio)),
         };
         let (skip, times) = (self.skip.small(), self.times.small());
-        let armed = Armed { point: self.point.0.name.to_string(), strike, skip, times, restart_after: self.restart_after };
+        let armed = Armed {
+            point: self.point.0.name.to_string(),
+            strike,
+            skip,
+            times,
+            restart_after: self.restart_after,
+        };
         to_each(self.target.nodes(view), |node| {
             let (arm, disarm) = (armed.clone(), armed.clone());
-            vec![(Duration::ZERO, Effect::Arm { node, armed: arm }), (self.lasts, Effect::Disarm { node, armed: disarm })]
+            vec![
+                (Duration::ZERO, Effect::Arm { node, armed: arm }),
+                (
+                    self.lasts,
+                    Effect::Disarm {
+                        node,
+                        armed: disarm,
+                    },
+                ),
+            ]
         })
     }
 

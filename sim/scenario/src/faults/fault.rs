@@ -80,7 +80,12 @@ impl<K: Kind> Fault for K {
 
     fn least_nodes(&self) -> u32 {
         let targets = targets(self);
-        targets.iter().map(Target::least_nodes).max().unwrap_or(1).max(Kind::least_nodes(self))
+        targets
+            .iter()
+            .map(Target::least_nodes)
+            .max()
+            .unwrap_or(1)
+            .max(Kind::least_nodes(self))
     }
 
     fn takes_clients(&self) -> bool {
@@ -93,7 +98,9 @@ impl<K: Kind> Fault for K {
 }
 
 fn boxes<K: Kind>(all: Vec<K>) -> Vec<Box<dyn Fault>> {
-    all.into_iter().map(|fault| Box::new(fault) as Box<dyn Fault>).collect()
+    all.into_iter()
+        .map(|fault| Box::new(fault) as Box<dyn Fault>)
+        .collect()
 }
 
 impl Clone for Box<dyn Fault> {
@@ -113,7 +120,9 @@ pub fn targets(fault: &dyn Fault) -> Vec<Target> {
     let mut all = Vec::new();
     fault.boxed().parts(&mut |_, part| match part {
         Part::Target(target) => all.push(target.clone()),
-        Part::Nodes(nodes) => all.push(Target::named_ones(nodes.iter().map(|id| Party::Node(*id)).collect())),
+        Part::Nodes(nodes) => all.push(Target::named_ones(
+            nodes.iter().map(|id| Party::Node(*id)).collect(),
+        )),
         Part::Groups(_) | Part::Time(_) | Part::Span(_) | Part::Number(..) | Part::Flag(_) => {}
     });
     all
@@ -121,7 +130,10 @@ pub fn targets(fault: &dyn Fault) -> Vec<Target> {
 
 /// The nodes and clients that a fault names.
 pub fn named(fault: &dyn Fault) -> Vec<Party> {
-    let mut all: Vec<Party> = targets(fault).iter().flat_map(|target| target.named().to_vec()).collect();
+    let mut all: Vec<Party> = targets(fault)
+        .iter()
+        .flat_map(|target| target.named().to_vec())
+        .collect();
     fault.boxed().parts(&mut |_, part| {
         if let Part::Groups(groups) = part {
             all.extend(groups.iter().flatten().map(|id| Party::Node(*id)));

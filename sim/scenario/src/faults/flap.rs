@@ -53,7 +53,13 @@ impl Kind for Flap {
         let mut time = || Duration::from_millis(*draws.pick(&[20, 100, 300, 1_000]));
         let (down, up) = (time(), time());
         let (target, reach) = reach::draw(draws);
-        Flap { target, down, up, reach, lasts: Span::millis(1_000, 5_000) }
+        Flap {
+            target,
+            down,
+            up,
+            reach,
+            lasts: Span::millis(1_000, 5_000),
+        }
     }
 }
 
@@ -66,7 +72,10 @@ impl Acts for Flapping {
         let (mut effects, mut at) = (Vec::new(), Duration::ZERO);
         while at < self.lasts {
             effects.push((at, Effect::Cut(links.clone())));
-            effects.push(((at + self.down).min(self.lasts), Effect::Heal(links.clone())));
+            effects.push((
+                (at + self.down).min(self.lasts),
+                Effect::Heal(links.clone()),
+            ));
             at += self.down + self.up;
         }
         effects

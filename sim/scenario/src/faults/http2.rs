@@ -54,19 +54,56 @@ arguments! {
 
 /// Mostly clients.
 fn callers(draws: &mut SeededStream) -> Target {
-    draws.pick(&[Target::Clients, Target::SomeClients(1), Target::SomeClients(1), Target::One, Target::LEADER]).clone()
+    draws
+        .pick(&[
+            Target::Clients,
+            Target::SomeClients(1),
+            Target::SomeClients(1),
+            Target::One,
+            Target::LEADER,
+        ])
+        .clone()
 }
 
 fn servers(draws: &mut SeededStream) -> OfNodes {
-    OfNodes(draws.pick(&[Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::All]).clone())
+    OfNodes(
+        draws
+            .pick(&[
+                Target::One,
+                Target::LEADER,
+                Target::LEADER,
+                Target::Minority,
+                Target::All,
+            ])
+            .clone(),
+    )
 }
 
 fn once(party: Party, change: Http2Change) -> Vec<(Duration, Effect)> {
     vec![(Duration::ZERO, Effect::Http2 { party, change })]
 }
 
-fn for_a_while(party: Party, lasts: Duration, [begins, ends]: [Http2Change; 2]) -> Vec<(Duration, Effect)> {
-    vec![(Duration::ZERO, Effect::Http2 { party, change: begins }), (lasts, Effect::Http2 { party, change: ends })]
+fn for_a_while(
+    party: Party,
+    lasts: Duration,
+    [begins, ends]: [Http2Change; 2],
+) -> Vec<(Duration, Effect)> {
+    vec![
+        (
+            Duration::ZERO,
+            Effect::Http2 {
+                party,
+                change: begins,
+            },
+        ),
+        (
+            lasts,
+            Effect::Http2 {
+                party,
+                change: ends,
+            },
+        ),
+    ]
 }
 
 impl Kind for DrainConnections {
@@ -76,13 +113,18 @@ impl Kind for DrainConnections {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let age = *draws.pick(&[Span::millis(0, 0), Span::millis(100, 3_000)]);
-        DrainConnections { target: servers(draws), age }
+        DrainConnections {
+            target: servers(draws),
+            age,
+        }
     }
 }
 
 impl Acts for Draining {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| once(Party::Node(node), Http2Change::Drain { age: self.age }))
+        to_each(self.target.nodes(view), |node| {
+            once(Party::Node(node), Http2Change::Drain { age: self.age })
+        })
     }
 }
 
@@ -93,15 +135,24 @@ impl Kind for LimitStreams {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let streams = Number(*draws.pick(&[1, 2, 3, 10]));
-        LimitStreams { target: servers(draws), streams, lasts: Span::millis(300, 4_000) }
+        LimitStreams {
+            target: servers(draws),
+            streams,
+            lasts: Span::millis(300, 4_000),
+        }
     }
 }
 
 impl Acts for LimitingStreams {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let streams = self.streams.small();
-        let limit = [Http2Change::Limit { streams }, Http2Change::Unlimit { streams }];
-        to_each(self.target.nodes(view), |node| for_a_while(Party::Node(node), self.lasts, limit))
+        let limit = [
+            Http2Change::Limit { streams },
+            Http2Change::Unlimit { streams },
+        ];
+        to_each(self.target.nodes(view), |node| {
+            for_a_while(Party::Node(node), self.lasts, limit)
+        })
     }
 
     fn max_duration(&self) -> Duration {
@@ -116,13 +167,17 @@ impl Kind for Cancel {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Cancel { target: callers(draws) }
+        Cancel {
+            target: callers(draws),
+        }
     }
 }
 
 impl Acts for Cancelling {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.resolve(view), |party| once(party, Http2Change::Cancel))
+        to_each(self.target.resolve(view), |party| {
+            once(party, Http2Change::Cancel)
+        })
     }
 }
 
@@ -133,14 +188,19 @@ impl Kind for SlowReader {
     const TAKES_CLIENTS: bool = true;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        SlowReader { target: callers(draws), lasts: Span::millis(300, 4_000) }
+        SlowReader {
+            target: callers(draws),
+            lasts: Span::millis(300, 4_000),
+        }
     }
 }
 
 impl Acts for ReadingSlowly {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let reading = [Http2Change::StopReading, Http2Change::ReadOn];
-        to_each(self.target.resolve(view), |party| for_a_while(party, self.lasts, reading))
+        to_each(self.target.resolve(view), |party| {
+            for_a_while(party, self.lasts, reading)
+        })
     }
 
     fn max_duration(&self) -> Duration {

@@ -31,8 +31,16 @@ impl Kind for Kill {
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let one_client = Target::SomeClients(1);
-        let targets =
-            [Target::One, Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::Majority, Target::All, one_client];
+        let targets = [
+            Target::One,
+            Target::One,
+            Target::LEADER,
+            Target::LEADER,
+            Target::Minority,
+            Target::Majority,
+            Target::All,
+            one_client,
+        ];
         let target = draws.pick(&targets).clone();
         // A short absence or a long one; rarely for good.
         let restart_after = match draws.below(8) {
@@ -40,14 +48,25 @@ impl Kind for Kill {
             4..7 => Some(Span::millis(300, 4_000)),
             _ => None,
         };
-        let restart_after = if target == Target::All { Some(Span::millis(0, 1_000)) } else { restart_after };
-        Kill { target, power_loss: draws.ratio(2, 3), restart_after }
+        let restart_after = if target == Target::All {
+            Some(Span::millis(0, 1_000))
+        } else {
+            restart_after
+        };
+        Kill {
+            target,
+            power_loss: draws.ratio(2, 3),
+            restart_after,
+        }
     }
 }
 
 /// How a process ends: killed, or with its host's power.
 pub(super) fn end(node: squall_history::NodeId, power_loss: bool) -> Effect {
-    Effect::Kill { node, power_loss: power_loss.then_some(PowerLoss::Chance) }
+    Effect::Kill {
+        node,
+        power_loss: power_loss.then_some(PowerLoss::Chance),
+    }
 }
 
 impl Acts for Killing {
@@ -56,9 +75,15 @@ impl Acts for Killing {
         to_each(self.target.resolve(view), |party| {
             let (end, start) = match party {
                 Party::Node(node) => (end(node, power_loss), Effect::Boot { node }),
-                Party::Client(client) => (Effect::EndClient { client, power_loss }, Effect::StartClient { client }),
+                Party::Client(client) => (
+                    Effect::EndClient { client, power_loss },
+                    Effect::StartClient { client },
+                ),
             };
-            [(Duration::ZERO, end)].into_iter().chain(self.restart_after.map(|after| (after, start))).collect()
+            [(Duration::ZERO, end)]
+                .into_iter()
+                .chain(self.restart_after.map(|after| (after, start)))
+                .collect()
         })
     }
 

@@ -79,8 +79,10 @@ pub(crate) trait Kind: Arguments<Planned: Acts> {
     /// Whether it destroys what is durable on its targets.
     const DESTROYS: bool = false;
     /// Whether a process may end by it. A kind of such a family that only holds one up says `false`.
-    const ENDS_PROCESSES: bool =
-        matches!(Self::FAMILY, Family::Process | Family::Disk | Family::Failpoint | Family::Membership | Family::Admin);
+    const ENDS_PROCESSES: bool = matches!(
+        Self::FAMILY,
+        Family::Process | Family::Disk | Family::Failpoint | Family::Membership | Family::Admin
+    );
 
     /// One of its uses, at random: what `swarm` does with it. It is planned afterwards, as any other.
     fn draw(draws: &mut SeededStream, service: &Service) -> Self;
@@ -118,6 +120,9 @@ pub(crate) trait Acts {
 }
 
 /// A time after the start of a fault at which it does one thing to each of several.
-pub(crate) fn to_each<T>(all: Vec<T>, effects: impl Fn(T) -> Vec<(Duration, Effect)>) -> Vec<(Duration, Effect)> {
+pub(crate) fn to_each<T>(
+    all: Vec<T>,
+    effects: impl Fn(T) -> Vec<(Duration, Effect)>,
+) -> Vec<(Duration, Effect)> {
     all.into_iter().flat_map(effects).collect()
 }

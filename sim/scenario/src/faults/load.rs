@@ -34,7 +34,10 @@ impl Kind for Spike {
     const EXAMPLE: &'static str = "load: { spike: { times: 10, for: 2s } }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Spike { times: Number(*draws.pick(&[2, 10, 50])), lasts: Span::millis(500, 3_000) }
+        Spike {
+            times: Number(*draws.pick(&[2, 10, 50])),
+            lasts: Span::millis(500, 3_000),
+        }
     }
 }
 
@@ -44,7 +47,9 @@ impl Kind for Idle {
     const EXAMPLE: &'static str = "load: { idle: { for: 3s } }";
 
     fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
-        Idle { lasts: Span::millis(500, 4_000) }
+        Idle {
+            lasts: Span::millis(500, 4_000),
+        }
     }
 }
 
@@ -53,7 +58,10 @@ pub(super) fn of_phase(times: u32, lasts: Duration) -> Box<dyn Fault> {
     let lasts = Span::fixed(lasts);
     match times {
         0 => Box::new(Idle { lasts }),
-        times => Box::new(Spike { times: Number(times.into()), lasts }),
+        times => Box::new(Spike {
+            times: Number(times.into()),
+            lasts,
+        }),
     }
 }
 
@@ -63,7 +71,10 @@ pub(crate) fn idle(lasts: Duration) -> Box<dyn Fault> {
 }
 
 fn changed(times: u32, lasts: Duration) -> Vec<(Duration, Effect)> {
-    vec![(Duration::ZERO, Effect::Load { times }), (lasts, Effect::RestoreLoad { times })]
+    vec![
+        (Duration::ZERO, Effect::Load { times }),
+        (lasts, Effect::RestoreLoad { times }),
+    ]
 }
 
 impl Acts for Rushing {

@@ -51,7 +51,9 @@ impl Kind for Shrink {
     const EXAMPLE: &'static str = "shrink: { target: one }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Shrink { target: OfNodes(draws.pick(&[Target::One, Target::LEADER]).clone()) }
+        Shrink {
+            target: OfNodes(draws.pick(&[Target::One, Target::LEADER]).clone()),
+        }
     }
 
     /// Whoever is let go, somebody stays.
@@ -66,7 +68,13 @@ impl Kind for Replace {
     const EXAMPLE: &'static str = "replace: { target: one-follower }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Replace { target: OfNodes(draws.pick(&[Target::One, Target::OneFollower, Target::LEADER]).clone()) }
+        Replace {
+            target: OfNodes(
+                draws
+                    .pick(&[Target::One, Target::OneFollower, Target::LEADER])
+                    .clone(),
+            ),
+        }
     }
 
     /// Whoever is let go, somebody stays.
@@ -80,7 +88,9 @@ const APART: Duration = Duration::from_millis(500);
 
 impl Acts for Growing {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        (0..self.nodes.small()).map(|i| (APART * i, Effect::Grow)).collect()
+        (0..self.nodes.small())
+            .map(|i| (APART * i, Effect::Grow))
+            .collect()
     }
 
     fn max_duration(&self) -> Duration {
@@ -94,13 +104,19 @@ impl Acts for Growing {
 
 impl Acts for Shrinking {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| vec![(Duration::ZERO, Effect::Shrink { node })])
+        to_each(self.target.nodes(view), |node| {
+            vec![(Duration::ZERO, Effect::Shrink { node })]
+        })
     }
 }
 
 impl Acts for Replacing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let each = |node| [end(node, true), Effect::Shrink { node }, Effect::Grow].map(|effect| (Duration::ZERO, effect)).into();
+        let each = |node| {
+            [end(node, true), Effect::Shrink { node }, Effect::Grow]
+                .map(|effect| (Duration::ZERO, effect))
+                .into()
+        };
         to_each(self.target.nodes(view), each)
     }
 
@@ -108,7 +124,11 @@ impl Acts for Replacing {
         match &self.target {
             Chosen::Named(parties) => parties.len() as u32,
             Chosen::Followers => 8,
-            Chosen::Leader | Chosen::Follower(_) | Chosen::Subject | Chosen::Holder(_) | Chosen::Bound(_) => 1,
+            Chosen::Leader
+            | Chosen::Follower(_)
+            | Chosen::Subject
+            | Chosen::Holder(_)
+            | Chosen::Bound(_) => 1,
         }
     }
 }

@@ -29,15 +29,30 @@ impl Kind for Pause {
     const ENDS_PROCESSES: bool = false;
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let targets =
-            [Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::Majority, Target::SomeClients(1), Target::All];
-        Pause { target: draws.pick(&targets).clone(), lasts: Span::millis(50, 4_000) }
+        let targets = [
+            Target::One,
+            Target::LEADER,
+            Target::LEADER,
+            Target::Minority,
+            Target::Majority,
+            Target::SomeClients(1),
+            Target::All,
+        ];
+        Pause {
+            target: draws.pick(&targets).clone(),
+            lasts: Span::millis(50, 4_000),
+        }
     }
 }
 
 impl Acts for Pausing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.resolve(view), |party| vec![(Duration::ZERO, Effect::Pause { party }), (self.lasts, Effect::Resume { party })])
+        to_each(self.target.resolve(view), |party| {
+            vec![
+                (Duration::ZERO, Effect::Pause { party }),
+                (self.lasts, Effect::Resume { party }),
+            ]
+        })
     }
 
     fn max_duration(&self) -> Duration {

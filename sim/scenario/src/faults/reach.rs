@@ -57,24 +57,51 @@ arguments! {
 /// The links of those whom a target means.
 pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
-        check.wrong("links", "`links` has no effect: clients have links only to nodes");
+        check.wrong(
+            "links",
+            "`links` has no effect: clients have links only to nodes",
+        );
     }
 }
 
 /// A target, and which of its links, at random.
 pub(super) fn draw(draws: &mut SeededStream) -> (Target, Reach) {
-    let targets = [Target::All, Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::SomeClients(1)];
+    let targets = [
+        Target::All,
+        Target::One,
+        Target::LEADER,
+        Target::LEADER,
+        Target::Minority,
+        Target::SomeClients(1),
+    ];
     let target = draws.pick(&targets).clone();
-    let direction = *draws.pick(&[Direction::Both, Direction::Both, Direction::To, Direction::From]);
+    let direction = *draws.pick(&[
+        Direction::Both,
+        Direction::Both,
+        Direction::To,
+        Direction::From,
+    ]);
     let links = *draws.pick(&[Links::Peers, Links::Peers, Links::All, Links::Clients]);
-    let links = if target.is_only_clients() { Links::Peers } else { links };
+    let links = if target.is_only_clients() {
+        Links::Peers
+    } else {
+        links
+    };
     (target, Reach { direction, links })
 }
 
 /// The same, between peers alone.
 pub(super) fn draw_of_peers(draws: &mut SeededStream) -> (Target, Reach) {
-    let target = draws.pick(&[Target::All, Target::One, Target::LEADER, Target::Minority]).clone();
-    (target, Reach { links: Links::Peers, ..draw(draws).1 })
+    let target = draws
+        .pick(&[Target::All, Target::One, Target::LEADER, Target::Minority])
+        .clone();
+    (
+        target,
+        Reach {
+            links: Links::Peers,
+            ..draw(draws).1
+        },
+    )
 }
 
 impl Reach {
@@ -85,11 +112,25 @@ impl Reach {
         for &one in &inside {
             let is_client = matches!(one, Party::Client(_));
             // Clients talk to nodes, whatever `links` says.
-            let peers = view.nodes.iter().map(|n| Party::Node(*n)).filter(|_| is_client || self.links != Links::Clients);
-            let clients = view.clients.iter().map(|c| Party::Client(*c)).filter(|_| !is_client && self.links != Links::Peers);
-            pairs.extend(peers.chain(clients).filter(|other| *other != one).flat_map(|other| [(one, other), (other, one)]));
+            let peers = view
+                .nodes
+                .iter()
+                .map(|n| Party::Node(*n))
+                .filter(|_| is_client || self.links != Links::Clients);
+            let clients = view
+                .clients
+                .iter()
+                .map(|c| Party::Client(*c))
+                .filter(|_| !is_client && self.links != Links::Peers);
+            pairs.extend(
+                peers
+                    .chain(clients)
+                    .filter(|other| *other != one)
+                    .flat_map(|other| [(one, other), (other, one)]),
+            );
         }
-        self.direction.keep(&mut pairs, |party| inside.contains(&party));
+        self.direction
+            .keep(&mut pairs, |party| inside.contains(&party));
         pairs.into_iter().collect()
     }
 }

@@ -27,14 +27,24 @@ impl Kind for Refuse {
     const EXAMPLE: &'static str = "refuse: { target: leader, for: 2s }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let target = draws.pick(&[Target::One, Target::LEADER, Target::Minority, Target::All]).clone();
-        Refuse { target: OfNodes(target), lasts: Span::millis(300, 4_000) }
+        let target = draws
+            .pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
+            .clone();
+        Refuse {
+            target: OfNodes(target),
+            lasts: Span::millis(300, 4_000),
+        }
     }
 }
 
 impl Acts for Refusing {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| vec![(Duration::ZERO, Effect::Refuse { node }), (self.lasts, Effect::Accept { node })])
+        to_each(self.target.nodes(view), |node| {
+            vec![
+                (Duration::ZERO, Effect::Refuse { node }),
+                (self.lasts, Effect::Accept { node }),
+            ]
+        })
     }
 
     fn max_duration(&self) -> Duration {

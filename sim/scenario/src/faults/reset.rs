@@ -37,9 +37,20 @@ impl Kind for ResetConnections {
 
 impl Acts for ResettingConnections {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let reach = Reach { direction: Direction::Both, links: self.links };
+        let reach = Reach {
+            direction: Direction::Both,
+            links: self.links,
+        };
         // A connection has two ends: one of its two directed links names it.
-        let links: Vec<_> = reach.pairs(&self.target, view).into_iter().filter(|(a, b)| a < b).collect();
-        if links.is_empty() { vec![] } else { vec![(Duration::ZERO, Effect::ResetConnections(links))] }
+        let links: Vec<_> = reach
+            .pairs(&self.target, view)
+            .into_iter()
+            .filter(|(a, b)| a < b)
+            .collect();
+        if links.is_empty() {
+            vec![]
+        } else {
+            vec![(Duration::ZERO, Effect::ResetConnections(links))]
+        }
     }
 }

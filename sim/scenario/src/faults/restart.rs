@@ -24,12 +24,23 @@ impl Kind for Restart {
     const EXAMPLE: &'static str = "restart: { target: one }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        Restart { target: OfNodes(draws.pick(&[Target::One, Target::LEADER, Target::Minority, Target::All]).clone()) }
+        Restart {
+            target: OfNodes(
+                draws
+                    .pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
+                    .clone(),
+            ),
+        }
     }
 }
 
 impl Acts for Restarting {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| vec![(Duration::ZERO, end(node, false)), (Duration::ZERO, Effect::Boot { node })])
+        to_each(self.target.nodes(view), |node| {
+            vec![
+                (Duration::ZERO, end(node, false)),
+                (Duration::ZERO, Effect::Boot { node }),
+            ]
+        })
     }
 }

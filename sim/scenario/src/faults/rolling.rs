@@ -119,9 +119,16 @@ impl Kind for RollingRestart {
     const EXAMPLE: &'static str = "rolling-restart: { order: leader-last, down: 300ms, gap: 1s }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let order = draws.pick(&[Order::Ascending, Order::Random, Order::LeaderLast]).clone();
+        let order = draws
+            .pick(&[Order::Ascending, Order::Random, Order::LeaderLast])
+            .clone();
         let gap = *draws.pick(&[Span::millis(0, 200), Span::millis(200, 1_500)]);
-        RollingRestart { order, down: Span::millis(0, 800), gap, power_loss: draws.ratio(1, 2) }
+        RollingRestart {
+            order,
+            down: Span::millis(0, 800),
+            gap,
+            power_loss: draws.ratio(1, 2),
+        }
     }
 }
 
@@ -132,7 +139,13 @@ impl Acts for RollingOn {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let mut ids = view.nodes.clone();
         match &self.order {
-            Ordered::These(these) => ids = these.iter().copied().filter(|id| view.nodes.contains(id)).collect(),
+            Ordered::These(these) => {
+                ids = these
+                    .iter()
+                    .copied()
+                    .filter(|id| view.nodes.contains(id))
+                    .collect()
+            }
             Ordered::LeaderLast(_) => ids.sort_by_key(|id| Some(*id) == view.leader),
             Ordered::Ascending(_) => {}
         }

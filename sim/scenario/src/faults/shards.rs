@@ -29,14 +29,30 @@ impl Kind for MoveShard {
     const EXAMPLE: &'static str = "move-shard: { key: kv/1, to: 2 }";
 
     fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
-        MoveShard { key: None, to: None, seed: Seed::default() }
+        MoveShard {
+            key: None,
+            to: None,
+            seed: Seed::default(),
+        }
     }
 }
 
 impl Acts for MovingShard {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let ask = Admin::MoveShard { key: self.key.clone().map(|key| key.0), to: self.to.map(|to| to.0), seed: self.seed };
-        to_each(view.leader.into_iter().collect(), |node| vec![(Duration::ZERO, Effect::Admin { node, ask: ask.clone() })])
+        let ask = Admin::MoveShard {
+            key: self.key.clone().map(|key| key.0),
+            to: self.to.map(|to| to.0),
+            seed: self.seed,
+        };
+        to_each(view.leader.into_iter().collect(), |node| {
+            vec![(
+                Duration::ZERO,
+                Effect::Admin {
+                    node,
+                    ask: ask.clone(),
+                },
+            )]
+        })
     }
 
     fn target(&self) -> Option<Chosen> {

@@ -33,19 +33,43 @@ impl Kind for Stop {
     const EXAMPLE: &'static str = "stop: { target: leader, grace: 2s, restart_after: 500ms }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let target = draws.pick(&[Target::One, Target::LEADER, Target::LEADER, Target::Minority, Target::All]).clone();
+        let target = draws
+            .pick(&[
+                Target::One,
+                Target::LEADER,
+                Target::LEADER,
+                Target::Minority,
+                Target::All,
+            ])
+            .clone();
         // Some are killed on their way out.
         let grace = *draws.pick(&[Span::millis(0, 100), Span::millis(100, 2_000)]);
-        Stop { target: OfNodes(target), signal: Signal::Terminate, grace, restart_after: Some(Span::millis(0, 1_000)) }
+        Stop {
+            target: OfNodes(target),
+            signal: Signal::Terminate,
+            grace,
+            restart_after: Some(Span::millis(0, 1_000)),
+        }
     }
 }
 
 impl Acts for Stopping {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         to_each(self.target.nodes(view), |node| {
-            let ask = (Duration::ZERO, Effect::Stop { node, signal: self.signal });
-            let start = self.restart_after.map(|after| (self.grace + after, Effect::Boot { node }));
-            [ask, (self.grace, end(node, false))].into_iter().chain(start).collect()
+            let ask = (
+                Duration::ZERO,
+                Effect::Stop {
+                    node,
+                    signal: self.signal,
+                },
+            );
+            let start = self
+                .restart_after
+                .map(|after| (self.grace + after, Effect::Boot { node }));
+            [ask, (self.grace, end(node, false))]
+                .into_iter()
+                .chain(start)
+                .collect()
         })
     }
 

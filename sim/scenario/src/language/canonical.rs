@@ -61,11 +61,30 @@ mod tests {
 
     #[test]
     fn values_that_differ_are_encoded_differently() {
-        let all =
-            ["{ target: one, for: 1s..3s }", "[n1, 2, true]", "{}", "[]", "[[n1], [n2]]", "[[n1, n2]]", "~", "false", "{ a: { b: c } }"];
-        let encoded: Vec<String> = all.iter().map(|text| canonical(&serde_yaml::from_str(text).unwrap())).collect();
+        let all = [
+            "{ target: one, for: 1s..3s }",
+            "[n1, 2, true]",
+            "{}",
+            "[]",
+            "[[n1], [n2]]",
+            "[[n1, n2]]",
+            "~",
+            "false",
+            "{ a: { b: c } }",
+        ];
+        let encoded: Vec<String> = all
+            .iter()
+            .map(|text| canonical(&serde_yaml::from_str(text).unwrap()))
+            .collect();
         assert_eq!(encoded[0], "{6:target=3:one,3:for=6:1s..3s}");
         assert_eq!(encoded[1], "[2:n1,#2,!1]");
-        assert_eq!(encoded.iter().collect::<std::collections::BTreeSet<_>>().len(), all.len(), "{encoded:?}");
+        assert_eq!(
+            encoded
+                .iter()
+                .collect::<std::collections::BTreeSet<_>>()
+                .len(),
+            all.len(),
+            "{encoded:?}"
+        );
     }
 }

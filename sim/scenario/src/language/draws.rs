@@ -21,7 +21,10 @@ impl Draws {
     /// Those of one of its arguments.
     #[must_use]
     pub fn at(&self, key: &str) -> Draws {
-        Draws { label: format!("{} {key}", self.label), ..*self }
+        Draws {
+            label: format!("{} {key}", self.label),
+            ..*self
+        }
     }
 
     /// Its stream.

@@ -72,7 +72,12 @@ macro_rules! word_value {
 
             fn write(&self) -> $crate::language::serde_yaml::Value {
                 let words = $words;
-                words.iter().find(|(_, value)| value == self).expect("each has a word").0.into()
+                words
+                    .iter()
+                    .find(|(_, value)| value == self)
+                    .expect("each has a word")
+                    .0
+                    .into()
             }
 
             fn form() -> String {
@@ -128,7 +133,9 @@ macro_rules! argument {
         $crate::language::Arguments::resolve($value, $draws)
     };
     (@leaner () $value:expr, $ty:ty, $default:expr) => {
-        $crate::language::without::<$ty>($value, $default).into_iter().collect::<Vec<$ty>>()
+        $crate::language::without::<$ty>($value, $default)
+            .into_iter()
+            .collect::<Vec<$ty>>()
     };
     (@leaner (flat) $value:expr, $ty:ty, $default:expr) => {
         $crate::language::Arguments::leaner($value)

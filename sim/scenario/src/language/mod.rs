@@ -123,7 +123,9 @@ impl<A: Arguments> Value for A {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let Some(mut fields) = decoder.fields(node, A::WHAT) else {
             let error = decoder.mistakes.last_mut()?;
-            error.help.get_or_insert_with(|| mapping_hint(&arguments_of::<A>(), node));
+            error
+                .help
+                .get_or_insert_with(|| mapping_hint(&arguments_of::<A>(), node));
             return None;
         };
         let value = A::take(decoder, &mut fields);
@@ -138,7 +140,14 @@ impl<A: Arguments> Value for A {
     }
 
     fn form() -> String {
-        format!("{{ {} }}", arguments_of::<A>().iter().map(|argument| argument.name).collect::<Vec<_>>().join(", "))
+        format!(
+            "{{ {} }}",
+            arguments_of::<A>()
+                .iter()
+                .map(|argument| argument.name)
+                .collect::<Vec<_>>()
+                .join(", ")
+        )
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
@@ -164,11 +173,21 @@ impl<A: Arguments> Value for A {
 
 /// How to write a mapping of these arguments in place of a single value, as in `kill: leader`.
 fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
-    let mut needed = arguments.iter().filter(|argument| argument.needed || arguments.len() == 1);
+    let mut needed = arguments
+        .iter()
+        .filter(|argument| argument.needed || arguments.len() == 1);
     match (needed.next(), needed.next(), found.as_text()) {
-        (Some(only), None, Some(text)) => format!("write `{{ {}: {} }}`", only.name, squall_input::excerpt(text)),
+        (Some(only), None, Some(text)) => format!(
+            "write `{{ {}: {} }}`",
+            only.name,
+            squall_input::excerpt(text)
+        ),
         _ => {
-            let keys: Vec<&str> = arguments.iter().filter(|argument| argument.offered).map(|argument| argument.name).collect();
+            let keys: Vec<&str> = arguments
+                .iter()
+                .filter(|argument| argument.offered)
+                .map(|argument| argument.name)
+                .collect();
             format!("its keys are {}", keys.join(", "))
         }
     }
@@ -192,12 +211,21 @@ pub struct Check<'c> {
 impl<'c> Check<'c> {
     /// Of the arguments that were taken from these fields.
     pub fn new(decoder: &'c mut Decoder, fields: &Fields<'_>) -> Check<'c> {
-        Check { decoder, places: fields.taken().to_vec(), whole: fields.place, strangers: fields.first_left().is_some() }
+        Check {
+            decoder,
+            places: fields.taken().to_vec(),
+            whole: fields.place,
+            strangers: fields.first_left().is_some(),
+        }
     }
 
     /// Notes a mistake at this argument, or at all of them where it was not given.
     pub fn wrong(&mut self, key: &str, message: impl Into<String>) -> &mut Diagnostic {
-        let place = self.places.iter().find(|(name, _)| *name == key).map_or(self.whole, |(_, place)| *place);
+        let place = self
+            .places
+            .iter()
+            .find(|(name, _)| *name == key)
+            .map_or(self.whole, |(_, place)| *place);
         self.decoder.mistakes.push(Diagnostic::new(place, message));
         self.decoder.mistakes.last_mut().expect("just noted")
     }
@@ -209,7 +237,11 @@ impl<'c> Check<'c> {
 
     /// What the system of this scenario has; `None` where the system is not known.
     pub(crate) fn gives(&self) -> Option<Gives> {
-        self.decoder.scope.service.as_ref().map(|service| service.gives)
+        self.decoder
+            .scope
+            .service
+            .as_ref()
+            .map(|service| service.gives)
     }
 
     /// Whether it was given, whatever it says.
@@ -223,21 +255,45 @@ impl<'c> Check<'c> {
 /// # Panics
 /// When one of them is needed.
 pub fn nothing_given<A: Arguments>() -> A {
-    let (mut decoder, place) = (Decoder::default(), Place { line: 1, column: 1, length: 1 });
-    let empty = Node { place, kind: Kind::Map(vec![]) };
+    let (mut decoder, place) = (
+        Decoder::default(),
+        Place {
+            line: 1,
+            column: 1,
+            length: 1,
+        },
+    );
+    let empty = Node {
+        place,
+        kind: Kind::Map(vec![]),
+    };
     A::read(&mut decoder, &empty).expect("each of these has a default")
 }
 
 /// Whether nothing is wrong with these arguments together.
 pub fn is_sound<A: Arguments>(arguments: &A) -> bool {
     let mut decoder = Decoder::default();
-    let whole = Place { line: 1, column: 1, length: 1 };
-    arguments.check(&mut Check { decoder: &mut decoder, places: vec![], whole, strangers: false });
+    let whole = Place {
+        line: 1,
+        column: 1,
+        length: 1,
+    };
+    arguments.check(&mut Check {
+        decoder: &mut decoder,
+        places: vec![],
+        whole,
+        strangers: false,
+    });
     decoder.mistakes.is_empty()
 }
 
 /// Reads an argument. For what `arguments!` makes.
-pub fn take<T: Value>(d: &mut Decoder, fields: &mut Fields<'_>, key: &'static str, default: Option<T>) -> Option<T> {
+pub fn take<T: Value>(
+    d: &mut Decoder,
+    fields: &mut Fields<'_>,
+    key: &'static str,
+    default: Option<T>,
+) -> Option<T> {
     match default.or_else(T::absent) {
         None => {
             let node = fields.need(d, key)?;
@@ -245,7 +301,11 @@ pub fn take<T: Value>(d: &mut Decoder, fields: &mut Fields<'_>, key: &'static st
             T::read(d, node)
         }
         Some(default) => {
-            let node = if T::OFFERED { fields.optional(key) } else { fields.take_of_plans(key) };
+            let node = if T::OFFERED {
+                fields.optional(key)
+            } else {
+                fields.take_of_plans(key)
+            };
             d.key = key;
             node.map_or(Some(default), |node| T::read(d, node))
         }
@@ -263,7 +323,14 @@ pub fn put<T: Value>(into: &mut Mapping, key: &'static str, value: &T, default: 
 pub fn describe<T: Value>(name: &'static str, lines: &[&str], default: Option<T>) -> Argument {
     let needed = default.is_none() && T::absent().is_none();
     let about = about(lines, default.as_ref().map(T::write));
-    Argument { name, form: T::form(), about, needed, offered: T::OFFERED, schema: T::schema }
+    Argument {
+        name,
+        form: T::form(),
+        about,
+        needed,
+        offered: T::OFFERED,
+        schema: T::schema,
+    }
 }
 
 /// The lines of a doc comment as one text, with the default, if that says anything.
@@ -272,12 +339,16 @@ fn about(lines: &[&str], default: Option<Yaml>) -> String {
         Yaml::String(text) => text,
         other => flow(&other),
     };
-    let default = default.map(text).filter(|text| !["", "{}", "[]"].contains(&text.as_str()));
+    let default = default
+        .map(text)
+        .filter(|text| !["", "{}", "[]"].contains(&text.as_str()));
     let default = default.map_or(String::new(), |text| format!(" (default {text})"));
     joined(lines) + &default
 }
 
 /// The arguments with this one left out, if that says less. For what `arguments!` makes.
 pub fn without<T: Value>(value: &T, default: Option<T>) -> Option<T> {
-    default.or_else(T::absent).filter(|default| default != value)
+    default
+        .or_else(T::absent)
+        .filter(|default| default != value)
 }

@@ -16,7 +16,11 @@ pub fn mapping(arguments: &[Argument], vocabulary: &Vocabulary) -> Json {
         schema["description"] = format!("{}: {}", argument.form, argument.about).into();
         properties.insert(argument.name.to_string(), schema);
     }
-    let needed: Vec<&str> = arguments.iter().filter(|argument| argument.needed).map(|argument| argument.name).collect();
+    let needed: Vec<&str> = arguments
+        .iter()
+        .filter(|argument| argument.needed)
+        .map(|argument| argument.name)
+        .collect();
     closed(properties, &needed)
 }
 

@@ -63,9 +63,16 @@ impl ClientOptions {
     /// How clients ask once the faults are over: whoever serves, and with time enough on links like these, and to see what is late.
     pub fn once_healed(network: &Network, prompt: Option<&Prompt>) -> ClientOptions {
         let usual = ClientOptions::default();
-        let farthest = network.latency.0.max + network.zones.as_ref().map_or(Duration::ZERO, |zones| zones.between.0.max);
+        let farthest = network.latency.0.max
+            + network
+                .zones
+                .as_ref()
+                .map_or(Duration::ZERO, |zones| zones.between.0.max);
         let patience = prompt.map_or(Duration::ZERO, Prompt::patience);
-        ClientOptions { timeout: usual.timeout.max(farthest * HOPS).max(patience), ..usual }
+        ClientOptions {
+            timeout: usual.timeout.max(farthest * HOPS).max(patience),
+            ..usual
+        }
     }
 
     /// What does not go with the rest of a scenario.
@@ -73,7 +80,9 @@ impl ClientOptions {
         if let Some(Sticky::To(node)) = self.sticky
             && node.0 > nodes
         {
-            return Some(format!("`sticky` names {node}, but the last initial node may be n{nodes}"));
+            return Some(format!(
+                "`sticky` names {node}, but the last initial node may be n{nodes}"
+            ));
         }
         (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within).then(|| {
             let (timeout, within) = (format_duration(self.timeout), format_duration(liveness.within));
@@ -97,14 +106,16 @@ impl Value for Sticky {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, FORM, |text| match text.to_ascii_lowercase().as_str() {
-            "each" => Some(Sticky::Each),
-            text => text
-                .strip_prefix('n')
-                .and_then(|id| id.parse().ok())
-                .map(NodeId)
-                .filter(|id| (1..=9).contains(&id.0) && id.to_string() == text)
-                .map(Sticky::To),
+        decoder.scalar(node, FORM, |text| {
+            match text.to_ascii_lowercase().as_str() {
+                "each" => Some(Sticky::Each),
+                text => text
+                    .strip_prefix('n')
+                    .and_then(|id| id.parse().ok())
+                    .map(NodeId)
+                    .filter(|id| (1..=9).contains(&id.0) && id.to_string() == text)
+                    .map(Sticky::To),
+            }
         })
     }
 

@@ -84,16 +84,28 @@ fn check(it: &Cluster, check: &mut Check<'_>) {
     if heartbeat.as_millis() == 0 {
         check.wrong("heartbeat", "`heartbeat` must be at least 1ms");
     } else if timeouts.min.as_millis() <= heartbeat.as_millis() {
-        let key = if check.is_given("election_timeout") { "election_timeout" } else { "heartbeat" };
+        let key = if check.is_given("election_timeout") {
+            "election_timeout"
+        } else {
+            "heartbeat"
+        };
         let (timeout, heartbeat) = (format_duration(timeouts.min), format_duration(heartbeat));
-        let text = format!("`election_timeout` starts at {timeout}, but must be at least 1ms longer than `heartbeat` ({heartbeat})");
-        check.wrong(key, text).help = Some("for example 300ms..600ms with a heartbeat of 100ms".to_string());
+        let text = format!(
+            "`election_timeout` starts at {timeout}, but must be at least 1ms longer than `heartbeat` ({heartbeat})"
+        );
+        check.wrong(key, text).help =
+            Some("for example 300ms..600ms with a heartbeat of 100ms".to_string());
     } else if timeouts.min.as_millis() == timeouts.max.as_millis() {
-        check.wrong("election_timeout", "the range of `election_timeout` must span at least 1ms");
+        check.wrong(
+            "election_timeout",
+            "the range of `election_timeout` must span at least 1ms",
+        );
     }
     if let Some(gives) = check.gives() {
         for key in it.unheeded(gives) {
-            check.wrong(key, format!("this system does not support `{key}`")).help = Some("remove it".to_string());
+            check
+                .wrong(key, format!("this system does not support `{key}`"))
+                .help = Some("remove it".to_string());
         }
     }
 }
@@ -104,20 +116,41 @@ impl Cluster {
         let usual = Cluster::default();
         let all = [
             ("heartbeat", gives.tuning, self.heartbeat == usual.heartbeat),
-            ("election_timeout", gives.tuning, self.election_timeout == usual.election_timeout),
-            ("prompt_elections", gives.tuning, self.prompt_elections == usual.prompt_elections),
+            (
+                "election_timeout",
+                gives.tuning,
+                self.election_timeout == usual.election_timeout,
+            ),
+            (
+                "prompt_elections",
+                gives.tuning,
+                self.prompt_elections == usual.prompt_elections,
+            ),
             ("pre_vote", gives.tuning, self.pre_vote == usual.pre_vote),
-            ("snapshot_every", gives.tuning, self.snapshot_every == usual.snapshot_every),
+            (
+                "snapshot_every",
+                gives.tuning,
+                self.snapshot_every == usual.snapshot_every,
+            ),
             ("shards", gives.shards, self.shards == usual.shards),
             ("disk", gives.durable, self.disk == usual.disk),
         ];
-        all.into_iter().filter(|(_, heeded, is_usual)| !heeded && !is_usual).map(|(key, ..)| key)
+        all.into_iter()
+            .filter(|(_, heeded, is_usual)| !heeded && !is_usual)
+            .map(|(key, ..)| key)
     }
 
     /// The range that election timeouts are drawn from. A single duration T means T..2T: with equal timeouts, nodes would split the vote.
     pub fn election_timeouts(&self) -> Span {
         let span = self.election_timeout.0;
-        if span.is_fixed() { Span { min: span.min, max: span.min.saturating_mul(2) } } else { span }
+        if span.is_fixed() {
+            Span {
+                min: span.min,
+                max: span.min.saturating_mul(2),
+            }
+        } else {
+            span
+        }
     }
 
     /// How few nodes there may be at first.
@@ -153,12 +186,20 @@ impl Value for Nodes {
         if let Kind::List(items) = &node.kind
             && !items.is_empty()
         {
-            return items.iter().map(|item| Count::read(decoder, item).map(Number::small)).collect::<Option<Vec<_>>>().map(Nodes);
+            return items
+                .iter()
+                .map(|item| Count::read(decoder, item).map(Number::small))
+                .collect::<Option<Vec<_>>>()
+                .map(Nodes);
         }
-        decoder.scalar(node, "a number of nodes from 1 to 9, a range such as 3..7, or a list", |text| {
-            let (low, high) = whole_range(text)?;
-            (low >= 1 && high <= 9).then(|| Nodes((low..=high).collect()))
-        })
+        decoder.scalar(
+            node,
+            "a number of nodes from 1 to 9, a range such as 3..7, or a list",
+            |text| {
+                let (low, high) = whole_range(text)?;
+                (low >= 1 && high <= 9).then(|| Nodes((low..=high).collect()))
+            },
+        )
     }
 
     fn write(&self) -> Yaml {
@@ -183,7 +224,11 @@ impl Value for Vec<Vec<Party>> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.list(node, "`groups`")?.iter().map(|item| Value::read(decoder, item)).collect()
+        decoder
+            .list(node, "`groups`")?
+            .iter()
+            .map(|item| Value::read(decoder, item))
+            .collect()
     }
 
     fn write(&self) -> Yaml {

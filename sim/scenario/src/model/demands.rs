@@ -35,11 +35,18 @@ arguments! {
 
 impl Default for Liveness {
     fn default() -> Self {
-        Liveness { heal: Heal::All, within: Duration::from_secs(10) }
+        Liveness {
+            heal: Heal::All,
+            within: Duration::from_secs(10),
+        }
     }
 }
 
-word_value!(Until, "a part of the run", [("faults", Until::Heal), ("run", Until::FinalReads)]);
+word_value!(
+    Until,
+    "a part of the run",
+    [("faults", Until::Heal), ("run", Until::FinalReads)]
+);
 
 arguments! {
     /// How long the system may be out of service.
@@ -150,22 +157,39 @@ impl Value for Expect {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let Kind::Scalar(_) = node.kind {
-            decoder.word(node, "`valid` or a mapping with `violation`", &[("valid", ())])?;
+            decoder.word(
+                node,
+                "`valid` or a mapping with `violation`",
+                &[("valid", ())],
+            )?;
             return Some(Expect::Valid);
         }
-        let Violation { violation, within_seeds } = Value::read(decoder, node)?;
-        Some(Expect::Violation { checker: violation.0, within_seeds: within_seeds.0 })
+        let Violation {
+            violation,
+            within_seeds,
+        } = Value::read(decoder, node)?;
+        Some(Expect::Violation {
+            checker: violation.0,
+            within_seeds: within_seeds.0,
+        })
     }
 
     fn write(&self) -> Yaml {
         match self {
             Expect::Valid => "valid".into(),
-            Expect::Violation { checker, within_seeds } => {
+            Expect::Violation {
+                checker,
+                within_seeds,
+            } => {
                 // How many seeds it may take is always said.
                 let mut map = serde_yaml::Mapping::new();
-                let demand = Violation { violation: CheckerName(checker.clone()), within_seeds: Number(*within_seeds) };
+                let demand = Violation {
+                    violation: CheckerName(checker.clone()),
+                    within_seeds: Number(*within_seeds),
+                };
                 demand.put(&mut map);
-                map.entry("within_seeds".into()).or_insert_with(|| (*within_seeds).into());
+                map.entry("within_seeds".into())
+                    .or_insert_with(|| (*within_seeds).into());
                 map.into()
             }
         }
@@ -195,7 +219,10 @@ arguments! {
 impl Bites {
     /// What the scenario is expected to show with the change.
     pub(crate) fn expect(&self) -> Expect {
-        Expect::Violation { checker: self.violation.0.clone(), within_seeds: self.within_seeds.0 }
+        Expect::Violation {
+            checker: self.violation.0.clone(),
+            within_seeds: self.within_seeds.0,
+        }
     }
 }
 
@@ -217,7 +244,8 @@ impl Value for Part {
         match node.kind {
             Kind::Map(_) => Some(Part(node.clone())),
             _ => decoder.wrong(
-                Diagnostic::new(node.place, "`with` must be a mapping of scenario keys").help("for example `with: { bugs: [stale-read] }`"),
+                Diagnostic::new(node.place, "`with` must be a mapping of scenario keys")
+                    .help("for example `with: { bugs: [stale-read] }`"),
             ),
         }
     }
@@ -246,6 +274,10 @@ fn as_yaml(node: &Node) -> Yaml {
             (text, _) => text.into(),
         },
         Kind::List(items) => items.iter().map(as_yaml).collect(),
-        Kind::Map(entries) => entries.iter().map(|(key, value)| (as_yaml(key), as_yaml(value))).collect::<serde_yaml::Mapping>().into(),
+        Kind::Map(entries) => entries
+            .iter()
+            .map(|(key, value)| (as_yaml(key), as_yaml(value)))
+            .collect::<serde_yaml::Mapping>()
+            .into(),
     }
 }

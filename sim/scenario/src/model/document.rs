@@ -34,7 +34,9 @@ impl Value for Format {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let Number(format) = Number::<1, { u64::MAX }>::read(decoder, node)?;
         if format > FORMAT {
-            let text = format!("format {format} is newer than {FORMAT}, the newest that this squall reads");
+            let text = format!(
+                "format {format} is newer than {FORMAT}, the newest that this squall reads"
+            );
             return decoder.wrong(Diagnostic::new(node.place, text).help("use a newer squall"));
         }
         Some(Format(format))
@@ -176,12 +178,18 @@ impl Value for Lines {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let items = decoder.list(node, "`dropped`")?;
-        let all: Vec<Option<String>> = items.iter().map(|item| decoder.text(item, "a line of text").map(str::to_string)).collect();
+        let all: Vec<Option<String>> = items
+            .iter()
+            .map(|item| decoder.text(item, "a line of text").map(str::to_string))
+            .collect();
         all.into_iter().collect::<Option<Vec<_>>>().map(Lines)
     }
 
     fn write(&self) -> Yaml {
-        self.0.iter().map(|line| Yaml::from(line.as_str())).collect()
+        self.0
+            .iter()
+            .map(|line| Yaml::from(line.as_str()))
+            .collect()
     }
 
     fn form() -> String {
@@ -197,8 +205,17 @@ impl Scenario {
     /// As it is written.
     pub(crate) fn to_value(&self) -> Yaml {
         let named = |id: &String| Name(id.clone());
-        let placed = |place: Place| move |it: &ScheduledFault| Placed { place, it: it.clone() };
-        let place = Place { line: 1, column: 1, length: 1 };
+        let placed = |place: Place| {
+            move |it: &ScheduledFault| Placed {
+                place,
+                it: it.clone(),
+            }
+        };
+        let place = Place {
+            line: 1,
+            column: 1,
+            length: 1,
+        };
         let checkers: Vec<CheckerName> = self.checkers.iter().cloned().map(CheckerName).collect();
         let written = Written {
             format: Format(FORMAT),
@@ -214,10 +231,13 @@ impl Scenario {
             duration: Some(self.duration),
             faults: Several(self.faults.iter().map(placed(place)).collect()),
             phases: None,
-            swarm: self
-                .swarm
-                .clone()
-                .map(|faults| Placed { place, it: SwarmSection { faults, conditions: Names(self.conditions.clone()) } }),
+            swarm: self.swarm.clone().map(|faults| Placed {
+                place,
+                it: SwarmSection {
+                    faults,
+                    conditions: Names(self.conditions.clone()),
+                },
+            }),
             dropped: OfPlans((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
             liveness: self.liveness.clone(),
@@ -225,7 +245,12 @@ impl Scenario {
             quorum_writes: self.quorum_writes.clone(),
             prompt: self.prompt.clone(),
             checkers: (!checkers.is_empty()).then_some(Names(checkers)),
-            sometimes: Several(self.sometimes.iter().map(|it| Placed { place, it: *it }).collect()),
+            sometimes: Several(
+                self.sometimes
+                    .iter()
+                    .map(|it| Placed { place, it: *it })
+                    .collect(),
+            ),
             expect: self.expect.clone(),
             bites: self.bites.clone(),
         };
@@ -244,7 +269,8 @@ pub(crate) fn scenario_schema(vocabulary: &Vocabulary) -> Json {
     widen(&mut schema);
     let given = |key: &str| json!({ "required": [key], "properties": { key: { "not": { "type": "null" } } } });
     schema["oneOf"] = json!([given("duration"), given("phases")]);
-    schema["patternProperties"] = json!({ "^x-": { "description": "ignored: a place for anchors" } });
+    schema["patternProperties"] =
+        json!({ "^x-": { "description": "ignored: a place for anchors" } });
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
     schema["title"] = "a squall scenario".into();
     schema

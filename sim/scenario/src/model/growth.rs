@@ -1,6 +1,8 @@
 //! Which nodes a run has: the initial ones, and those that `grow` and `replace` add under the next free names.
 
-use super::{limits::NEWCOMERS_MAX, scenario::Scenario, schedule::ScheduledFault, swarm::Vary, when::When};
+use super::{
+    limits::NEWCOMERS_MAX, scenario::Scenario, schedule::ScheduledFault, swarm::Vary, when::When,
+};
 use crate::{
     effect::{Party, Size},
     faults,
@@ -30,16 +32,36 @@ const ADDING: [(&str, bool); 2] = [("grow", true), ("replace", false)];
 
 impl Growth {
     /// The growth of a cluster of `initial` nodes under faults that end at `end`.
-    pub(crate) fn new<'f>(initial: u32, faults: impl IntoIterator<Item = &'f ScheduledFault>, end: Duration) -> Growth {
-        let draws = Draws::new(0, String::new(), Size { nodes: initial, clients: 0, sharded: false });
+    pub(crate) fn new<'f>(
+        initial: u32,
+        faults: impl IntoIterator<Item = &'f ScheduledFault>,
+        end: Duration,
+    ) -> Growth {
+        let draws = Draws::new(
+            0,
+            String::new(),
+            Size {
+                nodes: initial,
+                clients: 0,
+                sharded: false,
+            },
+        );
         let mut joins = Vec::new();
         for scheduled in faults {
-            let Some((_, enlarges)) = ADDING.into_iter().find(|(kind, _)| *kind == scheduled.fault.kind()) else { continue };
+            let Some((_, enlarges)) = ADDING
+                .into_iter()
+                .find(|(kind, _)| *kind == scheduled.fault.kind())
+            else {
+                continue;
+            };
             // The seed chooses which nodes are replaced, but not how many.
             let action = scheduled.fault.plan(&draws);
             let (count, lasts) = (action.newcomers(), action.max_duration());
             for start in certain_starts(scheduled.when, lasts, end) {
-                joins.extend((0..count).map(|i| Join { earliest: start + lasts * i / count, enlarges }));
+                joins.extend((0..count).map(|i| Join {
+                    earliest: start + lasts * i / count,
+                    enlarges,
+                }));
             }
         }
         joins.sort_unstable();
@@ -49,36 +71,66 @@ impl Growth {
 
     /// The growth of a scenario's smallest cluster.
     pub(crate) fn of(scenario: &Scenario) -> Growth {
-        Growth::new(scenario.cluster.smallest(), &scenario.faults, scenario.duration)
+        Growth::new(
+            scenario.cluster.smallest(),
+            &scenario.faults,
+            scenario.duration,
+        )
     }
 
     /// How many nodes `grow` can have added at the time `by`, or at any time.
     pub(crate) fn added(&self, by: Option<Duration>) -> u32 {
-        self.joins.iter().filter(|join| join.enlarges && by.is_none_or(|by| join.earliest <= by)).count() as u32
+        self.joins
+            .iter()
+            .filter(|join| join.enlarges && by.is_none_or(|by| join.earliest <= by))
+            .count() as u32
     }
 
     /// An error message and its fix, if a fault needs nodes that the run lacks.
     ///
     /// In a plan the times were drawn, so a fault may come before its node joins. It then finds no target, which is not an error.
-    pub(crate) fn missing(&self, scheduled: &ScheduledFault, is_plan: bool) -> Option<(String, &'static str)> {
+    pub(crate) fn missing(
+        &self,
+        scheduled: &ScheduledFault,
+        is_plan: bool,
+    ) -> Option<(String, &'static str)> {
         let latest = scheduled.when.latest().filter(|_| !is_plan);
         for party in faults::named(&*scheduled.fault) {
             let Party::Node(id) = party else { continue };
-            let Some(index) = id.0.checked_sub(self.initial + 1) else { continue };
+            let Some(index) = id.0.checked_sub(self.initial + 1) else {
+                continue;
+            };
             let Some(join) = self.joins.get(index as usize) else {
                 let total = self.initial + self.joins.len() as u32;
                 let text = format!("this fault names {party}, but the last node may be n{total}");
-                return Some((text, "raise `cluster.nodes`, or add the node with a `grow` fault"));
+                return Some((
+                    text,
+                    "raise `cluster.nodes`, or add the node with a `grow` fault",
+                ));
             };
             if let Some(latest) = latest.filter(|latest| *latest < join.earliest) {
                 let (latest, earliest) = (format_duration(latest), format_duration(join.earliest));
-                let text = format!("this fault starts by {latest}, but {party} does not join before {earliest}");
+                let text = format!(
+                    "this fault starts by {latest}, but {party} does not join before {earliest}"
+                );
                 return Some((text, "start the fault after the node has joined"));
             }
         }
-        let (needed, size) = (scheduled.fault.least_nodes(), self.initial + self.added(latest));
-        let text = || format!("this fault needs {needed} nodes, but the cluster may have only {size} when it starts");
-        (needed > size).then(|| (text(), "raise `cluster.nodes`, or put a `grow` fault before it"))
+        let (needed, size) = (
+            scheduled.fault.least_nodes(),
+            self.initial + self.added(latest),
+        );
+        let text = || {
+            format!(
+                "this fault needs {needed} nodes, but the cluster may have only {size} when it starts"
+            )
+        };
+        (needed > size).then(|| {
+            (
+                text(),
+                "raise `cluster.nodes`, or put a `grow` fault before it",
+            )
+        })
     }
 }
 
@@ -88,12 +140,22 @@ fn certain_starts(when: When, lasts: Duration, end: Duration) -> Vec<Duration> {
     match when {
         When::At(_) | When::Between(_) => vec![first],
         When::On(trigger) => vec![first; trigger.repeat.min(NEWCOMERS_MAX) as usize],
-        When::Every { gap, repeat, within } => {
-            let (from, until) = within.map_or((Duration::ZERO, end), |within| (within.min, within.max.min(end)));
+        When::Every {
+            gap,
+            repeat,
+            within,
+        } => {
+            let (from, until) = within.map_or((Duration::ZERO, end), |within| {
+                (within.min, within.max.min(end))
+            });
             // The planner delays an occurrence that would overlap the previous one.
-            let start = |gap: Duration, i: u32| from + gap + gap.max(lasts + Duration::from_millis(1)) * i;
+            let start =
+                |gap: Duration, i: u32| from + gap + gap.max(lasts + Duration::from_millis(1)) * i;
             let occurrences = 0..repeat.unwrap_or(u32::MAX).min(NEWCOMERS_MAX);
-            occurrences.take_while(|i| start(gap.max, *i) < until).map(|i| start(gap.min, i)).collect()
+            occurrences
+                .take_while(|i| start(gap.max, *i) < until)
+                .map(|i| start(gap.min, i))
+                .collect()
         }
     }
 }
@@ -102,20 +164,43 @@ fn certain_starts(when: When, lasts: Duration, end: Duration) -> Vec<Duration> {
 pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
     let is_adding = |kind: &str| ADDING.iter().any(|(adding, _)| *adding == kind);
     let swarm = scenario.swarm.as_ref();
-    let varied = if swarm.is_some_and(|swarm| swarm.vary.0.contains(&Vary::Size)) { 7 } else { 1 };
-    let largest = scenario.cluster.nodes.0.iter().copied().fold(varied, u32::max);
-    let in_swarm = swarm.is_some_and(|swarm| swarm.candidates().iter().chain(&swarm.additions()).any(|kind| is_adding(kind.name)));
-    let repeats = scenario.faults.iter().any(|it| is_adding(it.fault.kind()) && matches!(it.when, When::Every { repeat: None, .. }));
+    let varied = if swarm.is_some_and(|swarm| swarm.vary.0.contains(&Vary::Size)) {
+        7
+    } else {
+        1
+    };
+    let largest = scenario
+        .cluster
+        .nodes
+        .0
+        .iter()
+        .copied()
+        .fold(varied, u32::max);
+    let in_swarm = swarm.is_some_and(|swarm| {
+        swarm
+            .candidates()
+            .iter()
+            .chain(&swarm.additions())
+            .any(|kind| is_adding(kind.name))
+    });
+    let repeats = scenario.faults.iter().any(|it| {
+        is_adding(it.fault.kind()) && matches!(it.when, When::Every { repeat: None, .. })
+    });
     if in_swarm || repeats {
         return largest + NEWCOMERS_MAX;
     }
-    largest + Growth::new(largest, &scenario.faults, Duration::MAX).joins.len() as u32
+    largest
+        + Growth::new(largest, &scenario.faults, Duration::MAX)
+            .joins
+            .len() as u32
 }
 
 /// Removes the nodes that a plan does not have from its zones.
 pub(crate) fn prune_zones(plan: &mut Scenario) {
     let last = last_possible_node(plan);
-    let Some(zones) = &mut plan.cluster.network.zones else { return };
+    let Some(zones) = &mut plan.cluster.network.zones else {
+        return;
+    };
     for group in &mut zones.groups {
         group.retain(|party| !matches!(party, Party::Node(id) if id.0 > last));
     }

@@ -14,26 +14,42 @@ impl Value for Box<dyn Workload> {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let mut fields = decoder.fields(node, "a workload")?;
-        let kinds: Vec<&'static WorkloadKind> = decoder.services().iter().flat_map(|service| service.workloads).collect();
+        let kinds: Vec<&'static WorkloadKind> = decoder
+            .services()
+            .iter()
+            .flat_map(|service| service.workloads)
+            .collect();
         let mut names: Vec<&'static str> = kinds.iter().map(|kind| kind.name).collect();
         names.sort_unstable();
         names.dedup();
         names.sort_by_key(|name| kinds.iter().position(|kind| kind.name == *name));
         let known = decoder.mistakes.len();
         let found = fields.one_of(decoder, &names);
-        if let (None, Some((name, _)), Some(mistake)) = (&found, fields.first_left(), decoder.mistakes.get(known).cloned()) {
+        if let (None, Some((name, _)), Some(mistake)) = (
+            &found,
+            fields.first_left(),
+            decoder.mistakes.get(known).cloned(),
+        ) {
             let of = |service: &Service| service.workloads.iter().map(|kind| kind.name).collect();
-            decoder.mistakes[known] = decoder.elsewhere(name, false, of).map_or(mistake.clone(), |help| mistake.help(help));
+            decoder.mistakes[known] = decoder
+                .elsewhere(name, false, of)
+                .map_or(mistake.clone(), |help| mistake.help(help));
         }
         let (name, node) = found?;
-        let kind = kinds.into_iter().find(|kind| kind.name == name).expect("found by its name");
+        let kind = kinds
+            .into_iter()
+            .find(|kind| kind.name == name)
+            .expect("found by its name");
         let workload = (kind.read)(decoder, node);
         fields.done(decoder);
         workload
     }
 
     fn write(&self) -> Yaml {
-        [(Yaml::from(self.kind()), self.to_yaml())].into_iter().collect::<Mapping>().into()
+        [(Yaml::from(self.kind()), self.to_yaml())]
+            .into_iter()
+            .collect::<Mapping>()
+            .into()
     }
 
     fn form() -> String {
@@ -42,7 +58,11 @@ impl Value for Box<dyn Workload> {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         let mut workload = Map::new();
-        for kind in vocabulary.services.iter().flat_map(|service| service.workloads) {
+        for kind in vocabulary
+            .services
+            .iter()
+            .flat_map(|service| service.workloads)
+        {
             let mut value = (kind.schema)(vocabulary);
             value["description"] = kind.about().into();
             match workload.get_mut(kind.name) {
@@ -67,9 +87,15 @@ impl Value for Workloads {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let items = decoder.list(node, "`workloads`")?;
-        let all: Vec<Option<Box<dyn Workload>>> = items.iter().map(|item| Value::read(decoder, item)).collect();
+        let all: Vec<Option<Box<dyn Workload>>> = items
+            .iter()
+            .map(|item| Value::read(decoder, item))
+            .collect();
         if items.is_empty() {
-            return decoder.wrong(Diagnostic::new(node.place, "`workloads` must have at least one workload"));
+            return decoder.wrong(Diagnostic::new(
+                node.place,
+                "`workloads` must have at least one workload",
+            ));
         }
         all.into_iter().collect::<Option<Vec<_>>>().map(Workloads)
     }

@@ -30,21 +30,32 @@ pub(crate) struct Bounds {
 impl ScheduledFault {
     /// Why it cannot be in such a run.
     pub(crate) fn misfit(&self, bounds: Bounds) -> Option<String> {
-        self.bad_time(bounds.end).or_else(|| self.bad_clients(bounds.clients?)).or_else(|| self.bad_subject())
+        self.bad_time(bounds.end)
+            .or_else(|| self.bad_clients(bounds.clients?))
+            .or_else(|| self.bad_subject())
     }
 
     fn bad_time(&self, end: Option<Duration>) -> Option<String> {
         let (end, text) = (end?, format_duration);
         let earliest = self.when.earliest();
         if earliest >= end {
-            return Some(format!("this fault never fires: it starts at {} or later, but faults end at {}", text(earliest), text(end)));
+            return Some(format!(
+                "this fault never fires: it starts at {} or later, but faults end at {}",
+                text(earliest),
+                text(end)
+            ));
         }
         match self.when {
             When::Between(span) | When::On(Trigger { after: span, .. }) if span.max > end => {
-                Some(format!("this fault may never fire: it starts as late as {}, but faults end at {}", text(span.max), text(end)))
+                Some(format!(
+                    "this fault may never fire: it starts as late as {}, but faults end at {}",
+                    text(span.max),
+                    text(end)
+                ))
             }
             When::Every { gap, repeat, .. } => {
-                let most = (end.as_nanos() / gap.min.as_nanos().max(1)).min(u128::from(repeat.unwrap_or(u32::MAX)));
+                let most = (end.as_nanos() / gap.min.as_nanos().max(1))
+                    .min(u128::from(repeat.unwrap_or(u32::MAX)));
                 (most > FAULTS_MAX as u128)
                     .then(|| format!("this fault can fire {most} times, but a plan can have at most {FAULTS_MAX} faults"))
             }
@@ -53,12 +64,19 @@ impl ScheduledFault {
     }
 
     fn bad_clients(&self, clients: u32) -> Option<String> {
-        let too_many = faults::targets(&*self.fault).into_iter().find_map(|target| match target {
-            Target::SomeClients(n) if n > clients => Some(format!("this fault needs {n} clients, but the workloads have only {clients}")),
-            _ => None,
-        });
-        let unknown = faults::named(&*self.fault).into_iter().find(|party| matches!(party, Party::Client(id) if id.0 > clients));
-        too_many.or(unknown.map(|party| format!("this fault names {party}, but the last client is c{clients}")))
+        let too_many = faults::targets(&*self.fault)
+            .into_iter()
+            .find_map(|target| match target {
+                Target::SomeClients(n) if n > clients => Some(format!(
+                    "this fault needs {n} clients, but the workloads have only {clients}"
+                )),
+                _ => None,
+            });
+        let unknown = faults::named(&*self.fault)
+            .into_iter()
+            .find(|party| matches!(party, Party::Client(id) if id.0 > clients));
+        too_many.or(unknown
+            .map(|party| format!("this fault names {party}, but the last client is c{clients}")))
     }
 
     fn bad_subject(&self) -> Option<String> {
@@ -70,15 +88,25 @@ impl ScheduledFault {
         };
         match (event.subject(), self.fault.takes_clients()) {
             (Some(Subject::Node), _) | (Some(Subject::Client), true) => None,
-            (Some(Subject::Client), false) => Some(format!("`{}` concerns a client, but this fault applies only to nodes", event.name())),
-            (None, _) => Some(format!("`{}` concerns no node or client, so it has no `subject`", event.name())),
+            (Some(Subject::Client), false) => Some(format!(
+                "`{}` concerns a client, but this fault applies only to nodes",
+                event.name()
+            )),
+            (None, _) => Some(format!(
+                "`{}` concerns no node or client, so it has no `subject`",
+                event.name()
+            )),
         }
     }
 
     /// Whether `within` lies in the run.
     fn bad_within(&self, end: Option<Duration>) -> bool {
-        let (When::Every { within, .. } | When::On(Trigger { within, .. })) = self.when else { return false };
-        within.zip(end).is_some_and(|(within, end)| within.min == within.max || within.max > end)
+        let (When::Every { within, .. } | When::On(Trigger { within, .. })) = self.when else {
+            return false;
+        };
+        within
+            .zip(end)
+            .is_some_and(|(within, end)| within.min == within.max || within.max > end)
     }
 }
 
@@ -86,8 +114,12 @@ impl ScheduledFault {
 pub(crate) fn check(d: &mut Decoder, faults: &[Placed<ScheduledFault>], bounds: Bounds) {
     for Placed { place, it } in faults {
         if it.bad_within(bounds.end) {
-            let mistake = Diagnostic::new(*place, "`within` must be a range such as 5s..10s that ends by the end of the run or phase");
-            d.mistakes.push(mistake.help("both ends count from the start of the run or phase"));
+            let mistake = Diagnostic::new(
+                *place,
+                "`within` must be a range such as 5s..10s that ends by the end of the run or phase",
+            );
+            d.mistakes
+                .push(mistake.help("both ends count from the start of the run or phase"));
         }
         if let Some(text) = it.misfit(bounds) {
             d.mistakes.push(Diagnostic::new(*place, text));
@@ -96,7 +128,13 @@ pub(crate) fn check(d: &mut Decoder, faults: &[Placed<ScheduledFault>], bounds: 
 }
 
 /// Reports each fault that needs nodes which the run lacks. The times of `all` count from the start of the run.
-pub(crate) fn check_nodes(d: &mut Decoder, all: &[(Place, ScheduledFault)], initial: u32, end: Duration, is_plan: bool) {
+pub(crate) fn check_nodes(
+    d: &mut Decoder,
+    all: &[(Place, ScheduledFault)],
+    initial: u32,
+    end: Duration,
+    is_plan: bool,
+) {
     let growth = Growth::new(initial, all.iter().map(|(_, fault)| fault), end);
     for (place, fault) in all {
         if let Some((text, help)) = growth.missing(fault, is_plan) {
@@ -113,17 +151,26 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
         if let Some(id) = &fault.id
             && !seen.insert(id)
         {
-            d.mistakes.push(Diagnostic::new(*place, format!("two faults have the id `{id}`")));
+            d.mistakes.push(Diagnostic::new(
+                *place,
+                format!("two faults have the id `{id}`"),
+            ));
         }
     }
     for (place, fault) in all {
         for target in faults::targets(&*fault.fault) {
-            let Target::Chosen(Chosen::Bound(name)) = target else { continue };
+            let Target::Chosen(Chosen::Bound(name)) = target else {
+                continue;
+            };
             // One that names itself means whom it was done to the time before.
-            let who = all.iter().filter(|(_, other)| other.bind.as_deref() == Some(name.as_str()));
+            let who = all
+                .iter()
+                .filter(|(_, other)| other.bind.as_deref() == Some(name.as_str()));
             let Some(first) = who.map(|(_, other)| other.when.earliest()).min() else {
                 let mistake = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
-                d.mistakes.push(mistake.help("add it to the earlier fault, at the same level as its `at`"));
+                d.mistakes.push(
+                    mistake.help("add it to the earlier fault, at the same level as its `at`"),
+                );
                 continue;
             };
             if let Some(last) = fault.when.latest()
@@ -131,8 +178,12 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
                 && !is_plan
             {
                 let (last, first) = (format_duration(last), format_duration(first));
-                let text = format!("this fault starts by {last}, but the fault with `as: {name}` does not start before {first}");
-                d.mistakes.push(Diagnostic::new(*place, text).help("start the fault that has `as` first"));
+                let text = format!(
+                    "this fault starts by {last}, but the fault with `as: {name}` does not start before {first}"
+                );
+                d.mistakes.push(
+                    Diagnostic::new(*place, text).help("start the fault that has `as` first"),
+                );
             }
         }
     }

@@ -18,8 +18,15 @@ impl Value for Name {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let hint = || "use up to 80 of `A-Z`, `a-z`, `0-9`, `-` and `_`; free text belongs in `about`".to_string();
-        decoder.parsed(node, "a name of letters, digits and dashes", |text| is_plain(text).then(|| Name(text.to_string())).ok_or_else(hint))
+        let hint = || {
+            "use up to 80 of `A-Z`, `a-z`, `0-9`, `-` and `_`; free text belongs in `about`"
+                .to_string()
+        };
+        decoder.parsed(node, "a name of letters, digits and dashes", |text| {
+            is_plain(text)
+                .then(|| Name(text.to_string()))
+                .ok_or_else(hint)
+        })
     }
 
     fn write(&self) -> Yaml {
@@ -43,7 +50,9 @@ impl Value for Prose {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.text(node, "plain text").map(|text| Prose(text.to_string()))
+        decoder
+            .text(node, "plain text")
+            .map(|text| Prose(text.to_string()))
     }
 
     fn write(&self) -> Yaml {
@@ -106,7 +115,10 @@ impl<V: Value<Planned = V>> Value for Placed<V> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        V::read(decoder, node).map(|it| Placed { place: node.place, it })
+        V::read(decoder, node).map(|it| Placed {
+            place: node.place,
+            it,
+        })
     }
 
     fn write(&self) -> Yaml {
@@ -135,7 +147,10 @@ impl<V: Value<Planned = V>> Value for Several<V> {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let items = decoder.items(node)?;
-        let all: Vec<Option<Placed<V>>> = items.iter().map(|item| Value::read(decoder, item)).collect();
+        let all: Vec<Option<Placed<V>>> = items
+            .iter()
+            .map(|item| Value::read(decoder, item))
+            .collect();
         all.into_iter().collect::<Option<Vec<_>>>().map(Several)
     }
 
@@ -169,8 +184,13 @@ fn known(
     if decoder.scope.vocabulary.services.is_empty() {
         return decoder.text(node, what).map(str::to_string);
     }
-    let words: Vec<(&str, &str)> = names(decoder).into_iter().map(|name| (name, name)).collect();
-    decoder.word_of_service(node, what, &words, of).map(str::to_string)
+    let words: Vec<(&str, &str)> = names(decoder)
+        .into_iter()
+        .map(|name| (name, name))
+        .collect();
+    decoder
+        .word_of_service(node, what, &words, of)
+        .map(str::to_string)
 }
 
 macro_rules! known_names {
@@ -240,7 +260,10 @@ impl<V: Value<Planned = V>> Value for Names<V> {
             let name = V::read(decoder, item)?;
             if all.contains(&name) {
                 let text = crate::yaml::flow(&name.write());
-                return decoder.wrong(Diagnostic::new(item.place, format!("`{text}` is listed twice")));
+                return decoder.wrong(Diagnostic::new(
+                    item.place,
+                    format!("`{text}` is listed twice"),
+                ));
             }
             all.push(name);
         }

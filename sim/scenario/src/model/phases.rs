@@ -67,7 +67,10 @@ impl Value for Load {
         match self {
             Load::Idle => "idle".into(),
             Load::Normal => "normal".into(),
-            Load::Times(times) => Rush { times: Number((*times).into()) }.write(),
+            Load::Times(times) => Rush {
+                times: Number((*times).into()),
+            }
+            .write(),
         }
     }
 
@@ -81,13 +84,24 @@ impl Value for Load {
 }
 
 /// The faults of phases that follow each other, and how long all of them take.
-pub(crate) fn laid_out(d: &mut Decoder, phases: &[Placed<Phase>], bounds: Bounds) -> (Duration, Vec<(Place, ScheduledFault)>) {
+pub(crate) fn laid_out(
+    d: &mut Decoder,
+    phases: &[Placed<Phase>],
+    bounds: Bounds,
+) -> (Duration, Vec<(Place, ScheduledFault)>) {
     let (mut start, mut all) = (Duration::ZERO, Vec::new());
     for Placed { place, it: phase } in phases {
         let end = start + phase.duration;
         // What is wrong with its duration is told already.
         let sound = Some(phase.duration).filter(|lasts| !lasts.is_zero() && *lasts <= DURATION_MAX);
-        check(d, &phase.faults.0, Bounds { end: sound, ..bounds });
+        check(
+            d,
+            &phase.faults.0,
+            Bounds {
+                end: sound,
+                ..bounds
+            },
+        );
         let times = match phase.load {
             Load::Normal => None,
             Load::Idle => Some(0),
@@ -95,9 +109,23 @@ pub(crate) fn laid_out(d: &mut Decoder, phases: &[Placed<Phase>], bounds: Bounds
         };
         if let Some(times) = times {
             let fault = faults::load(times, phase.duration);
-            all.push((*place, ScheduledFault { id: None, bind: None, when: When::At(start), fault }));
+            all.push((
+                *place,
+                ScheduledFault {
+                    id: None,
+                    bind: None,
+                    when: When::At(start),
+                    fault,
+                },
+            ));
         }
-        all.extend(phase.faults.0.iter().map(|fault| (fault.place, fault.it.clone().in_phase(start, end))));
+        all.extend(
+            phase
+                .faults
+                .0
+                .iter()
+                .map(|fault| (fault.place, fault.it.clone().in_phase(start, end))),
+        );
         start = end;
     }
     (start, all)

@@ -8,7 +8,9 @@ const RENAMED: [(&str, &str); 1] = [("primary-backup", "primary-backup-kv")];
 /// Returns the document with the current name of its system, or `None` if the system was never renamed.
 pub(super) fn with_current_system(document: &Node) -> Option<Node> {
     let mut document = document.clone();
-    let Kind::Map(entries) = &mut document.kind else { return None };
+    let Kind::Map(entries) = &mut document.kind else {
+        return None;
+    };
     let is = |node: &Node, text: &str| matches!(&node.kind, Kind::Scalar(scalar) if scalar == text);
     let (_, system) = entries.iter_mut().find(|(key, _)| is(key, "system"))?;
     let (_, current) = RENAMED.iter().find(|(old, _)| is(system, old))?;

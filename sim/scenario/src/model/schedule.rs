@@ -31,7 +31,12 @@ pub struct ScheduledFault {
 
 impl PartialEq for ScheduledFault {
     fn eq(&self, other: &Self) -> bool {
-        let ScheduledFault { id, bind, when, fault } = self;
+        let ScheduledFault {
+            id,
+            bind,
+            when,
+            fault,
+        } = self;
         *id == other.id && *bind == other.bind && *when == other.when && **fault == *other.fault
     }
 }
@@ -77,11 +82,26 @@ impl From<&PlannedFault> for ScheduledFault {
     fn from(planned: &PlannedFault) -> ScheduledFault {
         let when = match planned.start {
             Start::At(at) => When::At(at),
-            Start::On(Wait { event, count, after, repeat, within }) => {
-                When::On(Trigger { event, count, after: Span::fixed(after), repeat, within })
-            }
+            Start::On(Wait {
+                event,
+                count,
+                after,
+                repeat,
+                within,
+            }) => When::On(Trigger {
+                event,
+                count,
+                after: Span::fixed(after),
+                repeat,
+                within,
+            }),
         };
-        ScheduledFault { id: Some(planned.id.clone()), bind: planned.bind.clone(), when, fault: planned.fault.written() }
+        ScheduledFault {
+            id: Some(planned.id.clone()),
+            bind: planned.bind.clone(),
+            when,
+            fault: planned.fault.written(),
+        }
     }
 }
 
@@ -90,22 +110,54 @@ impl ScheduledFault {
     pub(crate) fn start(&self) -> Option<Start> {
         match self.when {
             When::At(at) => Some(Start::At(at)),
-            When::On(Trigger { event, count, after, repeat, within }) => {
-                Some(Start::On(Wait { event, count, after: after.planned()?, repeat, within }))
-            }
+            When::On(Trigger {
+                event,
+                count,
+                after,
+                repeat,
+                within,
+            }) => Some(Start::On(Wait {
+                event,
+                count,
+                after: after.planned()?,
+                repeat,
+                within,
+            })),
             When::Between(_) | When::Every { .. } => None,
         }
     }
 
     /// The same, in a phase from `start` to `end` of the run.
     pub(crate) fn in_phase(mut self, start: Duration, end: Duration) -> ScheduledFault {
-        let shifted = |span: Span| Span { min: start + span.min, max: start + span.max };
-        let bounded = |within: Option<Span>| Some(within.map_or(Span { min: start, max: end }, shifted));
+        let shifted = |span: Span| Span {
+            min: start + span.min,
+            max: start + span.max,
+        };
+        let bounded = |within: Option<Span>| {
+            Some(within.map_or(
+                Span {
+                    min: start,
+                    max: end,
+                },
+                shifted,
+            ))
+        };
         self.when = match self.when {
             When::At(at) => When::At(start + at),
             When::Between(span) => When::Between(shifted(span)),
-            When::Every { gap, repeat, within } => When::Every { gap, repeat, within: bounded(within) },
-            When::On(trigger) => When::On(Trigger { within: bounded(trigger.within), ..trigger }),
+            When::Every {
+                gap,
+                repeat,
+                within,
+            } => When::Every {
+                gap,
+                repeat,
+                within: bounded(within),
+            },
+            When::On(trigger) => When::On(Trigger {
+                within: bounded(trigger.within),
+                ..trigger
+            }),
         };
         self
     }
@@ -118,14 +170,21 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         Some(found) => found,
         None => {
             // A kind that stands below another key.
-            let below = |name: &str| match faults::REGISTRY.iter().map(|kind| kind.keys()).find(|keys| keys.1 == Some(name)) {
+            let below = |name: &str| match faults::REGISTRY
+                .iter()
+                .map(|kind| kind.keys())
+                .find(|keys| keys.1 == Some(name))
+            {
                 Some((group, _)) => Some(group),
                 None => faults::CUTS.contains(&name).then_some("partition"),
             };
-            if let Some((name, place, group)) = fields.first_left().and_then(|(name, place)| Some((name, place, below(name)?)))
+            if let Some((name, place, group)) = fields
+                .first_left()
+                .and_then(|(name, place)| Some((name, place, below(name)?)))
                 && let Some(mistake) = d.mistakes.last_mut()
             {
-                (mistake.place, mistake.help) = (place, Some(format!("write `{group}: {{ {name}: ... }}`")));
+                (mistake.place, mistake.help) =
+                    (place, Some(format!("write `{group}: {{ {name}: ... }}`")));
             }
             // The stranger is named already; not once more as an unknown key.
             while let Some((name, _)) = fields.first_left() {
@@ -134,15 +193,25 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
             return None;
         }
     };
-    let of_group: Vec<&'static str> = faults::REGISTRY.iter().filter(|k| k.keys().0 == name).filter_map(|k| k.keys().1).collect();
+    let of_group: Vec<&'static str> = faults::REGISTRY
+        .iter()
+        .filter(|k| k.keys().0 == name)
+        .filter_map(|k| k.keys().1)
+        .collect();
     if of_group.is_empty() {
-        let kind = faults::REGISTRY.iter().find(|k| k.name == name).expect("found by its name");
+        let kind = faults::REGISTRY
+            .iter()
+            .find(|k| k.name == name)
+            .expect("found by its name");
         return (kind.read)(d, node);
     }
     let mut group = d.fields(node, "a group of faults")?;
     let found = group.one_of(d, &of_group);
     let fault = found.and_then(|(kind, node)| {
-        let kind = faults::REGISTRY.iter().find(|k| k.keys() == (name, Some(kind))).expect("found by its name");
+        let kind = faults::REGISTRY
+            .iter()
+            .find(|k| k.keys() == (name, Some(kind)))
+            .expect("found by its name");
         (kind.read)(d, node)
     });
     if found.is_some() {
@@ -161,33 +230,69 @@ impl Value for ScheduledFault {
         let mut fields = d.fields(node, "a fault")?;
         let id = match fields.optional("id") {
             None => Some(None),
-            Some(node) => Name::read(d, node).and_then(|Name(id)| match id.len() > ID_MAX && fields.peek("every").is_some() {
-                true => {
-                    let text = format!("the `id` of a repeating fault can have at most {ID_MAX} characters");
-                    d.wrong(Diagnostic::new(node.place, text))
+            Some(node) => Name::read(d, node).and_then(|Name(id)| {
+                match id.len() > ID_MAX && fields.peek("every").is_some() {
+                    true => {
+                        let text = format!(
+                            "the `id` of a repeating fault can have at most {ID_MAX} characters"
+                        );
+                        d.wrong(Diagnostic::new(node.place, text))
+                    }
+                    false => Some(Some(id)),
                 }
-                false => Some(Some(id)),
             }),
         };
-        let bind = fields.optional("as").map_or(Some(None), |node| Name::read(d, node).map(|name| Some(name.0)));
+        let bind = fields.optional("as").map_or(Some(None), |node| {
+            Name::read(d, node).map(|name| Some(name.0))
+        });
         let when = read_when(d, &mut fields);
         let fault = read_kind(d, &mut fields);
         fields.done(d);
-        Some(ScheduledFault { id: id?, bind: bind?, when: when?, fault: fault? })
+        Some(ScheduledFault {
+            id: id?,
+            bind: bind?,
+            when: when?,
+            fault: fault?,
+        })
     }
 
     fn write(&self) -> Yaml {
         let (key, when, repeat, within): (_, Yaml, _, _) = match self.when {
             When::At(at) => ("at", at.write(), None, None),
             When::Between(span) => ("between", span.write(), None, None),
-            When::Every { gap, repeat, within } => ("every", gap.write(), repeat, within),
-            When::On(Trigger { event, count, after, repeat, within }) => {
-                let happening = EventTrigger { event, count: Number(count.into()), after: Waiting(after) };
-                ("when", happening.write(), Some(repeat).filter(|n| *n > 1), within)
+            When::Every {
+                gap,
+                repeat,
+                within,
+            } => ("every", gap.write(), repeat, within),
+            When::On(Trigger {
+                event,
+                count,
+                after,
+                repeat,
+                within,
+            }) => {
+                let happening = EventTrigger {
+                    event,
+                    count: Number(count.into()),
+                    after: Waiting(after),
+                };
+                (
+                    "when",
+                    happening.write(),
+                    Some(repeat).filter(|n| *n > 1),
+                    within,
+                )
             }
         };
         let (kind, value) = match faults::keys(self.fault.kind()) {
-            (group, Some(kind)) => (group, [(Yaml::from(kind), self.fault.to_yaml())].into_iter().collect::<Mapping>().into()),
+            (group, Some(kind)) => (
+                group,
+                [(Yaml::from(kind), self.fault.to_yaml())]
+                    .into_iter()
+                    .collect::<Mapping>()
+                    .into(),
+            ),
             (kind, None) => (kind, self.fault.to_yaml()),
         };
         let entries = [
@@ -198,7 +303,11 @@ impl Value for ScheduledFault {
             ("repeat", repeat.map(Into::into)),
             (kind, Some(value)),
         ];
-        entries.into_iter().filter_map(|(key, value)| Some((Yaml::from(key), value?))).collect::<Mapping>().into()
+        entries
+            .into_iter()
+            .filter_map(|(key, value)| Some((Yaml::from(key), value?)))
+            .collect::<Mapping>()
+            .into()
     }
 
     fn form() -> String {
@@ -225,9 +334,16 @@ impl Value for ScheduledFault {
             match kind.keys() {
                 (key, None) => _ = fault.insert(key.to_string(), value),
                 (group, Some(key)) => {
-                    let group = fault.entry(group.to_string()).or_insert_with(|| schema::closed(Map::new(), &[]));
+                    let group = fault
+                        .entry(group.to_string())
+                        .or_insert_with(|| schema::closed(Map::new(), &[]));
                     group["properties"][key] = value;
-                    let keys: Vec<&str> = group["properties"].as_object().expect("a map").keys().map(String::as_str).collect();
+                    let keys: Vec<&str> = group["properties"]
+                        .as_object()
+                        .expect("a map")
+                        .keys()
+                        .map(String::as_str)
+                        .collect();
                     group["allOf"] = json!([schema::one_of(keys)]);
                 }
             }

@@ -5,17 +5,33 @@ use serde_json::{Value as Json, json};
 
 /// Widens a schema and all its subschemas in place.
 pub(crate) fn widen(schema: &mut Json) {
-    let required = schema.get("required").and_then(Json::as_array).cloned().unwrap_or_default();
+    let required = schema
+        .get("required")
+        .and_then(Json::as_array)
+        .cloned()
+        .unwrap_or_default();
     // Alternatives such as `at` and `every` are required through `oneOf`.
     let is_alternative = schema.get("allOf").is_some();
-    for (key, property) in schema.get_mut("properties").and_then(Json::as_object_mut).into_iter().flatten() {
+    for (key, property) in schema
+        .get_mut("properties")
+        .and_then(Json::as_object_mut)
+        .into_iter()
+        .flatten()
+    {
         widen(property);
-        if !required.iter().any(|name| name == key) && (!is_alternative || OPTIONAL.contains(&key.as_str())) {
+        if !required.iter().any(|name| name == key)
+            && (!is_alternative || OPTIONAL.contains(&key.as_str()))
+        {
             allow(property, "null");
         }
     }
     schema.get_mut("items").into_iter().for_each(widen);
-    schema.get_mut("anyOf").and_then(Json::as_array_mut).into_iter().flatten().for_each(widen);
+    schema
+        .get_mut("anyOf")
+        .and_then(Json::as_array_mut)
+        .into_iter()
+        .flatten()
+        .for_each(widen);
     let words: Vec<&str> = match (schema.get("enum"), schema.get("const")) {
         (Some(Json::Array(words)), _) => words.iter().filter_map(Json::as_str).collect(),
         (_, Some(Json::String(word))) => vec![word.as_str()],
@@ -27,7 +43,10 @@ pub(crate) fn widen(schema: &mut Json) {
         return add_alternative(schema, json!({ "type": "string", "pattern": pattern }));
     }
     if let Some(number) = schema.get("const").and_then(Json::as_u64) {
-        return add_alternative(schema, json!({ "type": "string", "pattern": format!(r"^\s*\+?0*{number}(\.0*)?\s*$") }));
+        return add_alternative(
+            schema,
+            json!({ "type": "string", "pattern": format!(r"^\s*\+?0*{number}(\.0*)?\s*$") }),
+        );
     }
     match schema.get("type").and_then(Json::as_str) {
         Some("integer") => {
@@ -39,7 +58,12 @@ pub(crate) fn widen(schema: &mut Json) {
             schema["pattern"] = any_case(&["true", "false", "yes", "no", "on", "off"]).into();
         }
         // A YAML reader takes free text such as `name: 2024` for a number.
-        Some("string") if schema.get("pattern").and_then(Json::as_str).is_none_or(|pattern| pattern.contains("A-Za-z0-9")) => {
+        Some("string")
+            if schema
+                .get("pattern")
+                .and_then(Json::as_str)
+                .is_none_or(|pattern| pattern.contains("A-Za-z0-9")) =>
+        {
             allow(schema, "number");
             allow(schema, "boolean");
         }
@@ -66,7 +90,9 @@ fn add_alternative(schema: &mut Json, alternative: Json) {
     if let Some(any) = schema.get_mut("anyOf").and_then(Json::as_array_mut) {
         return any.push(alternative);
     }
-    let description = schema.as_object_mut().and_then(|map| map.remove("description"));
+    let description = schema
+        .as_object_mut()
+        .and_then(|map| map.remove("description"));
     *schema = json!({ "anyOf": [schema.take(), alternative] });
     if let Some(description) = description {
         schema["description"] = description;
@@ -77,9 +103,18 @@ fn add_alternative(schema: &mut Json, alternative: Json) {
 fn any_case(words: &[&str]) -> String {
     let class = |c: char| match c {
         '-' | '_' => "[-_]".to_string(),
-        c if c.is_ascii_alphabetic() => format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase()),
+        c if c.is_ascii_alphabetic() => {
+            format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase())
+        }
         c if c.is_ascii_digit() => c.to_string(),
         _ => ".".to_string(),
     };
-    format!("^({})$", words.iter().map(|word| word.chars().map(class).collect::<String>()).collect::<Vec<_>>().join("|"))
+    format!(
+        "^({})$",
+        words
+            .iter()
+            .map(|word| word.chars().map(class).collect::<String>())
+            .collect::<Vec<_>>()
+            .join("|")
+    )
 }

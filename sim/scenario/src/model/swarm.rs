@@ -65,14 +65,22 @@ impl Swarm {
             [] => kind.family != Family::Http2 || is_named(kind),
             _ => self.families.0.contains(&kind.family),
         };
-        faults::REGISTRY.iter().filter(|kind| family(kind) && (self.kinds.0.is_empty() || is_named(kind))).collect()
+        faults::REGISTRY
+            .iter()
+            .filter(|kind| family(kind) && (self.kinds.0.is_empty() || is_named(kind)))
+            .collect()
     }
 
     /// The kinds of which it may add some.
     pub fn additions(&self) -> Vec<&'static faults::FaultKind> {
         let candidates = self.candidates();
-        let is_new = |kind: &&faults::FaultKind| candidates.iter().all(|other| other.name != kind.name);
-        faults::REGISTRY.iter().filter(|kind| self.also.0.contains(&kind.family)).filter(is_new).collect()
+        let is_new =
+            |kind: &&faults::FaultKind| candidates.iter().all(|other| other.name != kind.name);
+        faults::REGISTRY
+            .iter()
+            .filter(|kind| self.also.0.contains(&kind.family))
+            .filter(is_new)
+            .collect()
     }
 }
 
@@ -85,13 +93,19 @@ impl Value for Pick {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         decoder.scalar(node, "a number from 1, or a range such as 1..4", |text| {
-            whole_range(text).filter(|(low, _)| *low >= 1).map(|(low, high)| Pick(low, high))
+            whole_range(text)
+                .filter(|(low, _)| *low >= 1)
+                .map(|(low, high)| Pick(low, high))
         })
     }
 
     fn write(&self) -> Yaml {
         let Pick(low, high) = self;
-        if low == high { (*low).into() } else { format!("{low}..{high}").into() }
+        if low == high {
+            (*low).into()
+        } else {
+            format!("{low}..{high}").into()
+        }
     }
 
     fn form() -> String {
@@ -107,8 +121,22 @@ impl Value for Pick {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KindName(pub &'static str);
 
-word_value!(KindName, "a fault kind", faults::REGISTRY.iter().map(|kind| (kind.name, KindName(kind.name))).collect::<Vec<_>>());
-word_value!(Family, "a fault family", Family::ALL.iter().map(|family| (family.name(), *family)).collect::<Vec<_>>());
+word_value!(
+    KindName,
+    "a fault kind",
+    faults::REGISTRY
+        .iter()
+        .map(|kind| (kind.name, KindName(kind.name)))
+        .collect::<Vec<_>>()
+);
+word_value!(
+    Family,
+    "a fault family",
+    Family::ALL
+        .iter()
+        .map(|family| (family.name(), *family))
+        .collect::<Vec<_>>()
+);
 
 words! {
     /// What a swarm may draw beside faults.

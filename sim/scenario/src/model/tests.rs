@@ -19,7 +19,10 @@ faults:
 ";
 
 fn planned(source: &str, seed: u64) -> Plan {
-    plan(&parse("x", source).unwrap_or_else(|errors| panic!("{errors}")), seed)
+    plan(
+        &parse("x", source).unwrap_or_else(|errors| panic!("{errors}")),
+        seed,
+    )
 }
 
 fn edited(from: &str, to: &str) -> String {
@@ -28,7 +31,9 @@ fn edited(from: &str, to: &str) -> String {
 }
 
 fn only_error(source: &str) -> Diagnostic {
-    let errors = parse("x", source).err().unwrap_or_else(|| panic!("accepted:\n{source}"));
+    let errors = parse("x", source)
+        .err()
+        .unwrap_or_else(|| panic!("accepted:\n{source}"));
     assert_eq!(errors.all.len(), 1, "{errors}");
     errors.all[0].clone()
 }
@@ -37,36 +42,81 @@ fn only_error(source: &str) -> Diagnostic {
 fn equivalent_spellings_give_the_same_plan() {
     let expected = planned(BASE, 7).to_yaml_text();
     for (from, spellings) in [
-        ("1/200", &["0.5%", "0.5 %", "0.005", ".005", "5e-3", "0.005000000000000001", "'1 / 200'"][..]),
+        (
+            "1/200",
+            &[
+                "0.5%",
+                "0.5 %",
+                "0.005",
+                ".005",
+                "5e-3",
+                "0.005000000000000001",
+                "'1 / 200'",
+            ][..],
+        ),
         ("50%", &["0.5", "50.0%", "\"50 %\""]),
         ("at: 0s", &["at: 0", "at: 0.0", "at: '0'"]),
-        ("120s", &["2min", "2 minutes", "1m 60s", "120\u{a0}S", "120_000ms"]),
-        ("1ms..5ms", &["1ms .. 5ms", "1..5ms", "1ms-5ms", "1 ms to 5 ms"]),
+        (
+            "120s",
+            &["2min", "2 minutes", "1m 60s", "120\u{a0}S", "120_000ms"],
+        ),
+        (
+            "1ms..5ms",
+            &["1ms .. 5ms", "1..5ms", "1ms-5ms", "1 ms to 5 ms"],
+        ),
         ("3..5", &["3 .. 5", "3-5", "['3', 4, 5.0]"]),
         ("false", &["False", "FALSE", "no", "Off", "'false'"]),
         ("1000", &["1_000", "'1000'", "1e3", "1000.0"]),
-        ("10/s", &["10 / s", "600/min", "10 ops/sec", "10/s, think: ~"]),
+        (
+            "10/s",
+            &["10 / s", "600/min", "10 ops/sec", "10/s, think: ~"],
+        ),
         ("1536KiB/s", &["1.5 MB/s", "1.5MiB/sec"]),
         ("4KiB", &["4096", "4 kB", "4k"]),
-        ("-5000ppm..1%", &["-0.5% .. +1 %", "\u{2212}5_000 PPM..10000ppm"]),
+        (
+            "-5000ppm..1%",
+            &["-0.5% .. +1 %", "\u{2212}5_000 PPM..10000ppm"],
+        ),
         ("-1s..2s", &["-1 s .. +2 s"]),
         ("one-follower", &["One-Follower", "one_follower"]),
         ("n1", &["N1"]),
-        ("kill: { target: one }", &["id: ~, kill: { target: one, restart_after: null }", "kill: { <<: { target: all }, target: one }"]),
+        (
+            "kill: { target: one }",
+            &[
+                "id: ~, kill: { target: one, restart_after: null }",
+                "kill: { <<: { target: all }, target: one }",
+            ],
+        ),
         (
             "name: base\n",
-            &["name:\tbase\nbugs:\nsometimes: ~\nclients:\nliveness: ~\nswarm: ~\nsystem: ~\n", "name:\u{a0}base\r\nx-unused: &a [1]\r"],
+            &[
+                "name:\tbase\nbugs:\nsometimes: ~\nclients:\nliveness: ~\nswarm: ~\nsystem: ~\n",
+                "name:\u{a0}base\r\nx-unused: &a [1]\r",
+            ],
         ),
         ("format: 1\n", &["\u{feff}---\nformat: '1'\n"]),
-        ("duration: 120s\n", &["x-all: &all { duration: 2m }\n<<: *all\n"]),
+        (
+            "duration: 120s\n",
+            &["x-all: &all { duration: 2m }\n<<: *all\n"],
+        ),
     ] {
         for to in spellings {
-            assert_eq!(planned(&edited(from, to), 7).to_yaml_text(), expected, "{from} -> {to}");
+            assert_eq!(
+                planned(&edited(from, to), 7).to_yaml_text(),
+                expected,
+                "{from} -> {to}"
+            );
         }
     }
     let head = &BASE[..BASE.find("faults:").unwrap()];
-    assert_eq!(planned(&format!("{head}faults:\n---\n"), 7).to_yaml_text(), planned(head, 7).to_yaml_text());
-    assert_eq!(planned(&edited("1/200", "0"), 7).to_yaml_text(), planned(&edited("1/200", "0%"), 7).to_yaml_text());
+    assert_eq!(
+        planned(&format!("{head}faults:\n---\n"), 7).to_yaml_text(),
+        planned(head, 7).to_yaml_text()
+    );
+    assert_eq!(
+        planned(&edited("1/200", "0"), 7).to_yaml_text(),
+        planned(&edited("1/200", "0%"), 7).to_yaml_text()
+    );
 }
 
 #[test]
@@ -83,7 +133,11 @@ fn ambiguous_text_is_rejected_with_its_cause() {
         ("1ms..5ms", "[1ms, 5ms]", "MIN..MAX"),
         ("1000", "1.000", "thousands or decimals"),
         ("1000", "1,000", "a comma ends the value"),
-        ("1000", "", "`snapshot_every` must be a whole number from 1 to 1000000, found no value"),
+        (
+            "1000",
+            "",
+            "`snapshot_every` must be a whole number from 1 to 1000000, found no value",
+        ),
         ("1536KiB/s", "12Mb/s", "bits or bytes"),
         ("10/s", "10", "`10/s`"),
         ("10/s", "1/min", "use `think`"),
@@ -91,13 +145,21 @@ fn ambiguous_text_is_rejected_with_its_cause() {
         ("pre_vote: false", "pre_vote:false", "a colon and a space"),
         ("duration: 120s", "duration:120s", "space after the colon"),
         ("  - notes", "\t- notes", "not tabs"),
-        ("notes: { rate: 10/s }", "notes:\n    keys: 3", "indent it further"),
+        (
+            "notes: { rate: 10/s }",
+            "notes:\n    keys: 3",
+            "indent it further",
+        ),
         ("name: base", "name: base\ndefaults: &d {}", "`x-defaults`"),
         ("name: base", "name: *other", "define the anchor"),
         ("name: base", "name: base\nabout: Note: text", "quote text"),
         ("name: base", "name: caf\u{e9}", "`A-Z`"),
         ("50%", "1e-12", "the smallest probability"),
-        ("kill: { target: one }", "kill: leader", "write `{ target: leader }`"),
+        (
+            "kill: { target: one }",
+            "kill: leader",
+            "write `{ target: leader }`",
+        ),
         ("one-follower", "'n1, n2'", "`[n1, n2]`"),
         ("one-follower", "follower", "did you mean `one-follower`?"),
         ("one-follower", "a-folower", "did you mean `one-follower`?"),
@@ -107,22 +169,44 @@ fn ambiguous_text_is_rejected_with_its_cause() {
         ("one-follower", "2", "`{ fixed: 2 }`"),
     ] {
         let error = only_error(&edited(from, to));
-        assert!(format!("{} {:?}", error.message, error.help).contains(cause), "{to}: {error:?}");
+        assert!(
+            format!("{} {:?}", error.message, error.help).contains(cause),
+            "{to}: {error:?}"
+        );
     }
 }
 
 #[test]
 fn errors_point_at_the_anchor_once_or_at_the_alias_that_causes_them() {
-    let with = |rest: &str| format!("format: 1\nname: x\nworkloads: [notes: {{}}]\nduration: 5s\n{rest}");
+    let with =
+        |rest: &str| format!("format: 1\nname: x\nworkloads: [notes: {{}}]\nduration: 5s\n{rest}");
     let faults = "faults:\n- { at: 1s, kill: *k }\n- { at: 2s, kill: { <<: *k } }\n";
-    assert_eq!(only_error(&with(&format!("x-k: &k {{ target: leder }}\n{faults}"))).position(), (5, 19));
-    let error = only_error(&with("x-t: &t 1s\ncluster: { heartbeat: 50ms, snapshot_every: *t }\n"));
-    assert_eq!((error.position(), error.message.starts_with("`snapshot_every` must be")), ((6, 45), true), "{error:?}");
+    assert_eq!(
+        only_error(&with(&format!("x-k: &k {{ target: leder }}\n{faults}"))).position(),
+        (5, 19)
+    );
+    let error = only_error(&with(
+        "x-t: &t 1s\ncluster: { heartbeat: 50ms, snapshot_every: *t }\n",
+    ));
+    assert_eq!(
+        (
+            error.position(),
+            error.message.starts_with("`snapshot_every` must be")
+        ),
+        ((6, 45), true),
+        "{error:?}"
+    );
 }
 
 fn growing(cluster: &str, faults: &[&str]) -> String {
-    let faults: Vec<String> = faults.iter().map(|fault| format!("{{ {fault} }}")).collect();
-    format!("format: 1\nname: x\ncluster: {{ {cluster} }}\nworkloads: [notes: {{}}]\nduration: 10s\nfaults: [{}]\n", faults.join(", "))
+    let faults: Vec<String> = faults
+        .iter()
+        .map(|fault| format!("{{ {fault} }}"))
+        .collect();
+    format!(
+        "format: 1\nname: x\ncluster: {{ {cluster} }}\nworkloads: [notes: {{}}]\nduration: 10s\nfaults: [{}]\n",
+        faults.join(", ")
+    )
 }
 
 const GROW: &str = "at: 1s, grow: { nodes: 2 }";
@@ -132,11 +216,43 @@ const ZONE: &str = "nodes: 3, network: { zones: { groups: [[n1], [n5]], between:
 fn plans_that_refer_to_joining_nodes_can_be_read_back() {
     let phases = "phases: [{ duration: 2s, faults: [{ at: 1s, grow: {} }] }, { duration: 2s, faults: [{ at: 0, kill: { target: n2 } }] }]";
     for source in [
-        growing("nodes: 1", &[GROW, "at: 4s, shrink: { target: n1 }", "at: 5s, partition: { groups: [[n2], [n3]], for: 1s }"]),
-        growing("nodes: [1, 2]", &[GROW, "at: 4s, kill: { target: minority }", "at: 5s, partition: { shape: bridge, for: 1s }"]),
-        growing("nodes: 3", &["between: 1s..8s, replace: { target: one }", "between: 1s..8s, kill: { target: n4 }"]),
-        growing("nodes: 3", &["every: 1s..4s, grow: {}", "at: 9s, rolling-restart: { order: [n5, n1] }"]),
-        growing("nodes: 3", &["when: { event: leader-changed }, grow: {}", "at: 2s, kill: { target: n4 }"]),
+        growing(
+            "nodes: 1",
+            &[
+                GROW,
+                "at: 4s, shrink: { target: n1 }",
+                "at: 5s, partition: { groups: [[n2], [n3]], for: 1s }",
+            ],
+        ),
+        growing(
+            "nodes: [1, 2]",
+            &[
+                GROW,
+                "at: 4s, kill: { target: minority }",
+                "at: 5s, partition: { shape: bridge, for: 1s }",
+            ],
+        ),
+        growing(
+            "nodes: 3",
+            &[
+                "between: 1s..8s, replace: { target: one }",
+                "between: 1s..8s, kill: { target: n4 }",
+            ],
+        ),
+        growing(
+            "nodes: 3",
+            &[
+                "every: 1s..4s, grow: {}",
+                "at: 9s, rolling-restart: { order: [n5, n1] }",
+            ],
+        ),
+        growing(
+            "nodes: 3",
+            &[
+                "when: { event: leader-changed }, grow: {}",
+                "at: 2s, kill: { target: n4 }",
+            ],
+        ),
         growing("nodes: 1", &[]).replace("duration: 10s", phases),
         growing(ZONE, &[GROW]),
         growing(ZONE, &[]) + "swarm: { pick: 1, kinds: [grow, pause] }\n",
@@ -151,12 +267,39 @@ fn plans_that_refer_to_joining_nodes_can_be_read_back() {
 #[test]
 fn nodes_that_never_join_in_time_are_rejected() {
     for (source, message) in [
-        (growing("nodes: 3", &[GROW, "at: 4s, kill: { target: n6 }"]), "the last node may be n5"),
-        (growing("nodes: 3", &[GROW, "at: 1200ms, kill: { target: n5 }"]), "n5 does not join before 1.5s"),
-        (growing("nodes: 1", &[GROW, "at: 500ms, shrink: { target: n1 }"]), "may have only 1 when it starts"),
-        (growing("nodes: 2", &["at: 1s, replace: { target: n1 }", "at: 4s, kill: { target: minority }"]), "needs 3 nodes"),
-        (growing("nodes: 3", &["every: 1s..6s, grow: {}", "at: 9s, kill: { target: n5 }"]), "the last node may be n4"),
-        (growing(ZONE, &["at: 1s, grow: {}"]), "n5 is in a zone, but the last node is n4"),
+        (
+            growing("nodes: 3", &[GROW, "at: 4s, kill: { target: n6 }"]),
+            "the last node may be n5",
+        ),
+        (
+            growing("nodes: 3", &[GROW, "at: 1200ms, kill: { target: n5 }"]),
+            "n5 does not join before 1.5s",
+        ),
+        (
+            growing("nodes: 1", &[GROW, "at: 500ms, shrink: { target: n1 }"]),
+            "may have only 1 when it starts",
+        ),
+        (
+            growing(
+                "nodes: 2",
+                &[
+                    "at: 1s, replace: { target: n1 }",
+                    "at: 4s, kill: { target: minority }",
+                ],
+            ),
+            "needs 3 nodes",
+        ),
+        (
+            growing(
+                "nodes: 3",
+                &["every: 1s..6s, grow: {}", "at: 9s, kill: { target: n5 }"],
+            ),
+            "the last node may be n4",
+        ),
+        (
+            growing(ZONE, &["at: 1s, grow: {}"]),
+            "n5 is in a zone, but the last node is n4",
+        ),
     ] {
         let error = only_error(&source);
         assert!(error.message.contains(message), "{source}{error:?}");
@@ -166,10 +309,25 @@ fn nodes_that_never_join_in_time_are_rejected() {
 #[test]
 fn random_targets_include_joining_nodes_only_if_the_initial_ones_are_too_few() {
     let named = |count: u32| {
-        let source = growing("nodes: 2", &[GROW, &format!("at: 4s, kill: {{ target: {{ fixed: {count} }} }}")]);
-        planned(&source, 1).planned_faults()[1].fault.named().iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
+        let source = growing(
+            "nodes: 2",
+            &[
+                GROW,
+                &format!("at: 4s, kill: {{ target: {{ fixed: {count} }} }}"),
+            ],
+        );
+        planned(&source, 1).planned_faults()[1]
+            .fault
+            .named()
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+            .join(" ")
     };
-    assert_eq!((named(2), named(4)), ("n1 n2".to_string(), "n1 n2 n3 n4".to_string()));
+    assert_eq!(
+        (named(2), named(4)),
+        ("n1 n2".to_string(), "n1 n2 n3 n4".to_string())
+    );
 }
 
 #[test]
@@ -177,5 +335,8 @@ fn a_grow_can_be_removed_with_its_zone_but_not_from_under_a_fault() {
     let whole = planned(&growing(ZONE, &[GROW, "at: 4s, kill: { target: n5 }"]), 0);
     assert!(with_faults(&whole, |i| i == 1).is_none());
     let empty = with_faults(&whole, |_| false).unwrap().to_yaml_text();
-    assert!(empty.contains("groups: [[n1]]") && parse("x", &empty).is_ok(), "{empty}");
+    assert!(
+        empty.contains("groups: [[n1]]") && parse("x", &empty).is_ok(),
+        "{empty}"
+    );
 }

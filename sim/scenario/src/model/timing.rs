@@ -12,8 +12,15 @@ use squall_history::{NodeId, Op};
 use std::time::Duration;
 
 /// Checks the timings of a scenario, except for those that its swarm replaces (`vary`).
-pub(super) fn check(cluster: &Cluster, workloads: &[Box<dyn Workload>], vary: &[Vary], check: &mut Check<'_>) {
-    let Some(gives) = check.gives().filter(|_| !vary.contains(&Vary::Latency)) else { return };
+pub(super) fn check(
+    cluster: &Cluster,
+    workloads: &[Box<dyn Workload>],
+    vary: &[Vary],
+    check: &mut Check<'_>,
+) {
+    let Some(gives) = check.gives().filter(|_| !vary.contains(&Vary::Latency)) else {
+        return;
+    };
     let timeouts_vary = vary.contains(&Vary::Timeouts);
     if gives.tuning && !timeouts_vary {
         check_elections(cluster, check);
@@ -27,50 +34,90 @@ pub(super) fn check(cluster: &Cluster, workloads: &[Box<dyn Workload>], vary: &[
 /// The lowest one-way latency at which some node reaches a majority of `nodes`.
 fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
     let between = cluster.network.zones.as_ref().filter(|zones| {
-        let zone = |id: u32| zones.groups.iter().position(|group| group.contains(&Party::Node(NodeId(id))));
-        (1..=nodes).all(|id| (1..=nodes).filter(|other| zone(*other) == zone(id)).count() <= nodes as usize / 2)
+        let zone = |id: u32| {
+            zones
+                .groups
+                .iter()
+                .position(|group| group.contains(&Party::Node(NodeId(id))))
+        };
+        (1..=nodes).all(|id| {
+            (1..=nodes).filter(|other| zone(*other) == zone(id)).count() <= nodes as usize / 2
+        })
     });
-    cluster.network.latency.0.min.saturating_add(between.map_or(Duration::ZERO, |zones| zones.between.0.min))
+    cluster
+        .network
+        .latency
+        .0
+        .min
+        .saturating_add(between.map_or(Duration::ZERO, |zones| zones.between.0.min))
 }
 
 /// A vote takes a round trip and the voter's disk sync, and a candidate waits for it for the shortest election timeout at most.
 fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let (timeout, sync) = (cluster.election_timeout.0.min, cluster.disk.sync.0.min);
     // With prompt elections, at least a third of the timeout is reserved for the old leader.
-    let (limit, share) = if cluster.prompt_elections { (timeout / 3 * 2, "two thirds of ") } else { (timeout, "") };
-    let round_trips =
-        cluster.nodes.0.iter().filter(|nodes| **nodes > 1).map(|nodes| latency_to_majority(cluster, *nodes).saturating_mul(2));
-    let Some(round_trip) = round_trips.max().filter(|round_trip| round_trip.saturating_add(sync) >= limit) else { return };
+    let (limit, share) = if cluster.prompt_elections {
+        (timeout / 3 * 2, "two thirds of ")
+    } else {
+        (timeout, "")
+    };
+    let round_trips = cluster
+        .nodes
+        .0
+        .iter()
+        .filter(|nodes| **nodes > 1)
+        .map(|nodes| latency_to_majority(cluster, *nodes).saturating_mul(2));
+    let Some(round_trip) = round_trips
+        .max()
+        .filter(|round_trip| round_trip.saturating_add(sync) >= limit)
+    else {
+        return;
+    };
     let vote = round_trip.saturating_add(sync);
     let enough = Duration::from_secs(vote.saturating_mul(4).as_secs().saturating_add(1));
-    let [vote, round_trip, sync, timeout, enough] = [vote, round_trip, sync, timeout, enough].map(format_duration);
+    let [vote, round_trip, sync, timeout, enough] =
+        [vote, round_trip, sync, timeout, enough].map(format_duration);
     let text = format!(
         "no leader can be elected: a vote takes at least {vote} (a round trip of {round_trip} at this `latency` and a disk sync of {sync}), \
          but a candidate waits only for {share}the shortest `election_timeout`, {timeout}"
     );
-    check.wrong("cluster", text).help = Some(format!("set `election_timeout: {enough}`, or lower the latency or the sync time"));
+    check.wrong("cluster", text).help = Some(format!(
+        "set `election_timeout: {enough}`, or lower the latency or the sync time"
+    ));
 }
 
 fn is_network_instant(cluster: &Cluster) -> bool {
     let network = &cluster.network;
     network.latency.0.max.is_zero()
         && network.loss.numerator == 0
-        && network.zones.as_ref().is_none_or(|zones| zones.between.0.max.is_zero())
+        && network
+            .zones
+            .as_ref()
+            .is_none_or(|zones| zones.between.0.max.is_zero())
 }
 
 /// On an instant network, a client that never pauses and never waits for a disk performs endless operations at one moment.
-fn check_time_passes(workloads: &[Box<dyn Workload>], gives: Gives, syncs_take_time: bool, check: &mut Check<'_>) {
+fn check_time_passes(
+    workloads: &[Box<dyn Workload>],
+    gives: Gives,
+    syncs_take_time: bool,
+    check: &mut Check<'_>,
+) {
     for workload in workloads {
         let mut never_pauses = false;
-        (*workload.boxed())
-            .parts(&mut |key, part| never_pauses |= key == "think" && matches!(part, Part::Span(span) if span.max.is_zero()));
-        let waits_for_disk = gives.durable && syncs_take_time && workload.asks().iter().any(Op::may_write);
+        (*workload.boxed()).parts(&mut |key, part| {
+            never_pauses |= key == "think" && matches!(part, Part::Span(span) if span.max.is_zero())
+        });
+        let waits_for_disk =
+            gives.durable && syncs_take_time && workload.asks().iter().any(Op::may_write);
         if never_pauses && !waits_for_disk {
             let text = format!(
                 "no simulated time can pass: `latency` is 0, and the clients of `{}` have `think: 0s` and never wait for a disk",
                 workload.kind()
             );
-            check.wrong("workloads", text).help = Some("set `think` or the network's `latency` above 0, for example to 1ms".to_string());
+            check.wrong("workloads", text).help = Some(
+                "set `think` or the network's `latency` above 0, for example to 1ms".to_string(),
+            );
         }
     }
 }

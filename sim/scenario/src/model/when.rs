@@ -43,7 +43,9 @@ impl When {
             When::At(at) => at,
             When::Between(span) => span.min,
             When::Every { gap, within, .. } => gap.min + within.map_or(Duration::ZERO, |w| w.min),
-            When::On(trigger) => trigger.after.min + trigger.within.map_or(Duration::ZERO, |w| w.min),
+            When::On(trigger) => {
+                trigger.after.min + trigger.within.map_or(Duration::ZERO, |w| w.min)
+            }
         }
     }
 
@@ -52,10 +54,19 @@ impl When {
         match self {
             When::At(at) => Some(at),
             When::Between(span) => Some(span.max),
-            When::Every { gap, repeat, within } => {
+            When::Every {
+                gap,
+                repeat,
+                within,
+            } => {
                 let start = within.map_or(Duration::ZERO, |w| w.min);
-                let by_count = repeat.and_then(|n| gap.max.checked_mul(n)).map(|d| d + start);
-                [by_count, within.map(|w| w.max)].into_iter().flatten().min()
+                let by_count = repeat
+                    .and_then(|n| gap.max.checked_mul(n))
+                    .map(|d| d + start);
+                [by_count, within.map(|w| w.max)]
+                    .into_iter()
+                    .flatten()
+                    .min()
             }
             When::On(trigger) => trigger.within.map(|w| w.max + trigger.after.max),
         }
@@ -79,16 +90,25 @@ pub struct Trigger {
 
 /// The events of a system.
 fn own(service: &Service) -> Vec<Event> {
-    service.events.iter().map(|happening| happening.event).collect()
+    service
+        .events
+        .iter()
+        .map(|happening| happening.event)
+        .collect()
 }
 
 impl Value for Event {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let all = Event::ALL.iter().copied().chain(every(decoder.services(), own));
+        let all = Event::ALL
+            .iter()
+            .copied()
+            .chain(every(decoder.services(), own));
         let words: Vec<(&str, Event)> = all.map(|event| (event.name(), event)).collect();
-        decoder.word_of_service(node, "an event", &words, |service| own(service).into_iter().map(Event::name).collect())
+        decoder.word_of_service(node, "an event", &words, |service| {
+            own(service).into_iter().map(Event::name).collect()
+        })
     }
 
     fn write(&self) -> Yaml {
@@ -100,7 +120,13 @@ impl Value for Event {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::words(Event::ALL.iter().copied().chain(vocabulary.all(own)).map(Event::name))
+        schema::words(
+            Event::ALL
+                .iter()
+                .copied()
+                .chain(vocabulary.all(own))
+                .map(Event::name),
+        )
     }
 }
 
@@ -149,33 +175,64 @@ pub(super) type Repeat = Number<1, 10_000>;
 /// Takes what says when out of a fault.
 pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When> {
     let repeat_node = fields.optional("repeat");
-    let repeat = repeat_node.map_or(Some(None), |node| Repeat::read(d, node).map(|n| Some(n.small())));
+    let repeat = repeat_node.map_or(Some(None), |node| {
+        Repeat::read(d, node).map(|n| Some(n.small()))
+    });
     let within_node = fields.optional("within");
     let within = within_node.map_or(Some(None), |node| Span::read(d, node).map(Some));
     let when = fields.one_of(d, &TIMES).and_then(|(key, node)| match key {
         "at" => {
-            if let Some(text) = node.as_text().filter(|text| duration(text).is_err() && time_range(text).is_ok()) {
-                return d.wrong(invalid(node, "a single time").help(format!("for a random time, write `between: {}`", excerpt(text))));
+            if let Some(text) = node
+                .as_text()
+                .filter(|text| duration(text).is_err() && time_range(text).is_ok())
+            {
+                return d.wrong(invalid(node, "a single time").help(format!(
+                    "for a random time, write `between: {}`",
+                    excerpt(text)
+                )));
             }
             Duration::read(d, node).map(When::At)
         }
         "between" => Span::read(d, node).map(When::Between),
         "every" => match Span::read(d, node)? {
-            span if span.min.is_zero() => d.wrong(Diagnostic::new(node.place, "`every` must be greater than 0")),
-            gap => Some(When::Every { gap, repeat: repeat?, within: within? }),
+            span if span.min.is_zero() => d.wrong(Diagnostic::new(
+                node.place,
+                "`every` must be greater than 0",
+            )),
+            gap => Some(When::Every {
+                gap,
+                repeat: repeat?,
+                within: within?,
+            }),
         },
         _ => {
-            let EventTrigger { event, count, after } = Value::read(d, node)?;
+            let EventTrigger {
+                event,
+                count,
+                after,
+            } = Value::read(d, node)?;
             let repeat = repeat.flatten().unwrap_or(1);
-            Some(When::On(Trigger { event, count: count.small(), after: after.0, repeat, within: within.flatten() }))
+            Some(When::On(Trigger {
+                event,
+                count: count.small(),
+                after: after.0,
+                repeat,
+                within: within.flatten(),
+            }))
         }
     });
     if let Some(When::At(_) | When::Between(_)) = when {
         if let Some(node) = within_node {
-            d.mistakes.push(Diagnostic::new(node.place, "`within` needs `every` or `when`"));
+            d.mistakes.push(Diagnostic::new(
+                node.place,
+                "`within` needs `every` or `when`",
+            ));
         }
         if let Some(node) = repeat_node {
-            d.mistakes.push(Diagnostic::new(node.place, "`repeat` needs `every` or `when`; `at` and `between` fire once"));
+            d.mistakes.push(Diagnostic::new(
+                node.place,
+                "`repeat` needs `every` or `when`; `at` and `between` fire once",
+            ));
         }
     }
     when

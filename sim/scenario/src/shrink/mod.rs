@@ -42,9 +42,17 @@ use times::{closer, cut, earlier, first_event, up};
 /// `violated` when it became certain that it fails.
 pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dyn Oracle) -> Plan {
     // What only a sweep looks at says nothing of one plan.
-    let told = Scenario { sometimes: vec![], about: String::new(), ..plan.clone().into_scenario() };
+    let told = Scenario {
+        sometimes: vec![],
+        about: String::new(),
+        ..plan.clone().into_scenario()
+    };
     let best = Plan::try_from(told).unwrap_or_else(|_| plan.clone());
-    let mut shrinker = Shrinker { best, oracle, leanest: None };
+    let mut shrinker = Shrinker {
+        best,
+        oracle,
+        leanest: None,
+    };
     if !shrinker.sketch(history, violated) {
         // What is generated hangs on no single operation, so it may go on failing while most of it goes.
         shrinker.cut_off(violated);
@@ -52,7 +60,11 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
         shrinker.drop_faults();
         shrinker.shorter();
         let less = shrinker.oracle.run_of(&shrinker.best);
-        let (history, violated) = less.as_ref().map_or((history, violated), |(history, violated)| (&history[..], *violated));
+        let (history, violated) = less
+            .as_ref()
+            .map_or((history, violated), |(history, violated)| {
+                (&history[..], *violated)
+            });
         if !shrinker.sketch(history, violated) {
             shrinker.write_down(history);
             shrinker.cut_off(violated);
@@ -100,7 +112,10 @@ impl Shrinker<'_> {
     }
 
     fn offer_first(&mut self, candidates: Vec<Scenario>) -> bool {
-        let mut candidates: Vec<Plan> = candidates.into_iter().filter_map(|c| Plan::try_from(c).ok()).collect();
+        let mut candidates: Vec<Plan> = candidates
+            .into_iter()
+            .filter_map(|c| Plan::try_from(c).ok())
+            .collect();
         match self.oracle.first(&candidates) {
             Some(at) => {
                 self.best = candidates.swap_remove(at);
@@ -123,13 +138,19 @@ impl Shrinker<'_> {
             }
             let variations = steadier::steadier(&self.best).into_iter();
             let candidates: Vec<Plan> = variations.filter_map(|c| Plan::try_from(c).ok()).collect();
-            let Some((at, better)) = self.oracle.steadier(&self.best, &candidates) else { break };
+            let Some((at, better)) = self.oracle.steadier(&self.best, &candidates) else {
+                break;
+            };
             self.best = candidates[at].clone();
             self.leanest = None;
             score = better;
         }
         // To refuse what need not fail often takes as many runs as there are worlds.
-        self.oracle.demand(if score * 3 < trials { 1 } else { score.min(trials - 1) });
+        self.oracle.demand(if score * 3 < trials {
+            1
+        } else {
+            score.min(trials - 1)
+        });
     }
 
     /// Every operation of the run, as a script; `None` if there is no way to write one down.
@@ -142,16 +163,27 @@ impl Shrinker<'_> {
         let mut ops = Vec::new();
         for entry in history {
             match &entry.what {
-                EntryKind::Invoke { client: ClientId(client), ask, .. } => {
+                EntryKind::Invoke {
+                    client: ClientId(client),
+                    ask,
+                    ..
+                } => {
                     let at = Duration::from_micros(entry.t.0 / 1000);
-                    ops.push(Line { client: *client, at, op: ask.clone() });
+                    ops.push(Line {
+                        client: *client,
+                        at,
+                        op: ask.clone(),
+                    });
                 }
                 EntryKind::Healed { .. } => break,
                 _ => {}
             }
         }
         // The history may be from before some clients went.
-        let clients = ops.iter().map(|line| line.client).fold(self.best.clients(), u32::max);
+        let clients = ops
+            .iter()
+            .map(|line| line.client)
+            .fold(self.best.clients(), u32::max);
         Some(with_script(&self.best, clients, ops))
     }
 
@@ -165,9 +197,14 @@ impl Shrinker<'_> {
 
     /// Looks for a plan that is small from the beginning: the smallest ones at last in more worlds.
     fn sketch(&mut self, history: &[Entry], violated: SimTime) -> bool {
-        let whole = if script_of(&self.best).is_some() { Some((*self.best).clone()) } else { self.written_down(history) };
+        let whole = if script_of(&self.best).is_some() {
+            Some((*self.best).clone())
+        } else {
+            self.written_down(history)
+        };
         let Some(whole) = whole else { return false };
-        let sketches = |size_max| sketch::sketches(&whole, Duration::from_nanos(violated.0), size_max);
+        let sketches =
+            |size_max| sketch::sketches(&whole, Duration::from_nanos(violated.0), size_max);
         if self.offer_first(sketches(sketch::LARGEST)) {
             return true;
         }
@@ -181,7 +218,14 @@ impl Shrinker<'_> {
     fn cut_off(&mut self, violated: SimTime) {
         let whole = self.best.duration;
         let at = Duration::from_nanos(violated.0);
-        let mut ends: Vec<Duration> = [at, at + Duration::from_millis(200), at + Duration::from_secs(1)].into_iter().map(up).collect();
+        let mut ends: Vec<Duration> = [
+            at,
+            at + Duration::from_millis(200),
+            at + Duration::from_secs(1),
+        ]
+        .into_iter()
+        .map(up)
+        .collect();
         ends.extend([whole / 8, whole / 4, whole / 2, whole * 3 / 4].map(up));
         ends.retain(|end| *end < whole && !end.is_zero());
         ends.sort_unstable();
@@ -203,7 +247,9 @@ impl Shrinker<'_> {
             }
         }
         // And what comes before the first thing that happens: mostly that is the first election, which takes a second.
-        let Some(first) = first_event(&self.best) else { return };
+        let Some(first) = first_event(&self.best) else {
+            return;
+        };
         for keep in [0, 300, 1_000, 2_000].map(Duration::from_millis) {
             if first > keep + Duration::from_millis(100) {
                 let candidate = earlier(&self.best, first - keep);
@@ -237,14 +283,23 @@ impl Shrinker<'_> {
             while at < left.len() {
                 // Several pieces side by side: the first whose absence is taken goes.
                 let width = self.oracle.width().max(1);
-                let starts: Vec<usize> = (0..width).map(|i| at + i * piece).take_while(|s| *s < left.len()).collect();
+                let starts: Vec<usize> = (0..width)
+                    .map(|i| at + i * piece)
+                    .take_while(|s| *s < left.len())
+                    .collect();
                 let without = |start: usize| {
                     let mut fewer = left.clone();
                     fewer.drain(start..(start + piece).min(left.len()));
                     fewer
                 };
-                let build = |start: &usize| Some((*start, Plan::try_from(build(&self.best, without(*start))).ok()?));
-                let (from, mut candidates): (Vec<usize>, Vec<Plan>) = starts.iter().filter_map(build).unzip();
+                let build = |start: &usize| {
+                    Some((
+                        *start,
+                        Plan::try_from(build(&self.best, without(*start))).ok()?,
+                    ))
+                };
+                let (from, mut candidates): (Vec<usize>, Vec<Plan>) =
+                    starts.iter().filter_map(build).unzip();
                 match self.oracle.first(&candidates) {
                     Some(i) => {
                         self.best = candidates.swap_remove(i);
@@ -274,20 +329,31 @@ impl Shrinker<'_> {
             // Whom a fault is about that is about the same ones as another goes with that one.
             loop {
                 let bound: Vec<String> = faults.iter().filter_map(|f| f.bind.clone()).collect();
-                let is_sound = |target: &Target| if let Target::Chosen(Chosen::Bound(name)) = target { bound.contains(name) } else { true };
+                let is_sound = |target: &Target| {
+                    if let Target::Chosen(Chosen::Bound(name)) = target {
+                        bound.contains(name)
+                    } else {
+                        true
+                    }
+                };
                 let before = faults.len();
                 faults.retain(|f| faults::targets(&*f.fault).iter().all(is_sound));
                 if faults.len() == before {
                     break;
                 }
             }
-            Scenario { faults, ..best.clone() }
+            Scenario {
+                faults,
+                ..best.clone()
+            }
         });
     }
 
     fn drop_ops(&mut self) {
         self.offer_first(leaner::sooner_snapshots(&self.best));
-        let Some(script) = script_of(&self.best) else { return };
+        let Some(script) = script_of(&self.best) else {
+            return;
+        };
         let clients = script.count();
         let size = |best: &Plan| (best.faults.len(), Weight::of(best).ops, best.nodes());
         // Where nothing more could go, nothing can for a later end or shorter names.
@@ -329,8 +395,15 @@ impl Shrinker<'_> {
         // Most fail nowhere, which a glance tells.
         self.oracle.demand(1);
         for clients in [2, 1] {
-            let mut left: Vec<Plan> = leaner::by_fewer(&self.best, clients).into_iter().filter_map(|c| Plan::try_from(c).ok()).collect();
-            while let Some(found) = self.oracle.first(&left).and_then(|at| left.drain(..=at).next_back()) {
+            let mut left: Vec<Plan> = leaner::by_fewer(&self.best, clients)
+                .into_iter()
+                .filter_map(|c| Plan::try_from(c).ok())
+                .collect();
+            while let Some(found) = self
+                .oracle
+                .first(&left)
+                .and_then(|at| left.drain(..=at).next_back())
+            {
                 if self.oracle.score(&found) >= least {
                     self.best = found;
                     break;

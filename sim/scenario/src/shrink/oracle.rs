@@ -56,6 +56,12 @@ impl Weight {
     /// The weight of a plan.
     pub fn of(plan: &Plan) -> Weight {
         let ops = script_of(plan).map(|script| script.ops.all.len());
-        Weight { faults: plan.faults.len(), ops, clients: plan.clients(), nodes: plan.nodes(), duration: plan.duration }
+        Weight {
+            faults: plan.faults.len(),
+            ops,
+            clients: plan.clients(),
+            nodes: plan.nodes(),
+            duration: plan.duration,
+        }
     }
 }

@@ -15,7 +15,12 @@ impl Shrinker<'_> {
         for edit in [usual_clients, shorter_values] {
             edit(&self.best).map(|candidate| self.offer(candidate));
         }
-        for step in [Duration::from_secs(1), Duration::from_millis(100), Duration::from_millis(10), Duration::from_millis(1)] {
+        for step in [
+            Duration::from_secs(1),
+            Duration::from_millis(100),
+            Duration::from_millis(10),
+            Duration::from_millis(1),
+        ] {
             let candidate = rounder(&self.best, step);
             if self.offer(candidate) {
                 break;
@@ -29,7 +34,12 @@ impl Shrinker<'_> {
             }
         }
         for i in 0..self.best.faults.len() {
-            for step in [Duration::from_secs(1), Duration::from_millis(500), Duration::from_millis(100), Duration::from_millis(10)] {
+            for step in [
+                Duration::from_secs(1),
+                Duration::from_millis(500),
+                Duration::from_millis(100),
+                Duration::from_millis(10),
+            ] {
                 let mut candidate: Scenario = (*self.best).clone();
                 round_fault(&mut *candidate.faults[i].fault, step);
                 if candidate.faults == self.best.faults {
@@ -50,7 +60,10 @@ impl Shrinker<'_> {
             let mut cluster = self.best.cluster.clone();
             edit(&mut cluster);
             if cluster != self.best.cluster {
-                let candidate = Scenario { cluster, ..self.best.clone().into_scenario() };
+                let candidate = Scenario {
+                    cluster,
+                    ..self.best.clone().into_scenario()
+                };
                 self.offer(candidate);
             }
         }

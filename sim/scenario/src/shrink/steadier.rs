@@ -40,8 +40,13 @@ pub(super) fn steadier(plan: &Scenario) -> Vec<Scenario> {
     all
 }
 
-const ROLES: [Target; 5] =
-    [Target::LEADER, Target::FOLLOWERS, Target::Chosen(Chosen::Follower(1)), Target::Chosen(Chosen::Follower(2)), Target::All];
+const ROLES: [Target; 5] = [
+    Target::LEADER,
+    Target::FOLLOWERS,
+    Target::Chosen(Chosen::Follower(1)),
+    Target::Chosen(Chosen::Follower(2)),
+    Target::All,
+];
 
 /// Whose targets are said by role, by their keys.
 const TARGETS: [&str; 3] = ["isolate", "target", "to"];
@@ -54,10 +59,16 @@ fn with_fault(plan: &Scenario, i: usize, fault: Box<dyn Fault>) -> Option<Scenar
 }
 
 /// The plan with its `i`th fault's parts changed.
-fn with_parts(plan: &Scenario, i: usize, mut change: impl FnMut(&'static str, Part<'_>)) -> Option<Scenario> {
+fn with_parts(
+    plan: &Scenario,
+    i: usize,
+    mut change: impl FnMut(&'static str, Part<'_>),
+) -> Option<Scenario> {
     let mut fault = plan.faults[i].fault.clone();
     fault.parts(&mut change);
-    (*fault != *plan.faults[i].fault).then(|| with_fault(plan, i, fault)).flatten()
+    (*fault != *plan.faults[i].fault)
+        .then(|| with_fault(plan, i, fault))
+        .flatten()
 }
 
 /// The plan with the targets of its `i`th fault said so.
@@ -72,30 +83,78 @@ fn with_target(plan: &Scenario, i: usize, role: &Target) -> Option<Scenario> {
 }
 
 pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
-    let alternatives = plan.faults[i].fault.alternatives().into_iter().filter_map(|fault| with_fault(plan, i, fault));
-    ROLES.iter().filter_map(|role| with_target(plan, i, role)).chain(alternatives).collect()
+    let alternatives = plan.faults[i]
+        .fault
+        .alternatives()
+        .into_iter()
+        .filter_map(|fault| with_fault(plan, i, fault));
+    ROLES
+        .iter()
+        .filter_map(|role| with_target(plan, i, role))
+        .chain(alternatives)
+        .collect()
 }
 
 /// Slower disks and links: what must be hit lasts longer.
 fn windows(plan: &Scenario) -> Vec<Scenario> {
     let c = &plan.cluster;
-    let disk = Disk { sync: Each(Span::millis(20, 60)) };
-    let network = Network { latency: Each(Span::millis(10, 50)), ..c.network.clone() };
+    let disk = Disk {
+        sync: Each(Span::millis(20, 60)),
+    };
+    let network = Network {
+        latency: Each(Span::millis(10, 50)),
+        ..c.network.clone()
+    };
     let variants = [
-        crate::Cluster { disk: disk.clone(), ..c.clone() },
-        crate::Cluster { network: network.clone(), ..c.clone() },
-        crate::Cluster { disk: disk.clone(), network, ..c.clone() },
-        crate::Cluster { snapshot_every: Number(20), ..c.clone() },
-        crate::Cluster { snapshot_every: Number(20), disk, ..c.clone() },
+        crate::Cluster {
+            disk: disk.clone(),
+            ..c.clone()
+        },
+        crate::Cluster {
+            network: network.clone(),
+            ..c.clone()
+        },
+        crate::Cluster {
+            disk: disk.clone(),
+            network,
+            ..c.clone()
+        },
+        crate::Cluster {
+            snapshot_every: Number(20),
+            ..c.clone()
+        },
+        crate::Cluster {
+            snapshot_every: Number(20),
+            disk,
+            ..c.clone()
+        },
     ];
-    variants.into_iter().filter(|v| v != c).filter_map(|cluster| sound(Scenario { cluster, ..plan.clone() })).collect()
+    variants
+        .into_iter()
+        .filter(|v| v != c)
+        .filter_map(|cluster| {
+            sound(Scenario {
+                cluster,
+                ..plan.clone()
+            })
+        })
+        .collect()
 }
 
 /// The same operations again, a little later; by the same client or by another.
 fn more_operations(plan: &Scenario) -> Vec<Scenario> {
-    let Some(script) = script_of(plan) else { return vec![] };
+    let Some(script) = script_of(plan) else {
+        return vec![];
+    };
     let mut all = Vec::new();
-    for (times, later, clients) in [(2, 20, 1), (2, 60, 1), (2, 5, 2), (3, 30, 2), (4, 50, 2), (4, 150, 1)] {
+    for (times, later, clients) in [
+        (2, 20, 1),
+        (2, 60, 1),
+        (2, 5, 2),
+        (3, 30, 2),
+        (4, 50, 2),
+        (4, 150, 1),
+    ] {
         if script.ops.all.is_empty() || script.ops.all.len() * times > OPS_MAX {
             continue;
         }
@@ -121,14 +180,23 @@ fn more_operations(plan: &Scenario) -> Vec<Scenario> {
 fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let is_fixed = |span: &Span| span.is_fixed();
     let mut times = Vec::new();
-    plan.faults[i].fault.clone().parts(&mut |_, part| match part {
-        Part::Time(time) => times.push(*time),
-        Part::Span(span) if is_fixed(span) => times.push(span.min),
-        _ => {}
-    });
+    plan.faults[i]
+        .fault
+        .clone()
+        .parts(&mut |_, part| match part {
+            Part::Time(time) => times.push(*time),
+            Part::Span(span) if is_fixed(span) => times.push(span.min),
+            _ => {}
+        });
     let mut all = Vec::new();
     for (which, now) in times.into_iter().enumerate() {
-        for new in [now * 2, now * 4, now / 2, now / 8, Duration::from_millis(300)] {
+        for new in [
+            now * 2,
+            now * 4,
+            now / 2,
+            now / 8,
+            Duration::from_millis(300),
+        ] {
             let new = round(new, Duration::from_millis(1));
             let mut at = 0;
             all.extend(with_parts(plan, i, |_, part| {
@@ -157,7 +225,9 @@ fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
 }
 
 pub(super) fn moments(plan: &Scenario, i: usize) -> Vec<Scenario> {
-    let crate::When::At(at) = plan.faults[i].when else { return vec![] };
+    let crate::When::At(at) = plan.faults[i].when else {
+        return vec![];
+    };
     let mut all = Vec::new();
     for by in [20, 60, 150, 400] {
         let by = Duration::from_millis(by);
@@ -173,14 +243,22 @@ pub(super) fn moments(plan: &Scenario, i: usize) -> Vec<Scenario> {
 
 /// The same fault once more, a little later.
 fn again(plan: &Scenario, i: usize) -> Vec<Scenario> {
-    let crate::When::At(at) = plan.faults[i].when else { return vec![] };
+    let crate::When::At(at) = plan.faults[i].when else {
+        return vec![];
+    };
     let once_more = |by: u64| {
         let mut twice = plan.clone();
         let mut fault = plan.faults[i].clone();
-        let later =
-            at + plan.faults[i].fault.planned().map_or(Duration::ZERO, |planned| planned.max_duration()) + Duration::from_millis(by);
+        let later = at
+            + plan.faults[i]
+                .fault
+                .planned()
+                .map_or(Duration::ZERO, |planned| planned.max_duration())
+            + Duration::from_millis(by);
         let taken = |id: &str| plan.faults.iter().any(|f| f.id.as_deref() == Some(id));
-        let id = (2..).map(|n| format!("{}-{n}", fault.fault.kind())).find(|id| !taken(id));
+        let id = (2..)
+            .map(|n| format!("{}-{n}", fault.fault.kind()))
+            .find(|id| !taken(id));
         (fault.when, fault.id) = (crate::When::At(later), id);
         twice.faults.insert(i + 1, fault);
         twice.duration = twice.duration.max(later + Duration::from_millis(500));
@@ -192,11 +270,23 @@ fn again(plan: &Scenario, i: usize) -> Vec<Scenario> {
 /// Whenever something happens, instead of once.
 fn triggers(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let mut all = Vec::new();
-    for event in [Event::ElectionStarted, Event::NodeRestarted, Event::LeaderChanged, Event::SnapshotBuilt, Event::LogTruncated] {
+    for event in [
+        Event::ElectionStarted,
+        Event::NodeRestarted,
+        Event::LeaderChanged,
+        Event::SnapshotBuilt,
+        Event::LogTruncated,
+    ] {
         for role in [None, Some(Target::SUBJECT), Some(Target::LEADER)] {
             let mut candidate = plan.clone();
             let scheduled = &mut candidate.faults[i];
-            scheduled.when = When::On(Trigger { event, count: 1, after: Span::fixed(Duration::ZERO), repeat: 20, within: None });
+            scheduled.when = When::On(Trigger {
+                event,
+                count: 1,
+                after: Span::fixed(Duration::ZERO),
+                repeat: 20,
+                within: None,
+            });
             if let Some(role) = role {
                 let mut is_changed = false;
                 scheduled.fault.parts(&mut |key, part| {

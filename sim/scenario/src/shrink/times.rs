@@ -38,7 +38,8 @@ fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<Line>)) -> Scenario {
 pub(super) fn cut(plan: &Scenario, end: Duration) -> Scenario {
     let mut plan = plan.clone();
     plan.duration = end;
-    plan.faults.retain(|f| !matches!(f.when, When::At(at) if at >= end));
+    plan.faults
+        .retain(|f| !matches!(f.when, When::At(at) if at >= end));
     with_ops(plan, |ops| ops.retain(|line| line.at < end))
 }
 
@@ -56,13 +57,29 @@ pub(super) fn earlier(plan: &Scenario, by: Duration) -> Scenario {
             *at = at.saturating_sub(by);
         }
     }
-    with_ops(plan, |ops| ops.iter_mut().for_each(|line| line.at = line.at.saturating_sub(by)))
+    with_ops(plan, |ops| {
+        ops.iter_mut()
+            .for_each(|line| line.at = line.at.saturating_sub(by))
+    })
 }
 
 /// When the first fault or operation comes.
 pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
-    let faults = plan.faults.iter().filter_map(|f| if let When::At(at) = f.when { Some(at) } else { None });
-    faults.chain(script_of(plan).into_iter().flat_map(|script| script.ops.all).map(|line| line.at)).min()
+    let faults = plan.faults.iter().filter_map(|f| {
+        if let When::At(at) = f.when {
+            Some(at)
+        } else {
+            None
+        }
+    });
+    faults
+        .chain(
+            script_of(plan)
+                .into_iter()
+                .flat_map(|script| script.ops.all)
+                .map(|line| line.at),
+        )
+        .min()
 }
 
 /// Everything in half the time, from the first event on. `None`: it ends a tenth of a second later already.
@@ -77,7 +94,11 @@ pub(super) fn closer(plan: &Scenario) -> Option<Scenario> {
             *at = half(*at);
         }
     }
-    (plan.duration < before).then(|| with_ops(plan, |ops| ops.iter_mut().for_each(|line| line.at = half(line.at))))
+    (plan.duration < before).then(|| {
+        with_ops(plan, |ops| {
+            ops.iter_mut().for_each(|line| line.at = half(line.at))
+        })
+    })
 }
 
 /// Every time of the plan, rounded.
@@ -88,13 +109,31 @@ pub(super) fn rounder(plan: &Scenario, step: Duration) -> Scenario {
             *at = round(*at, step);
         }
     }
-    plan.faults.sort_by_key(|f| if let When::At(at) = f.when { at } else { Duration::ZERO });
+    plan.faults.sort_by_key(|f| {
+        if let When::At(at) = f.when {
+            at
+        } else {
+            Duration::ZERO
+        }
+    });
     // What is rounded up must still lie before the end.
-    let faults = plan.faults.iter().filter_map(|f| if let When::At(at) = f.when { Some(at) } else { None });
-    let ops = script_of(&plan).into_iter().flat_map(|script| script.ops.all).map(|line| round(line.at, step));
+    let faults = plan.faults.iter().filter_map(|f| {
+        if let When::At(at) = f.when {
+            Some(at)
+        } else {
+            None
+        }
+    });
+    let ops = script_of(&plan)
+        .into_iter()
+        .flat_map(|script| script.ops.all)
+        .map(|line| round(line.at, step));
     let last = faults.chain(ops).max().unwrap_or_default();
     plan.duration = up(plan.duration.max(last + Duration::from_millis(1)));
-    with_ops(plan, |ops| ops.iter_mut().for_each(|line| line.at = round(line.at, step)))
+    with_ops(plan, |ops| {
+        ops.iter_mut()
+            .for_each(|line| line.at = round(line.at, step))
+    })
 }
 
 /// Rounds the times among a fault's arguments, those that are no shorter than a step.

@@ -15,7 +15,9 @@ pub(super) const HOST: &str = "^[ncNC][1-9][0-9]*$";
 
 fn numbered(text: &str, letter: char) -> Option<u32> {
     let digits = text.strip_prefix([letter, letter.to_ascii_uppercase()])?;
-    let plain = !digits.is_empty() && !digits.starts_with('0') && digits.bytes().all(|b| b.is_ascii_digit());
+    let plain = !digits.is_empty()
+        && !digits.starts_with('0')
+        && digits.bytes().all(|b| b.is_ascii_digit());
     plain.then(|| digits.parse().ok())?
 }
 
@@ -25,7 +27,9 @@ fn node_id(text: &str) -> Option<NodeId> {
 
 /// A node or a client, by name.
 pub(super) fn party(text: &str) -> Option<Party> {
-    node_id(text).map(Party::Node).or_else(|| numbered(text, 'c').map(|id| Party::Client(ClientId(id))))
+    node_id(text)
+        .map(Party::Node)
+        .or_else(|| numbered(text, 'c').map(|id| Party::Client(ClientId(id))))
 }
 
 /// Nodes by name: `[n1, n3]`.
@@ -59,8 +63,14 @@ impl Value for Vec<Vec<NodeId>> {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match decoder.list(node, "`groups`")? {
-            [] => decoder.wrong(Diagnostic::new(node.place, "a set of nodes must not be empty")),
-            items => items.iter().map(|item| Value::read(decoder, item)).collect(),
+            [] => decoder.wrong(Diagnostic::new(
+                node.place,
+                "a set of nodes must not be empty",
+            )),
+            items => items
+                .iter()
+                .map(|item| Value::read(decoder, item))
+                .collect(),
         }
     }
 
@@ -90,7 +100,9 @@ impl Value for Vec<Party> {
     }
 
     fn write(&self) -> Yaml {
-        self.iter().map(|party| Yaml::from(party.to_string())).collect()
+        self.iter()
+            .map(|party| Yaml::from(party.to_string()))
+            .collect()
     }
 
     fn form() -> String {
@@ -118,12 +130,20 @@ fn list<T: PartialEq + std::fmt::Display>(
         ids.push(id);
     }
     if ids.is_empty() {
-        return decoder.wrong(Diagnostic::new(node.place, "a set of nodes must not be empty"));
+        return decoder.wrong(Diagnostic::new(
+            node.place,
+            "a set of nodes must not be empty",
+        ));
     }
     Some(ids)
 }
 
 /// A list of nodes and clients: `[n1, c3]`.
 pub(super) fn parties(decoder: &mut Decoder, node: &Node) -> Option<Vec<Party>> {
-    list(decoder, node, "a node such as n1, or a client such as c1", party)
+    list(
+        decoder,
+        node,
+        "a node such as n1, or a client such as c1",
+        party,
+    )
 }

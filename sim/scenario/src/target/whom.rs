@@ -65,7 +65,9 @@ impl Target {
     /// Whether it can mean no node.
     pub(crate) fn is_only_clients(&self) -> bool {
         match self {
-            Target::Chosen(Chosen::Named(parties)) => parties.iter().all(|p| matches!(p, Party::Client(_))),
+            Target::Chosen(Chosen::Named(parties)) => {
+                parties.iter().all(|p| matches!(p, Party::Client(_)))
+            }
             other => other.is_about_clients(),
         }
     }
@@ -74,10 +76,23 @@ impl Target {
     pub(super) fn is_about_clients(&self) -> bool {
         match self {
             Target::Clients | Target::SomeClients(_) | Target::Chosen(Chosen::Holder(_)) => true,
-            Target::Chosen(Chosen::Named(parties)) => parties.iter().any(|p| matches!(p, Party::Client(_))),
-            Target::One | Target::All | Target::Minority | Target::Majority | Target::MinorityThird | Target::Some(_) => false,
+            Target::Chosen(Chosen::Named(parties)) => {
+                parties.iter().any(|p| matches!(p, Party::Client(_)))
+            }
+            Target::One
+            | Target::All
+            | Target::Minority
+            | Target::Majority
+            | Target::MinorityThird
+            | Target::Some(_) => false,
             Target::OneFollower => false,
-            Target::Chosen(Chosen::Leader | Chosen::Followers | Chosen::Follower(_) | Chosen::Bound(_) | Chosen::Subject) => false,
+            Target::Chosen(
+                Chosen::Leader
+                | Chosen::Followers
+                | Chosen::Follower(_)
+                | Chosen::Bound(_)
+                | Chosen::Subject,
+            ) => false,
         }
     }
 
@@ -93,9 +108,13 @@ impl Target {
             Target::MinorityThird => (nodes / 3).max(1),
             Target::Some(n) => (*n).min(nodes),
             Target::All => nodes,
-            Target::OneFollower => return Chosen::Follower(draws.in_range(1..=u64::from((nodes - 1).max(1))) as u32),
+            Target::OneFollower => {
+                return Chosen::Follower(draws.in_range(1..=u64::from((nodes - 1).max(1))) as u32);
+            }
             Target::Clients | Target::SomeClients(_) => {
-                let mut clients: Vec<Party> = (1..=size.clients).map(|id| Party::Client(ClientId(id))).collect();
+                let mut clients: Vec<Party> = (1..=size.clients)
+                    .map(|id| Party::Client(ClientId(id)))
+                    .collect();
                 if let Target::SomeClients(n) = self {
                     draws.shuffle(&mut clients);
                     clients.truncate(*n as usize);
@@ -117,34 +136,66 @@ impl Target {
             Target::Minority => 3,
             Target::OneFollower | Target::Chosen(Chosen::Followers | Chosen::Follower(_)) => 2,
             Target::Some(n) => *n,
-            Target::One | Target::All | Target::Majority | Target::MinorityThird | Target::Clients | Target::SomeClients(_) => 1,
-            Target::Chosen(Chosen::Leader | Chosen::Subject | Chosen::Holder(_) | Chosen::Bound(_) | Chosen::Named(_)) => 1,
+            Target::One
+            | Target::All
+            | Target::Majority
+            | Target::MinorityThird
+            | Target::Clients
+            | Target::SomeClients(_) => 1,
+            Target::Chosen(
+                Chosen::Leader
+                | Chosen::Subject
+                | Chosen::Holder(_)
+                | Chosen::Bound(_)
+                | Chosen::Named(_),
+            ) => 1,
         }
     }
 
     /// Who is named, for checking against the cluster.
     pub(crate) fn named(&self) -> &[Party] {
-        if let Target::Chosen(Chosen::Named(parties)) = self { parties } else { &[] }
+        if let Target::Chosen(Chosen::Named(parties)) = self {
+            parties
+        } else {
+            &[]
+        }
     }
 }
 
 impl Chosen {
     /// The nodes among who that is, now.
     pub(crate) fn nodes(&self, view: &ClusterView) -> Vec<NodeId> {
-        self.resolve(view).into_iter().filter_map(|p| if let Party::Node(id) = p { Some(id) } else { None }).collect()
+        self.resolve(view)
+            .into_iter()
+            .filter_map(|p| {
+                if let Party::Node(id) = p {
+                    Some(id)
+                } else {
+                    None
+                }
+            })
+            .collect()
     }
 
     /// Who that is, now. Empty when nobody is.
     pub fn resolve(&self, view: &ClusterView) -> Vec<Party> {
         let followers = || -> Vec<Party> {
-            let others = |leader: NodeId| view.nodes.iter().copied().filter(move |n| *n != leader).map(Party::Node);
+            let others = |leader: NodeId| {
+                view.nodes
+                    .iter()
+                    .copied()
+                    .filter(move |n| *n != leader)
+                    .map(Party::Node)
+            };
             view.leader.into_iter().flat_map(others).collect()
         };
         match self {
             // A node that has not joined yet is not a target.
-            Chosen::Named(parties) => {
-                parties.iter().copied().filter(|party| !matches!(party, Party::Node(id) if !view.nodes.contains(id))).collect()
-            }
+            Chosen::Named(parties) => parties
+                .iter()
+                .copied()
+                .filter(|party| !matches!(party, Party::Node(id) if !view.nodes.contains(id)))
+                .collect(),
             Chosen::Leader => view.leader.map(Party::Node).into_iter().collect(),
             Chosen::Subject => view.subject.into_iter().collect(),
             Chosen::Holder(_) => view.holder.map(Party::Client).into_iter().collect(),
@@ -152,7 +203,11 @@ impl Chosen {
             Chosen::Followers => followers(),
             Chosen::Follower(n) => {
                 let all = followers();
-                if all.is_empty() { vec![] } else { vec![all[(*n as usize - 1) % all.len()]] }
+                if all.is_empty() {
+                    vec![]
+                } else {
+                    vec![all[(*n as usize - 1) % all.len()]]
+                }
             }
         }
     }

@@ -19,19 +19,40 @@ use serde_yaml::Value as Yaml;
 pub const TARGET_WORDS: &[(&str, &str)] = &[
     ("one", "one node, at random"),
     ("all", "every node"),
-    ("minority", "the largest set of nodes that leaves a quorum, at random"),
+    (
+        "minority",
+        "the largest set of nodes that leaves a quorum, at random",
+    ),
     ("majority", "the smallest quorum, at random"),
-    ("minority-third", "a third of the nodes (at least one), at random"),
+    (
+        "minority-third",
+        "a third of the nodes (at least one), at random",
+    ),
     ("leader", "whoever leads when the fault fires"),
-    ("followers", "everybody but the leader, when the fault fires"),
+    (
+        "followers",
+        "everybody but the leader, when the fault fires",
+    ),
     ("one-follower", "one of the followers, at random"),
-    ("subject", "whom the event of `when` is about, a node or a client"),
-    ("as: victim", "whom the fault with `as: victim` was done to last"),
+    (
+        "subject",
+        "whom the event of `when` is about, a node or a client",
+    ),
+    (
+        "as: victim",
+        "whom the fault with `as: victim` was done to last",
+    ),
     ("n1", "that node"),
     ("[n1, n3]", "those nodes"),
     ("fixed: 2", "this many nodes, at random"),
-    ("follower: 2", "the second follower in order of name; a plan has this for one-follower"),
-    ("clients", "every client, for faults that can be done to clients"),
+    (
+        "follower: 2",
+        "the second follower in order of name; a plan has this for one-follower",
+    ),
+    (
+        "clients",
+        "every client, for faults that can be done to clients",
+    ),
     ("c1", "that client; lists may mix clients and nodes"),
     ("clients: 2", "this many clients, at random"),
 ];
@@ -57,20 +78,44 @@ fn holder(service: &Service) -> Vec<Holder> {
 /// The hint for an unknown word that means one node or client. The most similar valid word would be the plural, which means all of them.
 fn singular_hint(text: &str) -> Option<String> {
     let lower = text.to_lowercase();
-    let words: Vec<&str> = lower.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).collect();
-    let has =
-        |noun: &str| words.iter().any(|word| !word.ends_with('s') && word.len() < 20 && strsim::osa_distance(word, noun) <= noun.len() / 4);
-    let number = lower.trim_start_matches(|c: char| !c.is_ascii_digit()).parse::<u32>().ok();
+    let words: Vec<&str> = lower
+        .split(|c: char| !c.is_alphabetic())
+        .filter(|word| !word.is_empty())
+        .collect();
+    let has = |noun: &str| {
+        words.iter().any(|word| {
+            !word.ends_with('s')
+                && word.len() < 20
+                && strsim::osa_distance(word, noun) <= noun.len() / 4
+        })
+    };
+    let number = lower
+        .trim_start_matches(|c: char| !c.is_ascii_digit())
+        .parse::<u32>()
+        .ok();
     if text.contains(',') {
-        Some(format!("write a list in brackets: `[{}]`", squall_input::excerpt(text)))
-    } else if ["follower", "replica", "secondary", "backup", "standby"].into_iter().any(has) {
+        Some(format!(
+            "write a list in brackets: `[{}]`",
+            squall_input::excerpt(text)
+        ))
+    } else if ["follower", "replica", "secondary", "backup", "standby"]
+        .into_iter()
+        .any(has)
+    {
         Some("did you mean `one-follower`? `followers` means every node but the leader".to_string())
     } else if has("client") {
-        Some(format!("did you mean `c{}`, or `{{ clients: 1 }}` for a random one? `clients` means every client", number.unwrap_or(1)))
+        Some(format!(
+            "did you mean `c{}`, or `{{ clients: 1 }}` for a random one? `clients` means every client",
+            number.unwrap_or(1)
+        ))
     } else if let Some(number) = number.filter(|_| words.is_empty()) {
-        Some(format!("write `n{number}` for that node, or `{{ fixed: {number} }}` for that many random nodes"))
+        Some(format!(
+            "write `n{number}` for that node, or `{{ fixed: {number} }}` for that many random nodes"
+        ))
     } else {
-        number.filter(|_| matches!(words[..], ["node" | "n"])).map(|number| format!("did you mean `n{}`?", number.max(1)))
+        number
+            .filter(|_| matches!(words[..], ["node" | "n"]))
+            .map(|number| format!("did you mean `n{}`?", number.max(1)))
     }
 }
 
@@ -83,11 +128,20 @@ impl Value for Target {
                 Some(party) => Some(Target::named_ones(vec![party])),
                 None => {
                     let holders = every(decoder.services(), holder);
-                    let holders = holders.iter().map(|holder| (holder.name, Target::Chosen(Chosen::Holder(holder.name))));
+                    let holders = holders
+                        .iter()
+                        .map(|holder| (holder.name, Target::Chosen(Chosen::Holder(holder.name))));
                     let all: Vec<(&str, Target)> = WORDS.iter().cloned().chain(holders).collect();
-                    let words: Vec<(&str, usize)> = all.iter().enumerate().map(|(i, (word, _))| (*word, i)).collect();
-                    let names = |service: &Service| service.holder.iter().map(|holder| holder.name).collect();
-                    let Some(found) = decoder.word_of_service(node, "a target", &words, names) else {
+                    let words: Vec<(&str, usize)> = all
+                        .iter()
+                        .enumerate()
+                        .map(|(i, (word, _))| (*word, i))
+                        .collect();
+                    let names = |service: &Service| {
+                        service.holder.iter().map(|holder| holder.name).collect()
+                    };
+                    let Some(found) = decoder.word_of_service(node, "a target", &words, names)
+                    else {
                         let error = decoder.mistakes.pop()?;
                         return decoder.wrong(error.maybe_help(singular_hint(text)));
                     };
@@ -97,9 +151,12 @@ impl Value for Target {
             Kind::List(_) => Some(Target::named_ones(parties(decoder, node)?)),
             Kind::Map(_) => {
                 let mut fields = decoder.fields(node, "a target")?;
-                let (key, value) = fields.one_of(decoder, &["fixed", "follower", "clients", "as"])?;
+                let (key, value) =
+                    fields.one_of(decoder, &["fixed", "follower", "clients", "as"])?;
                 if key == "as" {
-                    let name = decoder.text(value, "the name that another fault gives with `as`").map(str::to_string);
+                    let name = decoder
+                        .text(value, "the name that another fault gives with `as`")
+                        .map(str::to_string);
                     fields.done(decoder);
                     return name.map(|name| Target::Chosen(Chosen::Bound(name)));
                 }
@@ -117,7 +174,13 @@ impl Value for Target {
 
     fn write(&self) -> Yaml {
         let word = |w: &str| Yaml::from(w);
-        let one = |key: &str, value: Yaml| Yaml::from([(word(key), value)].into_iter().collect::<serde_yaml::Mapping>());
+        let one = |key: &str, value: Yaml| {
+            Yaml::from(
+                [(word(key), value)]
+                    .into_iter()
+                    .collect::<serde_yaml::Mapping>(),
+            )
+        };
         match self {
             Target::Some(n) => one("fixed", (*n).into()),
             Target::Chosen(Chosen::Follower(n)) => one("follower", (*n).into()),
@@ -128,7 +191,13 @@ impl Value for Target {
                 several => several.iter().map(|p| word(&p.to_string())).collect(),
             },
             Target::Chosen(Chosen::Holder(name)) => word(name),
-            other => word(WORDS.iter().find(|(_, t)| t == other).expect("every other target is a word").0),
+            other => word(
+                WORDS
+                    .iter()
+                    .find(|(_, t)| t == other)
+                    .expect("every other target is a word")
+                    .0,
+            ),
         }
     }
 
@@ -143,7 +212,12 @@ impl Value for Target {
         });
         let bound = [("as".to_string(), schema::pattern("^[A-Za-z0-9_-]{1,80}$"))];
         let mut any = vec![
-            schema::words(WORDS.iter().map(|(word, _)| *word).chain(vocabulary.all(holder).iter().map(|holder| holder.name))),
+            schema::words(
+                WORDS
+                    .iter()
+                    .map(|(word, _)| *word)
+                    .chain(vocabulary.all(holder).iter().map(|holder| holder.name)),
+            ),
             schema::pattern(HOST),
         ];
         any.push(Vec::<Party>::schema(vocabulary));
@@ -157,7 +231,11 @@ impl Value for Target {
     }
 
     fn planned(&self) -> Option<Chosen> {
-        if let Target::Chosen(chosen) = self { Some(chosen.clone()) } else { None }
+        if let Target::Chosen(chosen) = self {
+            Some(chosen.clone())
+        } else {
+            None
+        }
     }
 
     fn unplanned(planned: &Chosen) -> Self {
@@ -179,7 +257,10 @@ impl Value for OfNodes {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<OfNodes> {
         let target = Target::read(decoder, node)?;
         if target.is_about_clients() {
-            return decoder.wrong(Diagnostic::new(node.place, "this fault applies only to nodes, but its target includes clients"));
+            return decoder.wrong(Diagnostic::new(
+                node.place,
+                "this fault applies only to nodes, but its target includes clients",
+            ));
         }
         Some(OfNodes(target))
     }

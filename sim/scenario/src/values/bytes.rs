@@ -27,9 +27,11 @@ impl Value for Bytes {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.parsed(node, "a size such as 64KiB", |text| match units::bytes(text)? {
-            u64::MAX => Err("the size is too large".to_string()),
-            bytes => Ok(Bytes(bytes)),
+        decoder.parsed(node, "a size such as 64KiB", |text| {
+            match units::bytes(text)? {
+                u64::MAX => Err("the size is too large".to_string()),
+                bytes => Ok(Bytes(bytes)),
+            }
         })
     }
 
@@ -54,10 +56,14 @@ impl Value for ByteRate {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.parsed(node, "a rate such as 64KiB/s", |text| match units::byte_rate(text)? {
-            0 => Err("the rate must be at least 1B/s; `partition` cuts a link".to_string()),
-            bytes => Ok(ByteRate(bytes)),
-        })
+        decoder.parsed(
+            node,
+            "a rate such as 64KiB/s",
+            |text| match units::byte_rate(text)? {
+                0 => Err("the rate must be at least 1B/s; `partition` cuts a link".to_string()),
+                bytes => Ok(ByteRate(bytes)),
+            },
+        )
     }
 
     fn write(&self) -> Yaml {
@@ -69,6 +75,8 @@ impl Value for ByteRate {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern(&format!(r"^\s*{NUMBER}\s*[BKMGTbkmgt][A-Za-z]*\s*(/\s*[Ss][A-Za-z]*\s*)?$"))
+        schema::pattern(&format!(
+            r"^\s*{NUMBER}\s*[BKMGTbkmgt][A-Za-z]*\s*(/\s*[Ss][A-Za-z]*\s*)?$"
+        ))
     }
 }

@@ -41,22 +41,43 @@ impl Range {
     }
 
     fn to_text(self, text: impl Fn(i64) -> String) -> String {
-        if self.min == self.max { text(self.min) } else { format!("{}..{}", text(self.min), text(self.max)) }
+        if self.min == self.max {
+            text(self.min)
+        } else {
+            format!("{}..{}", text(self.min), text(self.max))
+        }
     }
 
     /// Reads a signed value or a range of them. `magnitude` parses a value without its sign.
-    fn read(decoder: &mut Decoder, node: &Node, what: &str, magnitude: impl Fn(&str) -> Result<u128, String>) -> Option<Range> {
+    fn read(
+        decoder: &mut Decoder,
+        node: &Node,
+        what: &str,
+        magnitude: impl Fn(&str) -> Result<u128, String>,
+    ) -> Option<Range> {
         let signed = |text: &str| -> Result<i64, String> {
-            let (sign, text) = text.trim().strip_prefix(['-', '\u{2212}']).map_or((1, text), |text| (-1, text));
-            Ok(sign * i64::try_from(magnitude(text)?).map_err(|_| "the value is too large".to_string())?)
+            let (sign, text) = text
+                .trim()
+                .strip_prefix(['-', '\u{2212}'])
+                .map_or((1, text), |text| (-1, text));
+            Ok(sign
+                * i64::try_from(magnitude(text)?)
+                    .map_err(|_| "the value is too large".to_string())?)
         };
         decoder.parsed(node, what, |text| {
             if text.contains("...") {
                 return Err("write a range with two dots".to_string());
             }
-            let (min, max) = text.split_once("..").or_else(|| text.split_once(" to ")).unwrap_or((text, text));
+            let (min, max) = text
+                .split_once("..")
+                .or_else(|| text.split_once(" to "))
+                .unwrap_or((text, text));
             let (min, max) = (signed(min)?, signed(max)?);
-            if min <= max { Ok(Range { min, max }) } else { Err("put the smaller value first".to_string()) }
+            if min <= max {
+                Ok(Range { min, max })
+            } else {
+                Err("put the smaller value first".to_string())
+            }
         })
     }
 }
@@ -76,11 +97,23 @@ impl Value for Shift {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let read = |text: &str| Ok(units::duration(text)?.as_nanos());
-        Range::read(decoder, node, "a clock offset such as -6s, or a range such as -6s..6s", read).map(Shift)
+        Range::read(
+            decoder,
+            node,
+            "a clock offset such as -6s, or a range such as -6s..6s",
+            read,
+        )
+        .map(Shift)
     }
 
     fn write(&self) -> Yaml {
-        let text = |n: i64| format!("{}{}", if n < 0 { "-" } else { "" }, format_duration(Duration::from_nanos(n.unsigned_abs())));
+        let text = |n: i64| {
+            format!(
+                "{}{}",
+                if n < 0 { "-" } else { "" },
+                format_duration(Duration::from_nanos(n.unsigned_abs()))
+            )
+        };
         self.0.to_text(text).into()
     }
 
@@ -123,10 +156,18 @@ impl Value for RateError {
                 _ => return Err("use the unit `%` or `ppm`".to_string()),
             };
             let (numerator, denominator) = number.fraction();
-            let ppm = Some(numerator * scale).filter(|scaled| scaled.is_multiple_of(denominator)).map(|scaled| scaled / denominator);
+            let ppm = Some(numerator * scale)
+                .filter(|scaled| scaled.is_multiple_of(denominator))
+                .map(|scaled| scaled / denominator);
             ppm.ok_or_else(|| "the finest step is 1ppm, which is 0.0001%".to_string())
         };
-        Range::read(decoder, node, "a clock rate error such as 10% or -200ppm, or a range such as -5%..5%", read).map(RateError)
+        Range::read(
+            decoder,
+            node,
+            "a clock rate error such as 10% or -200ppm, or a range such as -5%..5%",
+            read,
+        )
+        .map(RateError)
     }
 
     fn write(&self) -> Yaml {
@@ -157,6 +198,9 @@ impl Value for RateError {
 impl From<Span> for Range {
     fn from(span: Span) -> Range {
         let nanos = |d: Duration| i64::try_from(d.as_nanos()).unwrap_or(i64::MAX);
-        Range { min: nanos(span.min), max: nanos(span.max) }
+        Range {
+            min: nanos(span.min),
+            max: nanos(span.max),
+        }
     }
 }

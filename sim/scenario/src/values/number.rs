@@ -17,18 +17,28 @@ pub(super) fn whole(text: &str) -> Result<u64, String> {
     }
     let (number, rest) = Decimal::split(text)?;
     if text.trim().ends_with(".000") {
-        return Err("the point could separate thousands or decimals: write `1000`, `1_000` or `1`".to_string());
+        return Err(
+            "the point could separate thousands or decimals: write `1000`, `1_000` or `1`"
+                .to_string(),
+        );
     }
     if !rest.is_empty() {
         return Err("write one decimal number, without a unit".to_string());
     }
-    number.whole().and_then(|whole| u64::try_from(whole).ok()).ok_or_else(String::new)
+    number
+        .whole()
+        .and_then(|whole| u64::try_from(whole).ok())
+        .ok_or_else(String::new)
 }
 
 /// Parses a whole number, or an ascending range of them: `3..7`, `3 .. 7`, `3-7` or `3 to 7`.
 pub(crate) fn whole_range(text: &str) -> Option<(u32, u32)> {
-    let ends = ["..", "-", "\u{2013}", " to "].iter().find_map(|separator| text.split_once(separator));
-    let (low, high) = ends.filter(|_| !text.contains("...")).unwrap_or((text, text));
+    let ends = ["..", "-", "\u{2013}", " to "]
+        .iter()
+        .find_map(|separator| text.split_once(separator));
+    let (low, high) = ends
+        .filter(|_| !text.contains("..."))
+        .unwrap_or((text, text));
     let end = |text: &str| u32::try_from(whole(text).ok()?).ok();
     Some((end(low)?, end(high)?)).filter(|(low, high)| low <= high)
 }
@@ -56,7 +66,12 @@ impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let read = |text: &str| Some(whole(text)?).filter(|n| (MIN..=MAX).contains(n)).map(Number).ok_or_else(String::new);
+        let read = |text: &str| {
+            Some(whole(text)?)
+                .filter(|n| (MIN..=MAX).contains(n))
+                .map(Number)
+                .ok_or_else(String::new)
+        };
         decoder.parsed(node, &format!("a whole number from {MIN} to {MAX}"), read)
     }
 
@@ -65,7 +80,11 @@ impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
     }
 
     fn form() -> String {
-        if MAX >= MANY { "a number".to_string() } else { format!("{MIN} to {MAX}") }
+        if MAX >= MANY {
+            "a number".to_string()
+        } else {
+            format!("{MIN} to {MAX}")
+        }
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {

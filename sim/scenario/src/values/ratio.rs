@@ -17,15 +17,29 @@ fn probability(text: &str) -> Result<Probability, String> {
     let too_fine = || "the denominator must fit into 32 bits: use fewer digits".to_string();
     let too_large = || "a probability can be at most 100%".to_string();
     if let Some((above, below)) = text.split_once('/') {
-        let (numerator, denominator) = (whole(above)?, u32::try_from(whole(below)?).map_err(|_| too_fine())?);
-        let numerator = u32::try_from(numerator).ok().filter(|n| *n <= denominator && denominator > 0).ok_or_else(too_large)?;
-        return Ok(Probability { numerator, denominator });
+        let (numerator, denominator) = (
+            whole(above)?,
+            u32::try_from(whole(below)?).map_err(|_| too_fine())?,
+        );
+        let numerator = u32::try_from(numerator)
+            .ok()
+            .filter(|n| *n <= denominator && denominator > 0)
+            .ok_or_else(too_large)?;
+        return Ok(Probability {
+            numerator,
+            denominator,
+        });
     }
     let (number, unit) = Decimal::split(text)?;
     let (numerator, denominator) = match (number.fraction(), unit) {
         ((numerator, denominator), "%") => (numerator, denominator * 100),
-        ((numerator, denominator), "") if numerator > denominator && numerator <= denominator * 100 => {
-            return Err(format!("a bare number must be from 0 to 1: for percent, write `{}%`", text.trim()));
+        ((numerator, denominator), "")
+            if numerator > denominator && numerator <= denominator * 100 =>
+        {
+            return Err(format!(
+                "a bare number must be from 0 to 1: for percent, write `{}%`",
+                text.trim()
+            ));
         }
         (fraction, "") => fraction,
         _ => return Err(String::new()),
@@ -47,7 +61,10 @@ fn probability(text: &str) -> Result<Probability, String> {
     while rest > 0 {
         (divisor, rest) = (rest, divisor % rest);
     }
-    Ok(Probability { numerator: (numerator / divisor) as u32, denominator: (denominator / divisor) as u32 })
+    Ok(Probability {
+        numerator: (numerator / divisor) as u32,
+        denominator: (denominator / divisor) as u32,
+    })
 }
 
 /// Parses `200/s`, `200 ops/sec` or `600/min`.
@@ -57,11 +74,20 @@ fn per_second(text: &str) -> Result<PerSecond, String> {
     };
     let count = count.trim_end();
     let count = whole(count.strip_suffix("ops").unwrap_or(count))?;
-    let period =
-        Some(unit.trim()).filter(|unit| unit.chars().all(char::is_alphabetic)).and_then(|unit| units::duration(&format!("1{unit}")).ok());
-    let (scaled, period) = (u128::from(count) * 1_000_000_000, period.ok_or_else(String::new)?.as_nanos());
-    let rate = u32::try_from(scaled / period).ok().filter(|rate| *rate > 0 && scaled.is_multiple_of(period));
-    rate.map(PerSecond).ok_or_else(|| "the rate must be a whole number per second, at least 1; use `think` for slower clients".to_string())
+    let period = Some(unit.trim())
+        .filter(|unit| unit.chars().all(char::is_alphabetic))
+        .and_then(|unit| units::duration(&format!("1{unit}")).ok());
+    let (scaled, period) = (
+        u128::from(count) * 1_000_000_000,
+        period.ok_or_else(String::new)?.as_nanos(),
+    );
+    let rate = u32::try_from(scaled / period)
+        .ok()
+        .filter(|rate| *rate > 0 && scaled.is_multiple_of(period));
+    rate.map(PerSecond).ok_or_else(|| {
+        "the rate must be a whole number per second, at least 1; use `think` for slower clients"
+            .to_string()
+    })
 }
 
 impl Value for Probability {

@@ -10,7 +10,11 @@ use serde_yaml::Value as Yaml;
 
 /// Whether it is a name: letters, digits, dashes.
 pub(crate) fn is_plain(text: &str) -> bool {
-    !text.is_empty() && text.len() <= 80 && text.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
+    !text.is_empty()
+        && text.len() <= 80
+        && text
+            .bytes()
+            .all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
 }
 
 /// The beginning of something: of keys, or of paths.
@@ -21,7 +25,9 @@ impl Value for Prefix {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.text(node, "a prefix").map(|text| Prefix(text.to_string()))
+        decoder
+            .text(node, "a prefix")
+            .map(|text| Prefix(text.to_string()))
     }
 
     fn write(&self) -> Yaml {
@@ -45,7 +51,8 @@ impl Value for AnyKey {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let read = |text: &str| (!text.is_empty() && text.len() <= 200).then(|| AnyKey(text.to_string()));
+        let read =
+            |text: &str| (!text.is_empty() && text.len() <= 200).then(|| AnyKey(text.to_string()));
         decoder.scalar(node, "a key of 1 to 200 bytes", read)
     }
 
@@ -71,8 +78,14 @@ impl Value for PathPrefix {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let plain = |text: &str| text.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_./".contains(&b)).then(|| text.to_string());
-        decoder.scalar(node, "a path prefix such as wal", plain).map(PathPrefix)
+        let plain = |text: &str| {
+            text.bytes()
+                .all(|b| b.is_ascii_alphanumeric() || b"-_./".contains(&b))
+                .then(|| text.to_string())
+        };
+        decoder
+            .scalar(node, "a path prefix such as wal", plain)
+            .map(PathPrefix)
     }
 
     fn write(&self) -> Yaml {
@@ -101,7 +114,10 @@ impl<W: Value<Planned = W>> Value for Set<W> {
             let word = W::read(decoder, item)?;
             if all.contains(&word) {
                 let word = crate::yaml::flow(&word.write());
-                return decoder.wrong(Diagnostic::new(item.place, format!("`{word}` is listed twice")));
+                return decoder.wrong(Diagnostic::new(
+                    item.place,
+                    format!("`{word}` is listed twice"),
+                ));
             }
             all.push(word);
         }
@@ -109,7 +125,11 @@ impl<W: Value<Planned = W>> Value for Set<W> {
     }
 
     fn write(&self) -> Yaml {
-        self.0.iter().map(Value::write).collect::<Vec<Yaml>>().into()
+        self.0
+            .iter()
+            .map(Value::write)
+            .collect::<Vec<Yaml>>()
+            .into()
     }
 
     fn form() -> String {

@@ -16,7 +16,9 @@ impl Value for Duration {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.parsed(node, "a duration such as 250ms or 5s", |text| Ok(units::duration(text)?))
+        decoder.parsed(node, "a duration such as 250ms or 5s", |text| {
+            Ok(units::duration(text)?)
+        })
     }
 
     fn write(&self) -> Yaml {
@@ -46,7 +48,10 @@ impl Value for Span {
         }
         decoder.parsed(node, WHAT, |text| match units::time_range(text)? {
             (min, max) if min <= max => Ok(Span { min, max }),
-            (max, min) => Err(format!("put the shorter duration first: `{}`", Span { min, max }.to_text())),
+            (max, min) => Err(format!(
+                "put the shorter duration first: `{}`",
+                Span { min, max }.to_text()
+            )),
         })
     }
 
@@ -60,7 +65,9 @@ impl Value for Span {
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
         let time = patterns::time();
-        patterns::or_zero(&format!(r"^\s*(({time}|{NUMBER}\s*)(\.\.|-|–|to)\s*)?{time}$"))
+        patterns::or_zero(&format!(
+            r"^\s*(({time}|{NUMBER}\s*)(\.\.|-|–|to)\s*)?{time}$"
+        ))
     }
 
     fn plan(&self, draws: &Draws) -> Duration {
@@ -116,10 +123,16 @@ impl<const MIN: u64, const MAX: u64> Value for Seconds<MIN, MAX> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.parsed(node, &format!("a whole number of seconds from {MIN} to {MAX}"), |text| {
-            let time = units::seconds(text)?;
-            (time.subsec_nanos() == 0 && (MIN..=MAX).contains(&time.as_secs())).then_some(Seconds(time.as_secs())).ok_or_else(String::new)
-        })
+        decoder.parsed(
+            node,
+            &format!("a whole number of seconds from {MIN} to {MAX}"),
+            |text| {
+                let time = units::seconds(text)?;
+                (time.subsec_nanos() == 0 && (MIN..=MAX).contains(&time.as_secs()))
+                    .then_some(Seconds(time.as_secs()))
+                    .ok_or_else(String::new)
+            },
+        )
     }
 
     fn write(&self) -> Yaml {

@@ -7,7 +7,10 @@ use std::sync::Arc;
 impl Decoder {
     /// The system whose scenario it is; all that there are, while that is not known.
     pub fn services(&self) -> &[Arc<Service>] {
-        self.scope.service.as_ref().map_or(&self.scope.vocabulary.services[..], std::slice::from_ref)
+        self.scope
+            .service
+            .as_ref()
+            .map_or(&self.scope.vocabulary.services[..], std::slice::from_ref)
     }
 
     /// One of the words that a system has. Who means another system's is told so.
@@ -29,11 +32,24 @@ impl Decoder {
     }
 
     /// Which other system has this name; or that this one has none at all.
-    pub(crate) fn elsewhere(&self, name: &str, has_none: bool, of: impl Fn(&Service) -> Vec<&'static str>) -> Option<String> {
+    pub(crate) fn elsewhere(
+        &self,
+        name: &str,
+        has_none: bool,
+        of: impl Fn(&Service) -> Vec<&'static str>,
+    ) -> Option<String> {
         let service = self.scope.service.as_ref()?;
-        let other = self.scope.vocabulary.services.iter().find(|other| of(other).contains(&name));
+        let other = self
+            .scope
+            .vocabulary
+            .services
+            .iter()
+            .find(|other| of(other).contains(&name));
         match other {
-            Some(other) => Some(format!("the system `{}` has it; this is a scenario of `{}`", other.name, service.name)),
+            Some(other) => Some(format!(
+                "the system `{}` has it; this is a scenario of `{}`",
+                other.name, service.name
+            )),
             None => has_none.then(|| format!("the system `{}` has none", service.name)),
         }
     }

@@ -25,11 +25,27 @@ pub struct Gives {
 
 impl Gives {
     /// All of it.
-    pub const EVERYTHING: Gives =
-        Gives { leaders: true, admin: true, durable: true, log: true, tuning: true, retries: true, shards: true, http2: true };
+    pub const EVERYTHING: Gives = Gives {
+        leaders: true,
+        admin: true,
+        durable: true,
+        log: true,
+        tuning: true,
+        retries: true,
+        shards: true,
+        http2: true,
+    };
     /// Nothing of it.
-    pub const NOTHING: Gives =
-        Gives { leaders: false, admin: false, durable: false, log: false, tuning: false, retries: false, shards: false, http2: false };
+    pub const NOTHING: Gives = Gives {
+        leaders: false,
+        admin: false,
+        durable: false,
+        log: false,
+        tuning: false,
+        retries: false,
+        shards: false,
+        http2: false,
+    };
 }
 
 /// A name, and what it stands for in one sentence.

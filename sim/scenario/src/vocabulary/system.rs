@@ -31,7 +31,10 @@ impl Vocabulary {
 }
 
 /// Whatever these have, each once.
-pub(crate) fn every<T: PartialEq>(services: &[Arc<Service>], of: impl Fn(&Service) -> Vec<T>) -> Vec<T> {
+pub(crate) fn every<T: PartialEq>(
+    services: &[Arc<Service>],
+    of: impl Fn(&Service) -> Vec<T>,
+) -> Vec<T> {
     let mut all = Vec::new();
     for one in services.iter().flat_map(|service| of(service)) {
         if !all.contains(&one) {
@@ -96,7 +99,8 @@ pub struct Scope {
 pub type Decoder = yaml::Decoder<Scope>;
 
 /// Reads the arguments of a workload.
-pub(crate) type ReadWorkload = dyn Fn(&mut Decoder, &Node) -> Option<Box<dyn Workload>> + Send + Sync;
+pub(crate) type ReadWorkload =
+    dyn Fn(&mut Decoder, &Node) -> Option<Box<dyn Workload>> + Send + Sync;
 
 /// A kind of workload, in the registry.
 #[derive(Clone, Copy)]
@@ -128,7 +132,10 @@ impl WorkloadKind {
     /// Its arguments.
     pub fn arguments(&self) -> Vec<Argument> {
         let mut all = (self.arguments)();
-        if let (Some(lines), Some(ops)) = (self.lines, all.iter_mut().find(|argument| argument.name == "ops")) {
+        if let (Some(lines), Some(ops)) = (
+            self.lines,
+            all.iter_mut().find(|argument| argument.name == "ops"),
+        ) {
             ops.about = format!("{} {}", ops.about, lines.about);
         }
         all
@@ -186,5 +193,9 @@ pub struct Argument {
 
 /// Lines of a doc comment, as one.
 pub(crate) fn joined(lines: &[&str]) -> String {
-    lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ")
+    lines
+        .iter()
+        .map(|line| line.trim())
+        .collect::<Vec<_>>()
+        .join(" ")
 }

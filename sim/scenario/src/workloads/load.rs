@@ -56,8 +56,16 @@ impl Arguments for Loop {
 
     fn describe(into: &mut Vec<Argument>) {
         let Loop::Think(pause) = THINK else { return };
-        into.push(describe("think", &["closed loop: the pause between an answer and the next question"], Some(pause)));
-        into.push(describe("rate", &["open loop: operations a second, over all clients"], None::<Option<PerSecond>>));
+        into.push(describe(
+            "think",
+            &["closed loop: the pause between an answer and the next question"],
+            Some(pause),
+        ));
+        into.push(describe(
+            "rate",
+            &["open loop: operations a second, over all clients"],
+            None::<Option<PerSecond>>,
+        ));
     }
 
     fn resolve(&self, _draws: &Draws) -> Loop {
@@ -93,7 +101,9 @@ impl Loop {
             Loop::Rate(PerSecond(rate)) => {
                 // Arrivals of each client are spread evenly, with a jitter of half an interval each way.
                 let interval = 1_000_000_000 * clients / u64::from(rate);
-                Pace::AfterStart(Duration::from_nanos(draws.in_range(interval / 2..=interval * 3 / 2)))
+                Pace::AfterStart(Duration::from_nanos(
+                    draws.in_range(interval / 2..=interval * 3 / 2),
+                ))
             }
         }
     }
@@ -146,7 +156,11 @@ impl<O: Mixed> Mix<O> {
 
     /// Those of these, one for each operation, that come at all.
     pub fn used<T>(&self, all: impl IntoIterator<Item = T>) -> Vec<T> {
-        all.into_iter().zip(&self.0).filter(|(_, weight)| **weight > 0).map(|(one, _)| one).collect()
+        all.into_iter()
+            .zip(&self.0)
+            .filter(|(_, weight)| **weight > 0)
+            .map(|(one, _)| one)
+            .collect()
     }
 }
 
@@ -166,14 +180,22 @@ impl<O: Mixed> Value for Mix<O> {
         }
         fields.done(decoder);
         match mix.iter().sum::<u64>() {
-            0 => decoder.wrong(Diagnostic::new(place, "`mix` must give at least one operation a weight above 0")),
+            0 => decoder.wrong(Diagnostic::new(
+                place,
+                "`mix` must give at least one operation a weight above 0",
+            )),
             _ => Some(Mix::of(&mix)),
         }
     }
 
     fn write(&self) -> Yaml {
-        let used = O::OPS.iter().zip(&self.0).filter(|(_, weight)| **weight > 0);
-        used.map(|(op, weight)| (Yaml::from(*op), Yaml::from(*weight))).collect::<Mapping>().into()
+        let used = O::OPS
+            .iter()
+            .zip(&self.0)
+            .filter(|(_, weight)| **weight > 0);
+        used.map(|(op, weight)| (Yaml::from(*op), Yaml::from(*weight)))
+            .collect::<Mapping>()
+            .into()
     }
 
     fn form() -> String {
@@ -181,6 +203,12 @@ impl<O: Mixed> Value for Mix<O> {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::closed(O::OPS.iter().map(|op| (op.to_string(), Weight::schema(vocabulary))).collect(), &[])
+        schema::closed(
+            O::OPS
+                .iter()
+                .map(|op| (op.to_string(), Weight::schema(vocabulary)))
+                .collect(),
+            &[],
+        )
     }
 }

@@ -76,9 +76,12 @@ impl WorkloadKind {
             about: load.about,
             arguments: arguments_of::<Own>,
             schema: Own::schema,
-            read: Box::leak(Box::new(move |decoder: &mut crate::Decoder, node: &crate::yaml::Node| {
-                Own::read(decoder, node).map(|arguments| Box::new(Written { load, arguments }) as Box<dyn Workload>)
-            })),
+            read: Box::leak(Box::new(
+                move |decoder: &mut crate::Decoder, node: &crate::yaml::Node| {
+                    Own::read(decoder, node)
+                        .map(|arguments| Box::new(Written { load, arguments }) as Box<dyn Workload>)
+                },
+            )),
         }
     }
 }
@@ -111,11 +114,17 @@ impl Workload for Written {
     }
 
     fn plan(&self, draws: &Draws) -> Box<dyn PlannedLoad> {
-        Box::new(Planned { load: self.load, arguments: self.arguments.resolve(draws) })
+        Box::new(Planned {
+            load: self.load,
+            arguments: self.arguments.resolve(draws),
+        })
     }
 
     fn planned(&self) -> Option<Box<dyn PlannedLoad>> {
-        Some(Box::new(Planned { load: self.load, arguments: self.arguments.fixed()? }))
+        Some(Box::new(Planned {
+            load: self.load,
+            arguments: self.arguments.fixed()?,
+        }))
     }
 
     fn parts(&mut self, visit: &mut Visit<'_>) {
@@ -151,7 +160,10 @@ impl PlannedLoad for Planned {
     }
 
     fn written(&self) -> Box<dyn Workload> {
-        Box::new(Written { load: self.load, arguments: Own::unfix(&self.arguments) })
+        Box::new(Written {
+            load: self.load,
+            arguments: Own::unfix(&self.arguments),
+        })
     }
 
     fn boxed(&self) -> Box<dyn PlannedLoad> {

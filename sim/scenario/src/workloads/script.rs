@@ -63,41 +63,85 @@ impl PartialEq for Ops {
 impl Script {
     /// These operations, by this many clients.
     pub fn of(lines: &'static Lines, clients: u32, all: Vec<Line>) -> Script {
-        Script { clients: Some(Number(clients.into())), ops: Ops { lines, all } }
+        Script {
+            clients: Some(Number(clients.into())),
+            ops: Ops { lines, all },
+        }
     }
 
     /// How many clients.
     pub fn count(&self) -> u32 {
-        let highest = || self.ops.all.iter().map(|line| line.client).max().unwrap_or(1);
+        let highest = || {
+            self.ops
+                .all
+                .iter()
+                .map(|line| line.client)
+                .max()
+                .unwrap_or(1)
+        };
         self.clients.map_or_else(highest, |clients| clients.small())
     }
 }
 
 fn read_line(decoder: &mut Decoder, lines: &'static Lines, node: &Node) -> Option<Line> {
     let mut fields = decoder.fields(node, "an operation")?;
-    let client = fields.optional("client").map_or(Some(Number(1)), |node| Clients::read(decoder, node));
-    let at = fields.need(decoder, "at").and_then(|node| Duration::read(decoder, node));
-    let op = fields.one_of(decoder, lines.keys).and_then(|(key, node)| (lines.read)(decoder, key, node));
+    let client = fields
+        .optional("client")
+        .map_or(Some(Number(1)), |node| Clients::read(decoder, node));
+    let at = fields
+        .need(decoder, "at")
+        .and_then(|node| Duration::read(decoder, node));
+    let op = fields
+        .one_of(decoder, lines.keys)
+        .and_then(|(key, node)| (lines.read)(decoder, key, node));
     fields.done(decoder);
-    Some(Line { client: client?.small(), at: at?, op: op? })
+    Some(Line {
+        client: client?.small(),
+        at: at?,
+        op: op?,
+    })
 }
 
 impl Value for Ops {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let Some(lines) = decoder.services().iter().find_map(|service| service.lines()) else {
-            return decoder.wrong(Diagnostic::new(node.place, "this system does not support scripts"));
+        let Some(lines) = decoder
+            .services()
+            .iter()
+            .find_map(|service| service.lines())
+        else {
+            return decoder.wrong(Diagnostic::new(
+                node.place,
+                "this system does not support scripts",
+            ));
         };
-        let all: Vec<Option<Line>> = decoder.list(node, "`ops`")?.iter().map(|item| read_line(decoder, lines, item)).collect();
-        Some(Ops { lines, all: all.into_iter().collect::<Option<Vec<_>>>()? })
+        let all: Vec<Option<Line>> = decoder
+            .list(node, "`ops`")?
+            .iter()
+            .map(|item| read_line(decoder, lines, item))
+            .collect();
+        Some(Ops {
+            lines,
+            all: all.into_iter().collect::<Option<Vec<_>>>()?,
+        })
     }
 
     fn write(&self) -> Yaml {
         let line = |line: &Line| {
-            let (key, op) = (self.lines.write)(&line.op).expect("only what can be written down becomes a line");
-            let entries = [("client", line.client.into()), ("at", line.at.write()), (key, op)];
-            Yaml::from(entries.map(|(key, value)| (Yaml::from(key), value)).into_iter().collect::<Mapping>())
+            let (key, op) =
+                (self.lines.write)(&line.op).expect("only what can be written down becomes a line");
+            let entries = [
+                ("client", line.client.into()),
+                ("at", line.at.write()),
+                (key, op),
+            ];
+            Yaml::from(
+                entries
+                    .map(|(key, value)| (Yaml::from(key), value))
+                    .into_iter()
+                    .collect::<Mapping>(),
+            )
         };
         self.all.iter().map(line).collect()
     }
@@ -107,9 +151,15 @@ impl Value for Ops {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        let all = vocabulary.all(|service| service.lines().map_or(vec![], |lines| lines.keys.to_vec()));
+        let all =
+            vocabulary.all(|service| service.lines().map_or(vec![], |lines| lines.keys.to_vec()));
         let mut properties: Map<String, Json> = Map::new();
-        for (key, one) in vocabulary.services.iter().filter_map(|service| service.lines()).flat_map(|lines| (lines.schemas)(vocabulary)) {
+        for (key, one) in vocabulary
+            .services
+            .iter()
+            .filter_map(|service| service.lines())
+            .flat_map(|lines| (lines.schemas)(vocabulary))
+        {
             match properties.get_mut(&key) {
                 // Two systems have one of this name.
                 Some(other) => *other = serde_json::json!({ "anyOf": [other.take(), one] }),
@@ -127,7 +177,11 @@ impl Value for Ops {
 impl WorkloadKind {
     /// The operations of a system, written down one by one.
     pub const fn script(lines: &'static Lines) -> WorkloadKind {
-        WorkloadKind { example: lines.example, lines: Some(lines), ..WorkloadKind::of::<Script>() }
+        WorkloadKind {
+            example: lines.example,
+            lines: Some(lines),
+            ..WorkloadKind::of::<Script>()
+        }
     }
 }
 
@@ -140,7 +194,12 @@ impl Kind for Script {
     }
 
     fn asks(&self) -> Vec<Op> {
-        self.ops.all.iter().map(|line| line.op.clone()).chain([(self.ops.lines.probe)(&[])]).collect()
+        self.ops
+            .all
+            .iter()
+            .map(|line| line.op.clone())
+            .chain([(self.ops.lines.probe)(&[])])
+            .collect()
     }
 
     fn last_at(&self) -> Option<Duration> {
@@ -150,11 +209,20 @@ impl Kind for Script {
 
 impl Asks for Scripted {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        let mut lines: Vec<Line> = self.ops.all.iter().filter(|line| line.client == client).cloned().collect();
+        let mut lines: Vec<Line> = self
+            .ops
+            .all
+            .iter()
+            .filter(|line| line.client == client)
+            .cloned()
+            .collect();
         lines.sort_by_key(|line| line.at);
         let all: Vec<&Op> = self.ops.all.iter().map(|line| &line.op).collect();
         let probe = (self.ops.lines.probe)(&all);
-        Box::new(Source { lines: lines.into_iter(), probe })
+        Box::new(Source {
+            lines: lines.into_iter(),
+            probe,
+        })
     }
 }
 

@@ -64,7 +64,13 @@ pub fn drawn<A: Ask + Clone>(
     probe: A,
     draw: impl FnMut(&mut SeededStream) -> (Pace, A) + Send + 'static,
 ) -> Box<dyn OpSource> {
-    Box::new(Drawn { seed, client, ordinal: 0, probe, draw })
+    Box::new(Drawn {
+        seed,
+        client,
+        ordinal: 0,
+        probe,
+        draw,
+    })
 }
 
 struct Drawn<A, F> {
@@ -78,7 +84,10 @@ struct Drawn<A, F> {
 impl<A: Ask + Clone, F: FnMut(&mut SeededStream) -> (Pace, A) + Send> OpSource for Drawn<A, F> {
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let (pace, op) = (self.draw)(&mut stream(self.seed, &format!("{} op {}", self.client, self.ordinal)));
+        let (pace, op) = (self.draw)(&mut stream(
+            self.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        ));
         Some((pace, Op::new(op)))
     }
 
@@ -107,7 +116,13 @@ impl<S: Source> OpSource for Typed<S> {
 
     fn answered(&mut self, op: &Op, answer: &Answer) {
         if let (Some(op), Some(output)) = (op.get(), answer.output.get::<S::Answer>()) {
-            self.0.answered(op, &Answer { output: output.clone(), position: answer.position });
+            self.0.answered(
+                op,
+                &Answer {
+                    output: output.clone(),
+                    position: answer.position,
+                },
+            );
         }
     }
 

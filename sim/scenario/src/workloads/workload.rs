@@ -76,7 +76,11 @@ impl Clone for Box<dyn PlannedLoad> {
 }
 
 /// The same workload with another number under this key, if it has one there, and if that makes sense: fewer clients than it needs do not.
-pub(crate) fn with_number(workload: &dyn Workload, key: &str, change: impl FnOnce(u64) -> u64) -> Box<dyn Workload> {
+pub(crate) fn with_number(
+    workload: &dyn Workload,
+    key: &str,
+    change: impl FnOnce(u64) -> u64,
+) -> Box<dyn Workload> {
     let (mut changed, mut change) = (workload.boxed(), Some(change));
     (*changed).parts(&mut |name, part| {
         if let Part::Number(number, min, max) = part
@@ -86,5 +90,9 @@ pub(crate) fn with_number(workload: &dyn Workload, key: &str, change: impl FnOnc
             *number = change(*number).clamp(min, max);
         }
     });
-    if changed.is_sound() { changed } else { workload.boxed() }
+    if changed.is_sound() {
+        changed
+    } else {
+        workload.boxed()
+    }
 }

@@ -19,18 +19,30 @@ pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
         Kind::List(_) => "a list".to_string(),
         Kind::Map(_) => "a mapping".to_string(),
     };
-    Diagnostic::new(node.place, format!("{UNNAMED} must be {what}, found {found}")).maybe_help(node.as_text().and_then(lookalike))
+    Diagnostic::new(
+        node.place,
+        format!("{UNNAMED} must be {what}, found {found}"),
+    )
+    .maybe_help(node.as_text().and_then(lookalike))
 }
 
 /// Names the key in each error that [`invalid`] made. Readers see only their value, so the key is looked up by position.
 pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
-    fn collect<'n>(node: &'n Node, name: Option<(&'n str, bool)>, names: &mut BTreeMap<(usize, usize), (&'n str, bool)>) {
+    fn collect<'n>(
+        node: &'n Node,
+        name: Option<(&'n str, bool)>,
+        names: &mut BTreeMap<(usize, usize), (&'n str, bool)>,
+    ) {
         if let Some(name) = name {
-            names.entry((node.place.line, node.place.column)).or_insert(name);
+            names
+                .entry((node.place.line, node.place.column))
+                .or_insert(name);
         }
         match &node.kind {
             Kind::Scalar(_) => {}
-            Kind::List(items) => items.iter().for_each(|item| collect(item, name.map(|(key, _)| (key, true)), names)),
+            Kind::List(items) => items
+                .iter()
+                .for_each(|item| collect(item, name.map(|(key, _)| (key, true)), names)),
             Kind::Map(entries) => {
                 for (key, value) in entries {
                     let key = key.as_text().map(|key| (key, false));
@@ -46,8 +58,15 @@ pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
     let mut names = BTreeMap::new();
     collect(tree, None, &mut names);
     for error in errors {
-        if let (Some(rest), Some((key, is_item))) = (error.message.strip_prefix(UNNAMED), names.get(&error.position())) {
-            error.message = format!("{}`{}`{rest}", if *is_item { "each item of " } else { "" }, excerpt(key));
+        if let (Some(rest), Some((key, is_item))) = (
+            error.message.strip_prefix(UNNAMED),
+            names.get(&error.position()),
+        ) {
+            error.message = format!(
+                "{}`{}`{rest}",
+                if *is_item { "each item of " } else { "" },
+                excerpt(key)
+            );
         }
     }
 }
@@ -76,12 +95,22 @@ impl<S> Decoder<S> {
     }
 
     /// A scalar, converted by `read`.
-    pub fn scalar<T>(&mut self, node: &Node, what: &str, read: impl FnOnce(&str) -> Option<T>) -> Option<T> {
+    pub fn scalar<T>(
+        &mut self,
+        node: &Node,
+        what: &str,
+        read: impl FnOnce(&str) -> Option<T>,
+    ) -> Option<T> {
         read(self.text(node, what)?).or_else(|| self.wrong(invalid(node, what)))
     }
 
     /// Like [`Decoder::scalar`], but `read` returns how to fix the text. An empty hint is left out.
-    pub(crate) fn parsed<T>(&mut self, node: &Node, what: &str, read: impl FnOnce(&str) -> Result<T, String>) -> Option<T> {
+    pub(crate) fn parsed<T>(
+        &mut self,
+        node: &Node,
+        what: &str,
+        read: impl FnOnce(&str) -> Result<T, String>,
+    ) -> Option<T> {
         match read(self.text(node, what)?) {
             Ok(value) => Some(value),
             Err(hint) => {
@@ -96,7 +125,9 @@ impl<S> Decoder<S> {
     pub fn word<T: Copy>(&mut self, node: &Node, what: &str, words: &[(&str, T)]) -> Option<T> {
         let text = self.text(node, what)?;
         let exact = words.iter().find(|(word, _)| *word == text);
-        if let Some((_, value)) = exact.or_else(|| words.iter().find(|(word, _)| is_same_word(word, text))) {
+        if let Some((_, value)) =
+            exact.or_else(|| words.iter().find(|(word, _)| is_same_word(word, text)))
+        {
             return Some(*value);
         }
         let names: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
@@ -114,8 +145,12 @@ impl<S> Decoder<S> {
             Kind::List(items) => return Some(items),
             _ if node.is_null() => return Some(&[]),
             Kind::Map(entries) if entries.is_empty() => "write `[]` for an empty list".to_string(),
-            Kind::Scalar(text) if text.eq_ignore_ascii_case("none") => "write `[]` for an empty list".to_string(),
-            Kind::Scalar(text) => lookalike(text).unwrap_or_else(|| format!("write `[{}]`", excerpt(text))),
+            Kind::Scalar(text) if text.eq_ignore_ascii_case("none") => {
+                "write `[]` for an empty list".to_string()
+            }
+            Kind::Scalar(text) => {
+                lookalike(text).unwrap_or_else(|| format!("write `[{}]`", excerpt(text)))
+            }
             Kind::Map(_) => "start each item with `- `, or put the items in `[ ]`".to_string(),
         };
         self.wrong(Diagnostic::new(node.place, format!("{what} must be a list")).help(help))
@@ -133,25 +168,45 @@ impl<S> Decoder<S> {
             Kind::Map(entries) => &entries[..],
             _ if node.is_null() => &[],
             Kind::Scalar(_) | Kind::List(_) => {
-                let is_word = |text: &str| text.len() < 40 && text.bytes().all(|b| b.is_ascii_lowercase() || b == b'-');
+                let is_word = |text: &str| {
+                    text.len() < 40 && text.bytes().all(|b| b.is_ascii_lowercase() || b == b'-')
+                };
                 let help = node.as_text().and_then(|text| match what {
                     "a workload" if is_word(text) => Some(format!("write `{text}: {{}}`")),
                     _ if text.contains(':') => Some("put a space after the colon".to_string()),
                     _ => lookalike(text),
                 });
-                return self.wrong(Diagnostic::new(node.place, format!("{what} must be a mapping of keys to values")).maybe_help(help));
+                return self.wrong(
+                    Diagnostic::new(
+                        node.place,
+                        format!("{what} must be a mapping of keys to values"),
+                    )
+                    .maybe_help(help),
+                );
             }
         };
-        let mut fields = Fields { what, place: node.place, left: Vec::new(), known: Vec::new(), taken: Vec::new() };
+        let mut fields = Fields {
+            what,
+            place: node.place,
+            left: Vec::new(),
+            known: Vec::new(),
+            taken: Vec::new(),
+        };
         let mut seen = BTreeSet::new();
         for (key, value) in entries {
             match key.as_text() {
                 Some(name) if seen.insert(name) => fields.left.push((name, key.place, value)),
                 Some(name) => {
-                    let error = Diagnostic::new(key.place, format!("duplicate key `{}`", excerpt(name)));
-                    self.mistakes.push(error.help("remove one of them; if this starts a new list item, put `- ` before it"));
+                    let error =
+                        Diagnostic::new(key.place, format!("duplicate key `{}`", excerpt(name)));
+                    self.mistakes.push(error.help(
+                        "remove one of them; if this starts a new list item, put `- ` before it",
+                    ));
                 }
-                None => self.mistakes.push(Diagnostic::new(key.place, "a key must be text, not a list or a mapping")),
+                None => self.mistakes.push(Diagnostic::new(
+                    key.place,
+                    "a key must be text, not a list or a mapping",
+                )),
             }
         }
         Some(fields)
@@ -161,12 +216,18 @@ impl<S> Decoder<S> {
 /// The boolean that a word stands for.
 pub(super) fn boolean(text: &str) -> Option<bool> {
     let is_one_of = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
-    is_one_of(["true", "yes", "on"]).then_some(true).or(is_one_of(["false", "no", "off"]).then_some(false))
+    is_one_of(["true", "yes", "on"])
+        .then_some(true)
+        .or(is_one_of(["false", "no", "off"]).then_some(false))
 }
 
 /// A hint may quote the value, which can be of any length.
 fn excerpt_of_hint(hint: &str) -> String {
-    if hint.len() > 300 { excerpt(hint) } else { hint.to_string() }
+    if hint.len() > 300 {
+        excerpt(hint)
+    } else {
+        hint.to_string()
+    }
 }
 
 /// A mapping whose keys are taken one by one; what is left at the end is a mistake.
@@ -212,7 +273,10 @@ impl<'n> Fields<'n> {
 
     /// A key's value, without taking it.
     pub fn peek(&self, key: &str) -> Option<&'n Node> {
-        self.left.iter().find(|(name, ..)| *name == key).map(|(.., node)| *node)
+        self.left
+            .iter()
+            .find(|(name, ..)| *name == key)
+            .map(|(.., node)| *node)
     }
 
     /// Takes a key's value; its absence is a mistake.
@@ -220,20 +284,40 @@ impl<'n> Fields<'n> {
         match self.take(key) {
             Some(node) => Some(node),
             // A misspelt one is more likely than none.
-            None => match self.left.iter().position(|(name, ..)| closest(name, &[key]).is_some()) {
+            None => match self
+                .left
+                .iter()
+                .position(|(name, ..)| closest(name, &[key]).is_some())
+            {
                 Some(at) => {
                     let (name, place, _) = self.left.remove(at);
                     decoder.wrong(self.unknown(name, place).maybe_help(meant(name, &[key])))
                 }
-                None => decoder.wrong(Diagnostic::new(self.place, format!("{} needs the key `{key}`", self.what))),
+                None => decoder.wrong(Diagnostic::new(
+                    self.place,
+                    format!("{} needs the key `{key}`", self.what),
+                )),
             },
         }
     }
 
     /// Takes whichever one of these keys is there; none or several is a mistake.
-    pub fn one_of<S>(&mut self, decoder: &mut Decoder<S>, keys: &[&'static str]) -> Option<(&'static str, &'n Node)> {
-        let places: Vec<(&str, Place)> = self.left.iter().map(|(name, place, _)| (*name, *place)).collect();
-        let place = |key: &str| places.iter().find(|(name, _)| *name == key).map_or(self.place, |(_, place)| *place);
+    pub fn one_of<S>(
+        &mut self,
+        decoder: &mut Decoder<S>,
+        keys: &[&'static str],
+    ) -> Option<(&'static str, &'n Node)> {
+        let places: Vec<(&str, Place)> = self
+            .left
+            .iter()
+            .map(|(name, place, _)| (*name, *place))
+            .collect();
+        let place = |key: &str| {
+            places
+                .iter()
+                .find(|(name, _)| *name == key)
+                .map_or(self.place, |(_, place)| *place)
+        };
         let mut found: Vec<_> = keys
             .iter()
             .map(|key| (*key, place(key)))
@@ -245,28 +329,50 @@ impl<'n> Fields<'n> {
         match found[..] {
             [(key, node, _)] => Some((key, node)),
             [] => decoder.wrong(self.missing(keys)),
-            [_, (second, _, place), ..] => {
-                decoder.wrong(Diagnostic::new(place, format!("{} cannot have both `{}` and `{second}`", self.what, found[0].0)))
-            }
+            [_, (second, _, place), ..] => decoder.wrong(Diagnostic::new(
+                place,
+                format!(
+                    "{} cannot have both `{}` and `{second}`",
+                    self.what, found[0].0
+                ),
+            )),
         }
     }
 
     fn missing(&self, keys: &[&str]) -> Diagnostic {
-        let mut diagnostic = Diagnostic::new(self.place, format!("{} needs one of the keys {}", self.what, quoted(keys)));
+        let mut diagnostic = Diagnostic::new(
+            self.place,
+            format!("{} needs one of the keys {}", self.what, quoted(keys)),
+        );
         // What is there instead; a misspelt one is more likely than none.
         if let Some((_, place, _)) = self.left.first() {
             diagnostic.place = *place;
         }
-        if let Some((place, help)) = self.left.iter().find_map(|(name, place, _)| Some((*place, meant(name, keys)?))) {
+        if let Some((place, help)) = self
+            .left
+            .iter()
+            .find_map(|(name, place, _)| Some((*place, meant(name, keys)?)))
+        {
             (diagnostic.place, diagnostic.help) = (place, Some(help));
         }
         // The name under which lists have it, of a kind that stands below another key.
-        let group = |name: &str| Some(*keys.iter().find(|key| name.strip_prefix(**key).is_some_and(|rest| rest.starts_with('-')))?);
-        if let Some((name, place, key)) = self.left.iter().find_map(|(name, place, _)| Some((*name, *place, group(name)?)))
+        let group = |name: &str| {
+            Some(*keys.iter().find(|key| {
+                name.strip_prefix(**key)
+                    .is_some_and(|rest| rest.starts_with('-'))
+            })?)
+        };
+        if let Some((name, place, key)) = self
+            .left
+            .iter()
+            .find_map(|(name, place, _)| Some((*name, *place, group(name)?)))
             && !keys.contains(&name)
         {
             diagnostic.place = place;
-            diagnostic.help = Some(format!("write `{key}: {{ {}: ... }}`", &name[key.len() + 1..]));
+            diagnostic.help = Some(format!(
+                "write `{key}: {{ {}: ... }}`",
+                &name[key.len() + 1..]
+            ));
         }
         diagnostic
     }
@@ -285,23 +391,37 @@ impl<'n> Fields<'n> {
     pub fn done<S>(self, decoder: &mut Decoder<S>) {
         for (name, place, _) in &self.left {
             let help = match *name {
-                "anchors" | "defaults" | "definitions" | "templates" | "common" | "vars" if self.what == "a scenario" => {
-                    format!("to hold anchors, name it `x-{name}`: top-level keys that start with `x-` are ignored")
+                "anchors" | "defaults" | "definitions" | "templates" | "common" | "vars"
+                    if self.what == "a scenario" =>
+                {
+                    format!(
+                        "to hold anchors, name it `x-{name}`: top-level keys that start with `x-` are ignored"
+                    )
                 }
                 _ if name.starts_with(|c: char| c.is_ascii_digit()) => {
-                    "inside `{ }` a comma ends the value: write numbers as in `1.5` or `1_500`".to_string()
+                    "inside `{ }` a comma ends the value: write numbers as in `1.5` or `1_500`"
+                        .to_string()
                 }
-                _ => match self.taken.iter().find(|(_, value)| value.column == place.column && value.line + 1 == place.line) {
-                    // An empty value is positioned at its key, so this is an empty key with the same indentation on the line above.
-                    Some((above, _)) if meant(name, &self.known).is_none() => format!("if it belongs to `{above}`, indent it further"),
-                    _ => suggest(name, &self.known),
-                },
+                _ => {
+                    match self.taken.iter().find(|(_, value)| {
+                        value.column == place.column && value.line + 1 == place.line
+                    }) {
+                        // An empty value is positioned at its key, so this is an empty key with the same indentation on the line above.
+                        Some((above, _)) if meant(name, &self.known).is_none() => {
+                            format!("if it belongs to `{above}`, indent it further")
+                        }
+                        _ => suggest(name, &self.known),
+                    }
+                }
             };
             decoder.mistakes.push(self.unknown(name, *place).help(help));
         }
     }
 
     fn unknown(&self, name: &str, place: Place) -> Diagnostic {
-        Diagnostic::new(place, format!("{} has no key `{}`", self.what, excerpt(name)))
+        Diagnostic::new(
+            place,
+            format!("{} has no key `{}`", self.what, excerpt(name)),
+        )
     }
 }

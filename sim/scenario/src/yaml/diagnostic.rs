@@ -16,7 +16,11 @@ pub struct Place {
 
 impl Place {
     /// The start of a file.
-    pub(crate) const START: Place = Place { line: 1, column: 1, length: 1 };
+    pub(crate) const START: Place = Place {
+        line: 1,
+        column: 1,
+        length: 1,
+    };
 }
 
 /// One error.
@@ -32,7 +36,11 @@ pub struct Diagnostic {
 impl Diagnostic {
     /// An error at this position.
     pub fn new(place: Place, message: impl Into<String>) -> Diagnostic {
-        Diagnostic { place, message: message.into(), help: None }
+        Diagnostic {
+            place,
+            message: message.into(),
+            help: None,
+        }
     }
 
     /// Sets the help text, which says how to fix the error.
@@ -44,7 +52,10 @@ impl Diagnostic {
 
     /// Sets the help text, if there is one.
     pub(crate) fn maybe_help(self, help: Option<String>) -> Diagnostic {
-        Diagnostic { help: help.or(self.help), ..self }
+        Diagnostic {
+            help: help.or(self.help),
+            ..self
+        }
     }
 
     /// How many characters are underlined.
@@ -73,7 +84,11 @@ impl Diagnostics {
         // An error inside an anchored value is found once for each alias.
         let mut seen = BTreeSet::new();
         all.retain(|error| seen.insert((error.position(), error.message.clone())));
-        Diagnostics { name: name.to_string(), source: source.to_string(), all }
+        Diagnostics {
+            name: name.to_string(),
+            source: source.to_string(),
+            all,
+        }
     }
 }
 
@@ -82,7 +97,11 @@ const LINE_MAX: usize = 240;
 
 /// The part of a line around a column, and the column within that part. Each character stays one character, so that the marker lines up.
 fn window(line: &str, column: usize) -> (String, usize) {
-    let skipped = if column > LINE_MAX * 3 / 4 { column - LINE_MAX / 2 } else { 0 };
+    let skipped = if column > LINE_MAX * 3 / 4 {
+        column - LINE_MAX / 2
+    } else {
+        0
+    };
     let mut rest = line.chars().skip(skipped);
     // Control characters would let a file write on the reader's terminal.
     let printable = |c: char| match c {
@@ -91,8 +110,14 @@ fn window(line: &str, column: usize) -> (String, usize) {
         c => c,
     };
     let shown: String = rest.by_ref().take(LINE_MAX).map(printable).collect();
-    let (before, after) = (if skipped > 0 { "…" } else { "" }, if rest.next().is_some() { "…" } else { "" });
-    (format!("{before}{shown}{after}"), column - skipped + usize::from(skipped > 0))
+    let (before, after) = (
+        if skipped > 0 { "…" } else { "" },
+        if rest.next().is_some() { "…" } else { "" },
+    );
+    (
+        format!("{before}{shown}{after}"),
+        column - skipped + usize::from(skipped > 0),
+    )
 }
 
 impl fmt::Display for Diagnostics {
@@ -102,7 +127,11 @@ impl fmt::Display for Diagnostics {
             if i > 0 {
                 writeln!(f)?;
             }
-            let Place { line, column, length } = d.place;
+            let Place {
+                line,
+                column,
+                length,
+            } = d.place;
             writeln!(f, "error: {}", escape(&d.message))?;
             writeln!(f, "  --> {}:{line}:{column}", escape(&self.name))?;
             if let Some(text) = lines.get(line.saturating_sub(1)) {
@@ -112,7 +141,12 @@ impl fmt::Display for Diagnostics {
                 writeln!(f, " {pad} |")?;
                 writeln!(f, " {gutter} | {text}")?;
                 let left = (text.chars().count() + 1).saturating_sub(column - 1).max(1);
-                writeln!(f, " {pad} | {}{}", " ".repeat(column - 1), "^".repeat(length.clamp(1, left)))?;
+                writeln!(
+                    f,
+                    " {pad} | {}{}",
+                    " ".repeat(column - 1),
+                    "^".repeat(length.clamp(1, left))
+                )?;
             }
             if let Some(help) = &d.help {
                 writeln!(f, "   help: {}", escape(help))?;

@@ -29,7 +29,8 @@ fn block(value: &Value, indent: usize, out: &mut String) {
             for (key, value) in map {
                 let key = scalar(key);
                 // The top level is for looking over: its lists of mappings stand one below the other.
-                let spread = indent == 0 && matches!(value, Value::Sequence(items) if items.iter().any(Value::is_mapping));
+                let spread = indent == 0
+                    && matches!(value, Value::Sequence(items) if items.iter().any(Value::is_mapping));
                 entry(&format!("{pad}{key}:"), value, indent, spread, out);
             }
         }
@@ -37,14 +38,20 @@ fn block(value: &Value, indent: usize, out: &mut String) {
             for item in items {
                 let line = flow(item);
                 // A fault stands over several lines; an operation of a script on one.
-                let is_fault = indent <= 2 && item.as_mapping().is_some_and(|m| m.len() > 1 && m.values().any(Value::is_mapping));
+                let is_fault = indent <= 2
+                    && item
+                        .as_mapping()
+                        .is_some_and(|m| m.len() > 1 && m.values().any(Value::is_mapping));
                 if line.len() + indent + 2 <= COLUMNS && !is_fault {
                     out.push_str(&format!("{pad}- {line}\n"));
                     continue;
                 }
                 let mut inner = String::new();
                 block(item, indent + 2, &mut inner);
-                out.push_str(&format!("{pad}- {}", &inner[(indent + 2).min(inner.len())..]));
+                out.push_str(&format!(
+                    "{pad}- {}",
+                    &inner[(indent + 2).min(inner.len())..]
+                ));
             }
         }
         other => out.push_str(&format!("{pad}{}\n", flow(other))),
@@ -67,10 +74,16 @@ pub fn flow(value: &Value) -> String {
     match value {
         Value::Mapping(map) if map.is_empty() => "{}".to_string(),
         Value::Mapping(map) => {
-            let entries: Vec<String> = map.iter().map(|(k, v)| format!("{}: {}", scalar(k), flow(v))).collect();
+            let entries: Vec<String> = map
+                .iter()
+                .map(|(k, v)| format!("{}: {}", scalar(k), flow(v)))
+                .collect();
             format!("{{ {} }}", entries.join(", "))
         }
-        Value::Sequence(items) => format!("[{}]", items.iter().map(flow).collect::<Vec<_>>().join(", ")),
+        Value::Sequence(items) => format!(
+            "[{}]",
+            items.iter().map(flow).collect::<Vec<_>>().join(", ")
+        ),
         other => scalar(other),
     }
 }
@@ -82,19 +95,27 @@ fn scalar(value: &Value) -> String {
         Value::Number(n) => n.to_string(),
         Value::String(text) if is_plain(text) => text.clone(),
         Value::String(text) => quoted(text),
-        Value::Sequence(_) | Value::Mapping(_) | Value::Tagged(_) => unreachable!("not a scalar: {value:?}"),
+        Value::Sequence(_) | Value::Mapping(_) | Value::Tagged(_) => {
+            unreachable!("not a scalar: {value:?}")
+        }
     }
 }
 
 /// Whether any YAML reader takes these bare characters for a string.
 fn is_plain(text: &str) -> bool {
-    let safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | '/' | ' ' | '%');
+    let safe =
+        |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | '/' | ' ' | '%');
     let first = text.chars().next().is_some_and(|c| c.is_ascii_alphabetic());
-    let number = text.starts_with(|c: char| c.is_ascii_digit()) && text.ends_with(|c: char| c.is_ascii_alphabetic() || c == '%');
+    let number = text.starts_with(|c: char| c.is_ascii_digit())
+        && text.ends_with(|c: char| c.is_ascii_alphabetic() || c == '%');
     let words = ["null", "true", "false", "yes", "no", "on", "off", "y", "n"];
     let exponent = number && text.contains(['e', 'E', 'x', 'o', '_']);
     let spaced = text.contains(' ') && (text.ends_with(' ') || text.contains(" -"));
-    (first || number) && !exponent && !spaced && text.chars().all(safe) && !words.contains(&text.to_ascii_lowercase().as_str())
+    (first || number)
+        && !exponent
+        && !spaced
+        && text.chars().all(safe)
+        && !words.contains(&text.to_ascii_lowercase().as_str())
 }
 
 /// Double quotes, with YAML's escapes.
@@ -106,8 +127,12 @@ fn quoted(text: &str) -> String {
             '\\' => out.push_str("\\\\"),
             '\n' => out.push_str("\\n"),
             '\t' => out.push_str("\\t"),
-            c if (c as u32) < 0x100 && c.is_control() => out.push_str(&format!("\\x{:02x}", c as u32)),
-            c if matches!(c as u32, 0x2028 | 0x2029 | 0xfeff | 0xfffe | 0xffff) => out.push_str(&format!("\\u{:04x}", c as u32)),
+            c if (c as u32) < 0x100 && c.is_control() => {
+                out.push_str(&format!("\\x{:02x}", c as u32))
+            }
+            c if matches!(c as u32, 0x2028 | 0x2029 | 0xfeff | 0xfffe | 0xffff) => {
+                out.push_str(&format!("\\u{:04x}", c as u32))
+            }
             c => out.push(c),
         }
     }
@@ -177,17 +202,28 @@ mod tests {
             "leader-changed",
         ];
         for text in texts {
-            let value: Value = [("key", Value::from(text)), (text, Value::from(vec![Value::from(text)]))]
-                .into_iter()
-                .map(|(k, v)| (Value::from(k), v))
-                .collect::<serde_yaml::Mapping>()
-                .into();
+            let value: Value = [
+                ("key", Value::from(text)),
+                (text, Value::from(vec![Value::from(text)])),
+            ]
+            .into_iter()
+            .map(|(k, v)| (Value::from(k), v))
+            .collect::<serde_yaml::Mapping>()
+            .into();
             let written = emit(&value);
-            let back: Value = serde_yaml::from_str(&written).unwrap_or_else(|e| panic!("{text:?}: {e}\n{written}"));
+            let back: Value = serde_yaml::from_str(&written)
+                .unwrap_or_else(|e| panic!("{text:?}: {e}\n{written}"));
             assert_eq!(back, value, "{text:?}:\n{written}");
-            let tree = crate::yaml::parse_tree(&written).unwrap_or_else(|e| panic!("{text:?}: {e:?}\n{written}"));
-            let crate::yaml::Kind::Map(entries) = tree.kind else { panic!("{written}") };
-            assert_eq!(entries[0].1.kind, crate::yaml::Kind::Scalar(text.to_string()), "{written}");
+            let tree = crate::yaml::parse_tree(&written)
+                .unwrap_or_else(|e| panic!("{text:?}: {e:?}\n{written}"));
+            let crate::yaml::Kind::Map(entries) = tree.kind else {
+                panic!("{written}")
+            };
+            assert_eq!(
+                entries[0].1.kind,
+                crate::yaml::Kind::Scalar(text.to_string()),
+                "{written}"
+            );
         }
     }
 }

@@ -36,8 +36,19 @@ const SYNONYMS: &[(&str, &str)] = &[
 ];
 
 /// Words that destroy data or hit many nodes. They are suggested only for an obvious typo, never for a merely similar word.
-const DRASTIC: &[&str] =
-    &["all", "majority", "followers", "kill", "wipe", "replace", "shrink", "truncate", "power-loss", "power_loss", "allow_data_loss"];
+const DRASTIC: &[&str] = &[
+    "all",
+    "majority",
+    "followers",
+    "kill",
+    "wipe",
+    "replace",
+    "shrink",
+    "truncate",
+    "power-loss",
+    "power_loss",
+    "allow_data_loss",
+];
 
 /// The word that was probably meant, or else the list of all words.
 pub fn suggest(text: &str, words: &[&str]) -> String {
@@ -45,27 +56,56 @@ pub fn suggest(text: &str, words: &[&str]) -> String {
 }
 
 pub(super) fn quoted(words: &[&str]) -> String {
-    words.iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", ")
+    words
+        .iter()
+        .map(|word| format!("`{word}`"))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// Whether two words differ only in letter case, or in `_` for `-`.
 pub(crate) fn is_same_word(a: &str, b: &str) -> bool {
-    let fold = |byte: u8| if byte == b'_' { b'-' } else { byte.to_ascii_lowercase() };
+    let fold = |byte: u8| {
+        if byte == b'_' {
+            b'-'
+        } else {
+            byte.to_ascii_lowercase()
+        }
+    };
     a.bytes().map(fold).eq(b.bytes().map(fold))
 }
 
 /// A hint for text that is not one of `words`, if its cause or the intended word can be guessed.
 pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
     let lower = text.to_lowercase();
-    let is_allowed = |ours: &str| ours.split(':').next().is_some_and(|key| words.contains(&key));
-    let synonym = || SYNONYMS.iter().find(|(theirs, ours)| *theirs == lower && is_allowed(ours)).map(|(_, ours)| *ours);
+    let is_allowed = |ours: &str| {
+        ours.split(':')
+            .next()
+            .is_some_and(|key| words.contains(&key))
+    };
+    let synonym = || {
+        SYNONYMS
+            .iter()
+            .find(|(theirs, ours)| *theirs == lower && is_allowed(ours))
+            .map(|(_, ours)| *ours)
+    };
     if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(text)) {
         return Some(format!("keys are case-sensitive: write `{word}`"));
     }
-    if let Some((key, _)) = text.split_once([':', '=']).filter(|(key, _)| words.contains(&key.trim_end())) {
-        return Some(format!("write `{}: ` with a colon and a space before the value", key.trim_end()));
+    if let Some((key, _)) = text
+        .split_once([':', '='])
+        .filter(|(key, _)| words.contains(&key.trim_end()))
+    {
+        return Some(format!(
+            "write `{}: ` with a colon and a space before the value",
+            key.trim_end()
+        ));
     }
-    lookalike(text).or_else(|| synonym().or_else(|| closest(text, words)).map(|word| format!("did you mean `{word}`?")))
+    lookalike(text).or_else(|| {
+        synonym()
+            .or_else(|| closest(text, words))
+            .map(|word| format!("did you mean `{word}`?"))
+    })
 }
 
 /// The word of which `text` is most likely a misspelling.
@@ -75,10 +115,21 @@ pub(super) fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
         return None;
     }
     let text = text.to_lowercase();
-    let ranked = words.iter().map(|word| (strsim::osa_distance(&text, &word.to_lowercase()), DRASTIC.contains(word), *word));
+    let ranked = words.iter().map(|word| {
+        (
+            strsim::osa_distance(&text, &word.to_lowercase()),
+            DRASTIC.contains(word),
+            *word,
+        )
+    });
     let (distance, is_drastic, word) = ranked.min()?;
     let is_typo = distance <= 1 && text.chars().next() == word.chars().next();
-    (if is_drastic { is_typo } else { distance <= 1 + length / 4 }).then_some(word)
+    (if is_drastic {
+        is_typo
+    } else {
+        distance <= 1 + length / 4
+    })
+    .then_some(word)
 }
 
 /// A hint for a character that word processors and web pages put in place of an ASCII one, or that cannot be seen.
@@ -87,10 +138,18 @@ pub(crate) fn lookalike(text: &str) -> Option<String> {
         let (name, ascii) = match c {
             '\u{201c}'..='\u{201f}' | '\u{ab}' | '\u{bb}' => ("a typographic quote", '"'),
             '\u{2018}'..='\u{201b}' => ("a typographic quote", '\''),
-            '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{2022}' => ("a typographic dash or bullet", '-'),
-            '\u{ff01}'..='\u{ff5e}' => ("a full-width character", char::from_u32(u32::from(c) - 0xfee0)?),
+            '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{2022}' => {
+                ("a typographic dash or bullet", '-')
+            }
+            '\u{ff01}'..='\u{ff5e}' => (
+                "a full-width character",
+                char::from_u32(u32::from(c) - 0xfee0)?,
+            ),
             '\u{1a}' | '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => {
-                return Some(format!("remove the invisible character U+{:04X}", u32::from(c)));
+                return Some(format!(
+                    "remove the invisible character U+{:04X}",
+                    u32::from(c)
+                ));
             }
             _ => return None,
         };
@@ -100,36 +159,61 @@ pub(crate) fn lookalike(text: &str) -> Option<String> {
 
 /// The likely cause of a syntax error. The parser often notices an error one line late.
 pub(super) fn syntax(source: &str, Place { line, column, .. }: Place) -> String {
-    let mut nearby: Vec<(usize, &str)> = (1..).zip(source.lines()).take(line).filter(|(_, text)| !is_blank(text)).collect();
+    let mut nearby: Vec<(usize, &str)> = (1..)
+        .zip(source.lines())
+        .take(line)
+        .filter(|(_, text)| !is_blank(text))
+        .collect();
     nearby.reverse();
     nearby.truncate(2);
     let cause = |(number, text): &(usize, &str)| {
         let content = text.trim_start();
-        let key = content.trim_start_matches("- ").trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-');
+        let key = content
+            .trim_start_matches("- ")
+            .trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-');
         let hint = if text[..text.len() - content.len()].contains('\t') {
             "indent with spaces, not tabs".to_string()
         } else if content.starts_with("```") {
             "remove the Markdown code fence".to_string()
-        } else if key.strip_prefix(':').is_some_and(|value| value.starts_with(|c: char| !c.is_whitespace())) {
+        } else if key
+            .strip_prefix(':')
+            .is_some_and(|value| value.starts_with(|c: char| !c.is_whitespace()))
+        {
             "put a space after the colon".to_string()
         } else if content.starts_with("about:") {
             return None;
         } else {
             lookalike(content.split(" #").next()?)?
         };
-        Some(if *number == line { hint } else { format!("line {number}: {hint}") })
+        Some(if *number == line {
+            hint
+        } else {
+            format!("line {number}: {hint}")
+        })
     };
-    let text = source.lines().nth(line.saturating_sub(1)).unwrap_or_default();
+    let text = source
+        .lines()
+        .nth(line.saturating_sub(1))
+        .unwrap_or_default();
     let general = match text.chars().nth(column - 1) {
-        Some('*') => return "define the anchor with `&name` above its first use, or quote the text".to_string(),
+        Some('*') => {
+            return "define the anchor with `&name` above its first use, or quote the text"
+                .to_string();
+        }
         Some(':') => "check the indentation, and quote text that contains `: `",
         _ => "check the indentation, and that every bracket and quote up to here is closed",
     };
-    nearby.iter().find_map(cause).unwrap_or_else(|| general.to_string())
+    nearby
+        .iter()
+        .find_map(cause)
+        .unwrap_or_else(|| general.to_string())
 }
 
 fn is_blank(line: &str) -> bool {
-    line.trim_start().chars().next().is_none_or(|first| first == '#')
+    line.trim_start()
+        .chars()
+        .next()
+        .is_none_or(|first| first == '#')
 }
 
 #[cfg(test)]
@@ -142,16 +226,32 @@ mod tests {
         assert_eq!(suggest("partiton", &words), "did you mean `partition`?");
         assert_eq!(suggest("kil", &words), "did you mean `kill`?");
         assert_eq!(suggest("crash", &words), "did you mean `kill`?");
-        assert_eq!(suggest("reboot", &words), "use one of `partition`, `pause`, `kill`");
+        assert_eq!(
+            suggest("reboot", &words),
+            "use one of `partition`, `pause`, `kill`"
+        );
     }
 
     #[test]
     fn a_merely_similar_word_never_gets_a_drastic_suggestion() {
-        let words = ["wipe", "kill", "replace", "shrink", "all", "majority", "minority", "loss", "stop"];
-        for text in ["write", "pipe", "will", "replay", "replica", "shard", "call", "small"] {
-            assert!(suggest(text, &words).starts_with("use one of"), "{text}: {}", suggest(text, &words));
+        let words = [
+            "wipe", "kill", "replace", "shrink", "all", "majority", "minority", "loss", "stop",
+        ];
+        for text in [
+            "write", "pipe", "will", "replay", "replica", "shard", "call", "small",
+        ] {
+            assert!(
+                suggest(text, &words).starts_with("use one of"),
+                "{text}: {}",
+                suggest(text, &words)
+            );
         }
-        for (text, word) in [("manority", "minority"), ("half", "minority"), ("drop", "loss"), ("wpie", "wipe")] {
+        for (text, word) in [
+            ("manority", "minority"),
+            ("half", "minority"),
+            ("drop", "loss"),
+            ("wpie", "wipe"),
+        ] {
             assert_eq!(suggest(text, &words), format!("did you mean `{word}`?"));
         }
     }

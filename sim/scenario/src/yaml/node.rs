@@ -28,18 +28,28 @@ pub struct Node {
 impl Node {
     /// The text of a scalar.
     pub(crate) fn as_text(&self) -> Option<&str> {
-        if let Kind::Scalar(text) = &self.kind { Some(text) } else { None }
+        if let Kind::Scalar(text) = &self.kind {
+            Some(text)
+        } else {
+            None
+        }
     }
 
     /// The value of a key, if this is a mapping that has the key.
     pub(crate) fn get(&self, key: &str) -> Option<&Node> {
-        let Kind::Map(entries) = &self.kind else { return None };
-        entries.iter().find(|(name, _)| name.as_text() == Some(key)).map(|(_, value)| value)
+        let Kind::Map(entries) = &self.kind else {
+            return None;
+        };
+        entries
+            .iter()
+            .find(|(name, _)| name.as_text() == Some(key))
+            .map(|(_, value)| value)
     }
 
     /// Whether this is YAML's null: nothing at all, or an unquoted `~` or `null`. A quoted scalar is longer in the source than its text.
     pub(crate) fn is_null(&self) -> bool {
-        self.as_text().is_some_and(|text| NULLS.contains(&text) && self.place.length <= text.len().max(1))
+        self.as_text()
+            .is_some_and(|text| NULLS.contains(&text) && self.place.length <= text.len().max(1))
     }
 
     /// Whether nothing is written here, as after `faults:`.
@@ -67,5 +77,8 @@ pub(crate) fn merged(into: &Node, from: &Node) -> Node {
             None => entries.push((key.clone(), value.clone())),
         }
     }
-    Node { place: into.place, kind: Kind::Map(entries) }
+    Node {
+        place: into.place,
+        kind: Kind::Map(entries),
+    }
 }

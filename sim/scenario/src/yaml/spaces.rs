@@ -7,7 +7,12 @@ pub(super) type Position = (usize, usize);
 
 /// Replaces unusual white space with spaces: always in indentation, and elsewhere if `replace` returns true for its position.
 pub(super) fn with_spaces(source: &str, replace: impl Fn(Position) -> bool) -> Cow<'_, str> {
-    let is_wide = |c: char| matches!(c, '\u{a0}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}');
+    let is_wide = |c: char| {
+        matches!(
+            c,
+            '\u{a0}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}'
+        )
+    };
     if !source.contains(":\t") && (source.is_ascii() || !source.contains(is_wide)) {
         return Cow::Borrowed(source);
     }
@@ -17,7 +22,13 @@ pub(super) fn with_spaces(source: &str, replace: impl Fn(Position) -> bool) -> C
         for (column, c) in line.chars().enumerate() {
             is_indentation &= c == ' ' || is_wide(c);
             let is_unusual = is_wide(c) || (previous, c) == (':', '\t');
-            spaced.push(if is_unusual && (is_indentation || replace((index + 1, column))) { ' ' } else { c });
+            spaced.push(
+                if is_unusual && (is_indentation || replace((index + 1, column))) {
+                    ' '
+                } else {
+                    c
+                },
+            );
             previous = c;
         }
     }

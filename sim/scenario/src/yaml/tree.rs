@@ -30,18 +30,36 @@ const NODES_MAX: usize = 4_000_000;
 type Token = (Event<'static>, Span);
 
 fn place(span: &Span) -> Place {
-    let length = if span.end.line() == span.start.line() { span.end.col().saturating_sub(span.start.col()) } else { 1 };
-    Place { line: span.start.line(), column: span.start.col() + 1, length: length.max(1) }
+    let length = if span.end.line() == span.start.line() {
+        span.end.col().saturating_sub(span.start.col())
+    } else {
+        1
+    };
+    Place {
+        line: span.start.line(),
+        column: span.start.col() + 1,
+        length: length.max(1),
+    }
 }
 
 /// Parses the one document of a file. Empty documents, such as the one that a trailing `---` starts, are ignored.
 pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
     if source.len() > SOURCE_MAX {
-        let text = format!("a scenario can have at most {SOURCE_MAX} bytes, but this file has {}", source.len());
+        let text = format!(
+            "a scenario can have at most {SOURCE_MAX} bytes, but this file has {}",
+            source.len()
+        );
         return Err(Diagnostic::new(Place::START, text));
     }
     let tokens = events(source)?;
-    let mut builder = Builder { tokens: &tokens, anchors: BTreeMap::new(), alias: None, nodes: 0, expanded_nodes: 0, expanded_bytes: 0 };
+    let mut builder = Builder {
+        tokens: &tokens,
+        anchors: BTreeMap::new(),
+        alias: None,
+        nodes: 0,
+        expanded_nodes: 0,
+        expanded_bytes: 0,
+    };
     let (mut at, mut document) = (0, None);
     while let Some((event, span)) = tokens.get(at) {
         at += 1;
@@ -50,8 +68,13 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
         }
         let node = builder.node(&mut at, 0)?;
         if !node.is_empty() && document.replace(node).is_some() {
-            let error = Diagnostic::new(place(span), "a second YAML document starts here, but a file can hold only one scenario");
-            return Err(error.help("remove the `---`, or move the second document to a file of its own"));
+            let error = Diagnostic::new(
+                place(span),
+                "a second YAML document starts here, but a file can hold only one scenario",
+            );
+            return Err(
+                error.help("remove the `---`, or move the second document to a file of its own")
+            );
         }
     }
     document.ok_or_else(|| Diagnostic::new(Place::START, "the file is empty"))
@@ -72,22 +95,39 @@ fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
         Err(error) => return scan(source).map_err(|_| explain(&error, source)),
     };
     let lines: Vec<&str> = all_replaced.split('\n').collect();
-    let scalars: Vec<(Position, Position)> = tokens.iter().filter_map(|token| extent(token, &lines)).collect();
-    let is_between_tokens = |at: Position| scalars.get(scalars.partition_point(|(_, end)| *end <= at)).is_none_or(|(start, _)| at < *start);
+    let scalars: Vec<(Position, Position)> = tokens
+        .iter()
+        .filter_map(|token| extent(token, &lines))
+        .collect();
+    let is_between_tokens = |at: Position| {
+        scalars
+            .get(scalars.partition_point(|(_, end)| *end <= at))
+            .is_none_or(|(start, _)| at < *start)
+    };
     Ok(scan(&with_spaces(source, is_between_tokens)).unwrap_or(tokens))
 }
 
 /// The start and end of a scalar.
 fn extent((event, span): &Token, lines: &[&str]) -> Option<(Position, Position)> {
-    let Event::Scalar(text, style, ..) = event else { return None };
+    let Event::Scalar(text, style, ..) = event else {
+        return None;
+    };
     let position = |marker: Marker| (marker.line(), marker.col());
     let (start, (line, mut column)) = (position(span.start), position(span.end));
     if *style == ScalarStyle::Plain && text.is_empty() {
         return None;
     }
     // The span of a quoted scalar may include the spaces after it.
-    if matches!(style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted) && lines.get(line - 1).is_some_and(|text| text.len() < 4096) {
-        column = lines[line - 1].chars().take(column).collect::<String>().trim_end().chars().count();
+    if matches!(style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted)
+        && lines.get(line - 1).is_some_and(|text| text.len() < 4096)
+    {
+        column = lines[line - 1]
+            .chars()
+            .take(column)
+            .collect::<String>()
+            .trim_end()
+            .chars()
+            .count();
     }
     Some((start, (line, column)))
 }
@@ -101,10 +141,19 @@ fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
             break;
         }
         let (event, span) = token?;
-        nodes += usize::from(matches!(event, Event::Scalar(..) | Event::SequenceStart(..) | Event::MappingStart(..) | Event::Alias(_)));
-        let tag = |tag: Option<Cow<'_, saphyr_parser::Tag>>| tag.map(|tag| Cow::Owned(tag.into_owned()));
+        nodes += usize::from(matches!(
+            event,
+            Event::Scalar(..)
+                | Event::SequenceStart(..)
+                | Event::MappingStart(..)
+                | Event::Alias(_)
+        ));
+        let tag =
+            |tag: Option<Cow<'_, saphyr_parser::Tag>>| tag.map(|tag| Cow::Owned(tag.into_owned()));
         let event = match event {
-            Event::Scalar(text, style, anchor, it) => Event::Scalar(Cow::Owned(text.into_owned()), style, anchor, tag(it)),
+            Event::Scalar(text, style, anchor, it) => {
+                Event::Scalar(Cow::Owned(text.into_owned()), style, anchor, tag(it))
+            }
             Event::SequenceStart(anchor, it) => Event::SequenceStart(anchor, tag(it)),
             Event::MappingStart(anchor, it) => Event::MappingStart(anchor, tag(it)),
             Event::SequenceEnd => Event::SequenceEnd,
@@ -121,8 +170,13 @@ fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
 /// A syntax error, with its likely cause.
 fn explain(error: &ScanError, source: &str) -> Diagnostic {
     let at = error.marker();
-    let place = Place { line: at.line(), column: at.col() + 1, length: 1 };
-    Diagnostic::new(place, format!("invalid YAML: {}", error.info())).help(hints::syntax(source, place))
+    let place = Place {
+        line: at.line(),
+        column: at.col() + 1,
+        length: 1,
+    };
+    Diagnostic::new(place, format!("invalid YAML: {}", error.info()))
+        .help(hints::syntax(source, place))
 }
 
 /// Builds nodes from events. An alias is expanded by building its anchor's events again.
@@ -146,14 +200,20 @@ impl Builder<'_> {
         *at += 1;
         self.count(event, here, depth)?;
         let (kind, anchor) = match event {
-            Event::Scalar(.., Some(_)) | Event::SequenceStart(_, Some(_)) | Event::MappingStart(_, Some(_)) => {
+            Event::Scalar(.., Some(_))
+            | Event::SequenceStart(_, Some(_))
+            | Event::MappingStart(_, Some(_)) => {
                 let error = Diagnostic::new(here, "YAML tags (`!...`) are not supported");
                 return Err(error.help("remove the tag, or quote text that starts with `!`"));
             }
             Event::Scalar(text, style, anchor, None) => {
                 if NULLS.contains(&text.as_ref()) {
                     // `Node::is_null` relies on these lengths.
-                    here.length = if *style == ScalarStyle::Plain { text.len().max(1) } else { text.len() + 2 };
+                    here.length = if *style == ScalarStyle::Plain {
+                        text.len().max(1)
+                    } else {
+                        text.len() + 2
+                    };
                 }
                 (Kind::Scalar(text.to_string()), *anchor)
             }
@@ -191,16 +251,27 @@ impl Builder<'_> {
     fn count(&mut self, event: &Event<'_>, here: Place, depth: usize) -> Result<(), Diagnostic> {
         self.nodes += 1;
         if depth > DEPTH_MAX || self.nodes > NODES_MAX {
-            let text = format!("a scenario can have at most {DEPTH_MAX} levels of nesting and {NODES_MAX} values");
+            let text = format!(
+                "a scenario can have at most {DEPTH_MAX} levels of nesting and {NODES_MAX} values"
+            );
             return Err(Diagnostic::new(self.alias.unwrap_or(here), text));
         }
-        let Some(alias) = self.alias else { return Ok(()) };
+        let Some(alias) = self.alias else {
+            return Ok(());
+        };
         self.expanded_nodes += 1;
-        self.expanded_bytes += if let Event::Scalar(text, ..) = event { text.len() } else { 0 };
+        self.expanded_bytes += if let Event::Scalar(text, ..) = event {
+            text.len()
+        } else {
+            0
+        };
         if self.expanded_nodes > EXPANDED_NODES_MAX || self.expanded_bytes > EXPANDED_BYTES_MAX {
             let mebibytes = EXPANDED_BYTES_MAX >> 20;
-            let text = format!("aliases can expand to at most {EXPANDED_NODES_MAX} values and {mebibytes} MiB of text in total");
-            return Err(Diagnostic::new(alias, text).help("use fewer aliases inside anchored values; `every` repeats a fault"));
+            let text = format!(
+                "aliases can expand to at most {EXPANDED_NODES_MAX} values and {mebibytes} MiB of text in total"
+            );
+            return Err(Diagnostic::new(alias, text)
+                .help("use fewer aliases inside anchored values; `every` repeats a fault"));
         }
         Ok(())
     }
@@ -208,14 +279,27 @@ impl Builder<'_> {
     /// A copy of an anchored value. The copy is positioned at the alias, and its parts at the anchor, where they can be edited.
     fn expand(&mut self, anchor: usize, here: Place, depth: usize) -> Result<Node, Diagnostic> {
         let Some(mut first) = self.anchors.get(&anchor).copied() else {
-            return Err(Diagnostic::new(here, "this alias refers to a value that contains it"));
+            return Err(Diagnostic::new(
+                here,
+                "this alias refers to a value that contains it",
+            ));
         };
         let outer = self.alias;
         self.alias = outer.or(Some(here));
         let node = self.node(&mut first, depth)?;
         self.alias = outer;
         let may_be_null = node.as_text().is_some_and(|text| NULLS.contains(&text));
-        Ok(Node { place: Place { length: if may_be_null { node.place.length } else { here.length }, ..here }, ..node })
+        Ok(Node {
+            place: Place {
+                length: if may_be_null {
+                    node.place.length
+                } else {
+                    here.length
+                },
+                ..here
+            },
+            ..node
+        })
     }
 
     /// The entries of a mapping. Its own keys override those that `<<` merges in, and an earlier merged mapping overrides a later one.
@@ -227,23 +311,41 @@ impl Builder<'_> {
             let mut value = self.node(at, depth + 1)?;
             if value.is_empty() {
                 // The parser positions an empty value at the next token, which may be on another line.
-                value.place = Place { length: 1, ..key.place };
+                value.place = Place {
+                    length: 1,
+                    ..key.place
+                };
             }
             match (is_merge, value.kind) {
                 (true, Kind::List(items)) => merges.extend(items),
-                (true, kind) => merges.push(Node { place: value.place, kind }),
-                (false, kind) => entries.push((key, Node { place: value.place, kind })),
+                (true, kind) => merges.push(Node {
+                    place: value.place,
+                    kind,
+                }),
+                (false, kind) => entries.push((
+                    key,
+                    Node {
+                        place: value.place,
+                        kind,
+                    },
+                )),
             }
         }
         *at += 1;
         if merges.is_empty() {
             return Ok(entries);
         }
-        let names = |entries: &[(Node, Node)]| entries.iter().filter_map(|(key, _)| key.as_text().map(str::to_string)).collect::<Vec<_>>();
+        let names = |entries: &[(Node, Node)]| {
+            entries
+                .iter()
+                .filter_map(|(key, _)| key.as_text().map(str::to_string))
+                .collect::<Vec<_>>()
+        };
         let mut taken: BTreeSet<String> = names(&entries).into_iter().collect();
         for merge in merges {
             let Kind::Map(mut more) = merge.kind else {
-                let error = Diagnostic::new(merge.place, "`<<` must be a mapping or a list of mappings");
+                let error =
+                    Diagnostic::new(merge.place, "`<<` must be a mapping or a list of mappings");
                 return Err(error.help("write `<<: *name`, where `&name` marks a mapping"));
             };
             more.retain(|(key, _)| key.as_text().is_none_or(|name| !taken.contains(name)));
@@ -263,7 +365,13 @@ mod tests {
             Kind::Scalar(_) if node.is_null() => "NULL".to_string(),
             Kind::Scalar(text) => text.clone(),
             Kind::List(all) => format!("[{}]", all.iter().map(flow).collect::<Vec<_>>().join(",")),
-            Kind::Map(all) => format!("{{{}}}", all.iter().map(|(k, v)| format!("{}={}", flow(k), flow(v))).collect::<Vec<_>>().join(",")),
+            Kind::Map(all) => format!(
+                "{{{}}}",
+                all.iter()
+                    .map(|(k, v)| format!("{}={}", flow(k), flow(v)))
+                    .collect::<Vec<_>>()
+                    .join(",")
+            ),
         }
     }
 
@@ -274,15 +382,28 @@ mod tests {
     #[test]
     fn tabs_and_wide_spaces_separate_tokens_but_are_kept_in_text() {
         for (source, expected) in [
-            ("a:\tx\nb:\t{ c:\t\t3 }\nd:\t\"e:\tf\"\n", "{a=x,b={c=3},d=e:\tf}"),
-            ("a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n", "{a=x,b=[{c=1,d=2}]}"),
-            ("a:\u{a0}x\u{a0}y\u{a0}# z\nb: '\u{a0}é\u{a0}'\u{a0}\n", "{a=x\u{a0}y,b=\u{a0}é\u{a0}}"),
+            (
+                "a:\tx\nb:\t{ c:\t\t3 }\nd:\t\"e:\tf\"\n",
+                "{a=x,b={c=3},d=e:\tf}",
+            ),
+            (
+                "a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n",
+                "{a=x,b=[{c=1,d=2}]}",
+            ),
+            (
+                "a:\u{a0}x\u{a0}y\u{a0}# z\nb: '\u{a0}é\u{a0}'\u{a0}\n",
+                "{a=x\u{a0}y,b=\u{a0}é\u{a0}}",
+            ),
             ("a: Note:\u{a0}text\n", "{a=Note:\u{a0}text}"),
             ("a: |-\n  x:\ty\u{a0}\n  z\n", "{a=x:\ty\u{a0}\nz}"),
         ] {
             assert_eq!(read(source), expected, "{source:?}");
         }
-        let many = |space: &str| (0..300).map(|i| format!("k{i}:{space}v\n")).collect::<String>();
+        let many = |space: &str| {
+            (0..300)
+                .map(|i| format!("k{i}:{space}v\n"))
+                .collect::<String>()
+        };
         assert_eq!(parse_tree(&many("\t")), parse_tree(&many(" ")));
     }
 
@@ -296,26 +417,49 @@ mod tests {
 
     #[test]
     fn empty_documents_are_ignored() {
-        for source in ["a: 1\n---\n", "---\n# c\n---\na: 1\n...\n", "%YAML 1.2\n---\na: 1\n---\n# c\n---"] {
+        for source in [
+            "a: 1\n---\n",
+            "---\n# c\n---\na: 1\n...\n",
+            "%YAML 1.2\n---\na: 1\n---\n# c\n---",
+        ] {
             assert_eq!(read(source), "{a=1}", "{source:?}");
         }
-        assert_eq!(parse_tree("a: 1\n---\n---\nb: 2\n").unwrap_err().position(), (3, 1));
+        assert_eq!(
+            parse_tree("a: 1\n---\n---\nb: 2\n").unwrap_err().position(),
+            (3, 1)
+        );
     }
 
     #[test]
     fn own_keys_override_merged_ones_and_earlier_merges_override_later_ones() {
         let source = "- &a { x: 1, y: 1 }\n- &b { <<: *a, y: 2, z: 2 }\n- { x: 3, <<: [*b, *a], '<<': q }\n- &a 4\n- *a\n";
-        assert_eq!(read(source), "[{x=1,y=1},{y=2,z=2,x=1},{x=3,<<=q,y=2,z=2},4,4]");
+        assert_eq!(
+            read(source),
+            "[{x=1,y=1},{y=2,z=2,x=1},{x=3,<<=q,y=2,z=2},4,4]"
+        );
     }
 
     #[test]
     fn expansion_is_bounded_and_the_error_points_at_the_alias() {
-        let level = |i: usize| format!("a{i}: &a{i} [{}]\n", vec![format!("*a{}", i - 1); 10].join(", "));
+        let level = |i: usize| {
+            format!(
+                "a{i}: &a{i} [{}]\n",
+                vec![format!("*a{}", i - 1); 10].join(", ")
+            )
+        };
         let bomb = "a0: &a0 x\n".to_string() + &(1..30).map(level).collect::<String>();
-        let wide = format!("a: &a {}\nb: [{}]\n", "x".repeat(1 << 15), ["*a"; 600].join(", "));
+        let wide = format!(
+            "a: &a {}\nb: [{}]\n",
+            "x".repeat(1 << 15),
+            ["*a"; 600].join(", ")
+        );
         for (source, line) in [(bomb, 6), (wide, 2)] {
             let error = parse_tree(&source).unwrap_err();
-            assert!(error.message.contains("aliases can expand to at most") && error.position().0 == line, "{error:?}");
+            assert!(
+                error.message.contains("aliases can expand to at most")
+                    && error.position().0 == line,
+                "{error:?}"
+            );
         }
         assert_eq!(parse_tree("a: &a [1, *a]").unwrap_err().position(), (1, 11));
     }

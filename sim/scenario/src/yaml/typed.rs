@@ -10,8 +10,8 @@ use super::{
 use serde::{
     Serialize,
     de::{
-        self, Deserialize, DeserializeOwned, DeserializeSeed, EnumAccess, IntoDeserializer, MapAccess, SeqAccess, VariantAccess, Visitor,
-        value::StrDeserializer,
+        self, Deserialize, DeserializeOwned, DeserializeSeed, EnumAccess, IntoDeserializer,
+        MapAccess, SeqAccess, VariantAccess, Visitor, value::StrDeserializer,
     },
     forward_to_deserialize_any,
 };
@@ -25,7 +25,10 @@ impl<S> Decoder<S> {
     pub fn typed<T: DeserializeOwned>(&mut self, node: &Node) -> Option<T> {
         match T::deserialize(Of(node)) {
             Ok(value) => Some(value),
-            Err(wrong) => self.wrong(Diagnostic::new(wrong.place.unwrap_or(node.place), wrong.text)),
+            Err(wrong) => self.wrong(Diagnostic::new(
+                wrong.place.unwrap_or(node.place),
+                wrong.text,
+            )),
         }
     }
 }
@@ -46,7 +49,10 @@ struct Wrong {
 
 impl Wrong {
     fn at(place: Place) -> impl FnOnce(Wrong) -> Wrong {
-        move |wrong| Wrong { place: wrong.place.or(Some(place)), ..wrong }
+        move |wrong| Wrong {
+            place: wrong.place.or(Some(place)),
+            ..wrong
+        }
     }
 }
 
@@ -60,7 +66,10 @@ impl std::error::Error for Wrong {}
 
 impl de::Error for Wrong {
     fn custom<T: Display>(text: T) -> Wrong {
-        Wrong { place: None, text: text.to_string() }
+        Wrong {
+            place: None,
+            text: text.to_string(),
+        }
     }
 }
 
@@ -73,11 +82,18 @@ fn is_nothing(node: &Node) -> bool {
 
 impl<'n> Of<'n> {
     fn scalar(self) -> Option<&'n str> {
-        if let Kind::Scalar(text) = &self.0.kind { Some(text) } else { None }
+        if let Kind::Scalar(text) = &self.0.kind {
+            Some(text)
+        } else {
+            None
+        }
     }
 
     fn wrong(self, text: String) -> Wrong {
-        Wrong { place: Some(self.0.place), text }
+        Wrong {
+            place: Some(self.0.place),
+            text,
+        }
     }
 
     fn what(self) -> String {
@@ -89,9 +105,19 @@ impl<'n> Of<'n> {
     }
 
     fn parsed<T: std::str::FromStr>(self, what: &str) -> Result<T, Wrong> {
-        let grouped =
-            |text: &str| Some(Decimal::split(text).ok().filter(|(_, rest)| rest.is_empty() && text.contains('_'))?.0.whole()?.to_string());
-        let parsed = self.scalar().and_then(|text| text.parse().ok().or_else(|| grouped(text)?.parse().ok()));
+        let grouped = |text: &str| {
+            Some(
+                Decimal::split(text)
+                    .ok()
+                    .filter(|(_, rest)| rest.is_empty() && text.contains('_'))?
+                    .0
+                    .whole()?
+                    .to_string(),
+            )
+        };
+        let parsed = self
+            .scalar()
+            .and_then(|text| text.parse().ok().or_else(|| grouped(text)?.parse().ok()));
         parsed.ok_or_else(|| self.wrong(format!("{} is not {what}", self.what())))
     }
 }
@@ -111,13 +137,25 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
         let found = match &self.0.kind {
             _ if is_nothing(self.0) => visitor.visit_unit(),
             Kind::List(items) => visitor.visit_seq(Items(items.iter())),
-            Kind::Map(entries) => visitor.visit_map(Entries { entries: entries.iter(), value: None }),
-            Kind::Scalar(text) => match (text.as_str(), text.parse::<u64>(), text.parse::<i64>(), text.parse::<f64>()) {
+            Kind::Map(entries) => visitor.visit_map(Entries {
+                entries: entries.iter(),
+                value: None,
+            }),
+            Kind::Scalar(text) => match (
+                text.as_str(),
+                text.parse::<u64>(),
+                text.parse::<i64>(),
+                text.parse::<f64>(),
+            ) {
                 ("true", ..) => visitor.visit_bool(true),
                 ("false", ..) => visitor.visit_bool(false),
                 (_, Ok(number), ..) => visitor.visit_u64(number),
                 (_, _, Ok(number), _) => visitor.visit_i64(number),
-                (_, _, _, Ok(number)) if text.starts_with(|first: char| first.is_ascii_digit() || "+-.".contains(first)) => {
+                (_, _, _, Ok(number))
+                    if text.starts_with(|first: char| {
+                        first.is_ascii_digit() || "+-.".contains(first)
+                    }) =>
+                {
                     visitor.visit_f64(number)
                 }
                 (text, ..) => visitor.visit_str(text),
@@ -142,7 +180,10 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-        let value = self.scalar().and_then(boolean).ok_or_else(|| self.wrong(format!("{} is not true or false", self.what())))?;
+        let value = self
+            .scalar()
+            .and_then(boolean)
+            .ok_or_else(|| self.wrong(format!("{} is not true or false", self.what())))?;
         visitor.visit_bool(value).map_err(Wrong::at(self.0.place))
     }
 
@@ -155,20 +196,41 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-        if is_nothing(self.0) { visitor.visit_none() } else { visitor.visit_some(self) }
+        if is_nothing(self.0) {
+            visitor.visit_none()
+        } else {
+            visitor.visit_some(self)
+        }
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _name: &'static str, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _name: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Wrong> {
         visitor.visit_newtype_struct(self)
     }
 
-    fn deserialize_enum<V: Visitor<'de>>(self, _name: &'static str, known: &'static [&'static str], visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _name: &'static str,
+        known: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Wrong> {
         let (name, value) = match &self.0.kind {
             Kind::Scalar(_) => (self.0, None),
             Kind::Map(entries) if entries.len() == 1 => (&entries[0].0, Some(&entries[0].1)),
-            _ => return Err(self.wrong(format!("{} is not one of {}", self.what(), known.join(", ")))),
+            _ => {
+                return Err(self.wrong(format!(
+                    "{} is not one of {}",
+                    self.what(),
+                    known.join(", ")
+                )));
+            }
         };
-        visitor.visit_enum(Variant { name, value }).map_err(Wrong::at(name.place))
+        visitor
+            .visit_enum(Variant { name, value })
+            .map_err(Wrong::at(name.place))
     }
 
     forward_to_deserialize_any! {
@@ -181,8 +243,14 @@ struct Items<'n>(std::slice::Iter<'n, Node>);
 impl<'de> SeqAccess<'de> for Items<'_> {
     type Error = Wrong;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Wrong> {
-        self.0.next().map(|node| seed.deserialize(Of(node))).transpose()
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, Wrong> {
+        self.0
+            .next()
+            .map(|node| seed.deserialize(Of(node)))
+            .transpose()
     }
 }
 
@@ -194,14 +262,24 @@ struct Entries<'n> {
 impl<'de> MapAccess<'de> for Entries<'_> {
     type Error = Wrong;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Wrong> {
-        let Some((key, value)) = self.entries.next() else { return Ok(None) };
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, Wrong> {
+        let Some((key, value)) = self.entries.next() else {
+            return Ok(None);
+        };
         self.value = Some(value);
-        seed.deserialize(Of(key)).map(Some).map_err(Wrong::at(key.place))
+        seed.deserialize(Of(key))
+            .map(Some)
+            .map_err(Wrong::at(key.place))
     }
 
     fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, Wrong> {
-        seed.deserialize(Of(self.value.take().expect("a value is asked for after its key")))
+        seed.deserialize(Of(self
+            .value
+            .take()
+            .expect("a value is asked for after its key")))
     }
 }
 
@@ -215,15 +293,22 @@ impl<'de> EnumAccess<'de> for Variant<'_> {
     type Variant = Self;
 
     fn variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<(T::Value, Self), Wrong> {
-        let name = Of(self.name).scalar().ok_or_else(|| Of(self.name).wrong("a name is expected here".to_string()))?;
+        let name = Of(self.name)
+            .scalar()
+            .ok_or_else(|| Of(self.name).wrong("a name is expected here".to_string()))?;
         let name: StrDeserializer<'_, Wrong> = name.into_deserializer();
-        Ok((seed.deserialize(name).map_err(Wrong::at(self.name.place))?, self))
+        Ok((
+            seed.deserialize(name).map_err(Wrong::at(self.name.place))?,
+            self,
+        ))
     }
 }
 
 impl Variant<'_> {
     fn value(&self) -> Result<Of<'_>, Wrong> {
-        self.value.map(Of).ok_or_else(|| Of(self.name).wrong(format!("{} has arguments", Of(self.name).what())))
+        self.value
+            .map(Of)
+            .ok_or_else(|| Of(self.name).wrong(format!("{} has arguments", Of(self.name).what())))
     }
 }
 
@@ -231,7 +316,8 @@ impl<'de> VariantAccess<'de> for Variant<'_> {
     type Error = Wrong;
 
     fn unit_variant(self) -> Result<(), Wrong> {
-        self.value.map_or(Ok(()), |node| <()>::deserialize(Of(node)))
+        self.value
+            .map_or(Ok(()), |node| <()>::deserialize(Of(node)))
     }
 
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Wrong> {
@@ -242,7 +328,11 @@ impl<'de> VariantAccess<'de> for Variant<'_> {
         de::Deserializer::deserialize_any(self.value()?, visitor)
     }
 
-    fn struct_variant<V: Visitor<'de>>(self, _fields: &'static [&'static str], visitor: V) -> Result<V::Value, Wrong> {
+    fn struct_variant<V: Visitor<'de>>(
+        self,
+        _fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Wrong> {
         de::Deserializer::deserialize_any(self.value()?, visitor)
     }
 }
@@ -275,12 +365,19 @@ mod tests {
         for ask in [
             Ask::Look,
             Ask::Get("5".to_string()),
-            Ask::Put { key: "true".to_string(), value: None },
-            Ask::Put { key: "k".to_string(), value: Some(-3) },
+            Ask::Put {
+                key: "true".to_string(),
+                value: None,
+            },
+            Ask::Put {
+                key: "k".to_string(),
+                value: Some(-3),
+            },
             Ask::Move(7, true),
             Ask::Many([("a".to_string(), vec![1.0, -0.5])].into()),
         ] {
-            let text = serde_yaml::to_string(&serde_json::to_value(&ask).expect("JSON")).expect("YAML");
+            let text =
+                serde_yaml::to_string(&serde_json::to_value(&ask).expect("JSON")).expect("YAML");
             assert_eq!(read(&text), Ok(ask), "{text}");
         }
     }
@@ -288,13 +385,33 @@ mod tests {
     #[test]
     fn a_mistake_is_told_with_its_place() {
         for (text, line, column, part) in [
-            ("put: { key: k, value: x }", 1, 23, "`x` is not a number of 32 bits"),
-            ("put:\n  key: k\n  colour: red", 3, 3, "unknown field `colour`"),
+            (
+                "put: { key: k, value: x }",
+                1,
+                23,
+                "`x` is not a number of 32 bits",
+            ),
+            (
+                "put:\n  key: k\n  colour: red",
+                3,
+                3,
+                "unknown field `colour`",
+            ),
             ("peek", 1, 1, "unknown variant `peek`"),
             ("? [put]\n: 1", 1, 3, "a name is expected here"),
-            ("[1]", 1, 1, "a list is not one of look, get, put, move, many"),
+            (
+                "[1]",
+                1,
+                1,
+                "a list is not one of look, get, put, move, many",
+            ),
             ("put", 1, 1, "`put` has arguments"),
-            ("move: [300, true]", 1, 8, "`300` is not a number from 0 to 255"),
+            (
+                "move: [300, true]",
+                1,
+                8,
+                "`300` is not a number from 0 to 255",
+            ),
         ] {
             let (at_line, at_column, said) = read(text).expect_err(text);
             assert_eq!((at_line, at_column), (line, column), "{text}: {said}");

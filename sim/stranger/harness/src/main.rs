@@ -49,7 +49,9 @@ struct User(RaftClientServiceClient<Channel>);
 
 impl User {
     fn of(addr: SocketAddr) -> User {
-        User(RaftClientServiceClient::new(rpc::connect_lazy(Endpoint::from_shared(format!("http://{addr}")).expect("an address"))))
+        User(RaftClientServiceClient::new(rpc::connect_lazy(
+            Endpoint::from_shared(format!("http://{addr}")).expect("an address"),
+        )))
     }
 }
 
@@ -57,7 +59,9 @@ impl User {
 fn ended(status: Status) -> Unanswered {
     let why = format!("{:?}: {}", status.code(), status.message());
     match (status.code(), status.message()) {
-        (Code::FailedPrecondition, "Not leader") | (Code::Unavailable, "Service is not ready") => Unanswered::refused(why),
+        (Code::FailedPrecondition, "Not leader") | (Code::Unavailable, "Service is not ready") => {
+            Unanswered::refused(why)
+        }
         _ if never_connected(&status) => Unanswered::refused(why),
         _ => Unanswered::unknown(why),
     }
@@ -66,7 +70,10 @@ fn ended(status: Status) -> Unanswered {
 fn never_connected(status: &Status) -> bool {
     let mut next: Option<&(dyn std::error::Error + 'static)> = Some(status);
     while let Some(error) = next {
-        if error.downcast_ref::<std::io::Error>().is_some_and(|e| e.kind() == std::io::ErrorKind::ConnectionRefused) {
+        if error
+            .downcast_ref::<std::io::Error>()
+            .is_some_and(|e| e.kind() == std::io::ErrorKind::ConnectionRefused)
+        {
             return true;
         }
         next = error.source();
@@ -90,18 +97,44 @@ impl Client for User {
         match op.clone() {
             Op::Get { key } => {
                 let consistency_policy = Some(ReadConsistencyPolicy::LinearizableRead as i32);
-                let request = ClientReadRequest { client_id: 1, keys: vec![key.into()], consistency_policy };
-                match succeeded(self.0.handle_client_read(request).await.map_err(ended)?.into_inner())? {
-                    Some(SuccessResult::ReadData(read)) => {
-                        Ok(read.results.first().and_then(|r| std::str::from_utf8(&r.value).ok()?.parse().ok()))
-                    }
+                let request = ClientReadRequest {
+                    client_id: 1,
+                    keys: vec![key.into()],
+                    consistency_policy,
+                };
+                match succeeded(
+                    self.0
+                        .handle_client_read(request)
+                        .await
+                        .map_err(ended)?
+                        .into_inner(),
+                )? {
+                    Some(SuccessResult::ReadData(read)) => Ok(read
+                        .results
+                        .first()
+                        .and_then(|r| std::str::from_utf8(&r.value).ok()?.parse().ok())),
                     other => Err(Unanswered::unknown(format!("{other:?}"))),
                 }
             }
             Op::Put { key, value } => {
-                let insert = Insert { key: key.into(), value: value.to_string().into(), ttl_secs: 0 };
-                let request = ClientWriteRequest { client_id: 1, command: Some(WriteCommand { operation: Some(Write::Insert(insert)) }) };
-                match succeeded(self.0.handle_client_write(request).await.map_err(ended)?.into_inner())? {
+                let insert = Insert {
+                    key: key.into(),
+                    value: value.to_string().into(),
+                    ttl_secs: 0,
+                };
+                let request = ClientWriteRequest {
+                    client_id: 1,
+                    command: Some(WriteCommand {
+                        operation: Some(Write::Insert(insert)),
+                    }),
+                };
+                match succeeded(
+                    self.0
+                        .handle_client_write(request)
+                        .await
+                        .map_err(ended)?
+                        .into_inner(),
+                )? {
                     Some(SuccessResult::WriteResult(write)) if write.succeeded => Ok(None),
                     other => Err(Unanswered::unknown(format!("{other:?}"))),
                 }
@@ -117,7 +150,9 @@ fn config(node: &Node) -> String {
     let members: Vec<_> = node
         .members()
         .iter()
-        .map(|(id, addr)| format!("{{ id = {id}, name = 'n{id}', address = '{addr}', role = 1, status = 3 }}"))
+        .map(|(id, addr)| {
+            format!("{{ id = {id}, name = 'n{id}', address = '{addr}', role = 1, status = 3 }}")
+        })
         .collect();
     format!(
         "[cluster]\nnode_id = {}\nlisten_address = '{}'\ninitial_cluster = [{}]\ndb_root_dir = 'db'\nlog_dir = 'logs'\n\
@@ -135,20 +170,38 @@ async fn life(node: Node) -> Result<(), Failed> {
     // Not the machine itself: it writes its files when it is dropped, and the harness drops this when the node is long gone.
     let held = Arc::downgrade(&machine);
     node.holds(move || {
-        let Some(held) = held.upgrade() else { return (0, BTreeMap::new()) };
-        let value = |n: u64| held.get(format!("k{n}").as_bytes()).ok().flatten().map(|v| String::from_utf8_lossy(&v).into_owned());
+        let Some(held) = held.upgrade() else {
+            return (0, BTreeMap::new());
+        };
+        let value = |n: u64| {
+            held.get(format!("k{n}").as_bytes())
+                .ok()
+                .flatten()
+                .map(|v| String::from_utf8_lossy(&v).into_owned())
+        };
         let values: BTreeMap<u64, Option<String>> = (1..=KEYS).map(|n| (n, value(n))).collect();
         (held.last_applied().index, values)
     });
     fs::write("d-engine.toml", config(&node))?;
     let (_stop, stopped) = tokio::sync::watch::channel(());
-    let it = NodeBuilder::new(Some("d-engine.toml"), stopped).storage_engine(storage).state_machine(machine).start().await?;
+    let it = NodeBuilder::new(Some("d-engine.toml"), stopped)
+        .storage_engine(storage)
+        .state_machine(machine)
+        .start()
+        .await?;
     let mut leader = it.leader_change_notifier();
     tokio::spawn(async move {
         loop {
-            let seen = leader.borrow_and_update().as_ref().map(|it| (it.leader_id, it.term));
+            let seen = leader
+                .borrow_and_update()
+                .as_ref()
+                .map(|it| (it.leader_id, it.term));
             if let Some((id, term)) = seen {
-                if u64::from(id) == node.id() { node.leads(term) } else { node.follows(term) }
+                if u64::from(id) == node.id() {
+                    node.leads(term)
+                } else {
+                    node.follows(term)
+                }
             }
             if leader.changed().await.is_err() {
                 return;
@@ -161,13 +214,25 @@ async fn life(node: Node) -> Result<(), Failed> {
 
 fn mixed(draws: &mut Draws) -> Op {
     let key = format!("k{}", draws.in_range(1..=KEYS));
-    if draws.below(2) == 0 { Op::Get { key } } else { Op::Put { key, value: draws.below(1_000_000_000) } }
+    if draws.below(2) == 0 {
+        Op::Get { key }
+    } else {
+        Op::Put {
+            key,
+            value: draws.below(1_000_000_000),
+        }
+    }
 }
 
 fn main() -> ExitCode {
     // With RUST_LOG, what d-engine itself says goes to standard error.
     let filter = tracing_subscriber::EnvFilter::from_default_env();
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).without_time().with_ansi(false).init();
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(std::io::stderr)
+        .without_time()
+        .with_ansi(false)
+        .init();
     Harness::new("d-engine")
         .about("d-engine 0.2.4, a published Raft key-value server, with its own file storage")
         .has_leaders()

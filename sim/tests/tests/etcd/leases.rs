@@ -3,8 +3,8 @@
 use crate::support::{as_client, on_cluster};
 use squall_cluster::pb::{
     etcdserverpb::{
-        LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest,
-        kv_client::KvClient, lease_client::LeaseClient,
+        LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, LeaseTimeToLiveRequest,
+        PutRequest, RangeRequest, kv_client::KvClient, lease_client::LeaseClient,
     },
     v3electionpb::{CampaignRequest, election_client::ElectionClient},
 };
@@ -25,24 +25,49 @@ struct User {
 
 impl User {
     fn of(addr: SocketAddr) -> User {
-        let options = ChannelOptions { default_deadline: None, ..Default::default() };
+        let options = ChannelOptions {
+            default_deadline: None,
+            ..Default::default()
+        };
         let channel = Channel::<SimEnv>::new(SimNet::current(), addr, options);
-        User { kv: KvClient::new(channel.clone()), lease: LeaseClient::new(channel) }
+        User {
+            kv: KvClient::new(channel.clone()),
+            lease: LeaseClient::new(channel),
+        }
     }
 
     async fn grant(&mut self, ttl: i64) -> i64 {
-        let granted = self.lease.lease_grant(within(LeaseGrantRequest { ttl, id: 0 })).await.unwrap().into_inner();
+        let granted = self
+            .lease
+            .lease_grant(within(LeaseGrantRequest { ttl, id: 0 }))
+            .await
+            .unwrap()
+            .into_inner();
         assert_eq!(granted.ttl, ttl);
         granted.id
     }
 
     async fn put(&mut self, key: &'static str, lease: i64) {
-        let put = PutRequest { key: key.into(), value: "v".into(), lease, ..Default::default() };
+        let put = PutRequest {
+            key: key.into(),
+            value: "v".into(),
+            lease,
+            ..Default::default()
+        };
         self.kv.put(within(put)).await.unwrap();
     }
 
     async fn has(&mut self, key: &'static str) -> Result<bool, Status> {
-        Ok(self.kv.range(within(RangeRequest { key: key.into(), ..Default::default() })).await?.into_inner().count == 1)
+        Ok(self
+            .kv
+            .range(within(RangeRequest {
+                key: key.into(),
+                ..Default::default()
+            }))
+            .await?
+            .into_inner()
+            .count
+            == 1)
     }
 
     async fn renew(&mut self, id: i64) -> Result<i64, Status> {
@@ -52,7 +77,12 @@ impl User {
     }
 
     async fn left(&mut self, id: i64) -> i64 {
-        self.lease.lease_time_to_live(within(LeaseTimeToLiveRequest { id, keys: false })).await.unwrap().into_inner().ttl
+        self.lease
+            .lease_time_to_live(within(LeaseTimeToLiveRequest { id, keys: false }))
+            .await
+            .unwrap()
+            .into_inner()
+            .ttl
     }
 }
 
@@ -77,8 +107,15 @@ fn a_lease_lives_while_it_is_renewed_and_takes_its_key_with_it() {
                 user.put("k", id).await;
                 // One stream, many renewals.
                 let (ask, asked) = mpsc::channel(1);
-                let asked = futures_util::stream::unfold(asked, |mut asked| async { Some((asked.recv().await?, asked)) });
-                let mut answers = user.lease.lease_keep_alive(Request::new(asked)).await.unwrap().into_inner();
+                let asked = futures_util::stream::unfold(asked, |mut asked| async {
+                    Some((asked.recv().await?, asked))
+                });
+                let mut answers = user
+                    .lease
+                    .lease_keep_alive(Request::new(asked))
+                    .await
+                    .unwrap()
+                    .into_inner();
                 let mut renewed = SimEnv::now();
                 for _ in 0..10 {
                     SimEnv::sleep(ms(300)).await;
@@ -92,8 +129,14 @@ fn a_lease_lives_while_it_is_renewed_and_takes_its_key_with_it() {
                     SimEnv::sleep(ms(20)).await;
                 }
                 let lived = SimEnv::now().since(renewed);
-                assert!(lived >= ms(1000) && lived < ms(1700), "seed {seed}: {lived:?} after its last renewal");
-                assert_eq!((user.renew(id).await.unwrap(), user.left(id).await), (0, -1));
+                assert!(
+                    lived >= ms(1000) && lived < ms(1700),
+                    "seed {seed}: {lived:?} after its last renewal"
+                );
+                assert_eq!(
+                    (user.renew(id).await.unwrap(), user.left(id).await),
+                    (0, -1)
+                );
             })
             .await;
         });
@@ -106,16 +149,33 @@ fn the_leader_lists_leases_in_the_order_of_their_ends() {
         let leader = cluster.log.leader().unwrap();
         as_client(&cluster, move |addrs| async move {
             let mut user = User::of(addrs[leader as usize - 1]);
-            let (late, soon, between) = (user.grant(30).await, user.grant(10).await, user.grant(20).await);
+            let (late, soon, between) = (
+                user.grant(30).await,
+                user.grant(10).await,
+                user.grant(20).await,
+            );
             let list = |mut user: User| async move {
-                let leases = user.lease.lease_leases(within(LeaseLeasesRequest {})).await.unwrap().into_inner().leases;
-                leases.into_iter().map(|lease| lease.id).collect::<Vec<i64>>()
+                let leases = user
+                    .lease
+                    .lease_leases(within(LeaseLeasesRequest {}))
+                    .await
+                    .unwrap()
+                    .into_inner()
+                    .leases;
+                leases
+                    .into_iter()
+                    .map(|lease| lease.id)
+                    .collect::<Vec<i64>>()
             };
             assert_eq!(list(user.clone()).await, [soon, between, late]);
             SimEnv::sleep(ms(9000)).await;
             assert_eq!(user.renew(soon).await.unwrap(), 10);
             SimEnv::sleep(ms(4000)).await;
-            assert_eq!(list(user.clone()).await, [soon, between, late], "6 s, 7 s and 17 s are left");
+            assert_eq!(
+                list(user.clone()).await,
+                [soon, between, late],
+                "6 s, 7 s and 17 s are left"
+            );
             assert_eq!(user.renew(soon).await.unwrap(), 10);
             assert_eq!(list(user.clone()).await, [between, soon, late]);
         })
@@ -131,11 +191,19 @@ fn the_lease_of_somebody_who_waits_in_line_ends_unless_they_renew_it() {
             as_client(&cluster, move |addrs| async move {
                 let addr = addrs[leader as usize - 1];
                 let mut user = User::of(addr);
-                let options = ChannelOptions { default_deadline: None, ..Default::default() };
-                let elections = ElectionClient::new(Channel::<SimEnv>::new(SimNet::current(), addr, options));
+                let options = ChannelOptions {
+                    default_deadline: None,
+                    ..Default::default()
+                };
+                let elections =
+                    ElectionClient::new(Channel::<SimEnv>::new(SimNet::current(), addr, options));
                 let campaign = |lease| {
                     let mut elections = elections.clone();
-                    let mut request = Request::new(CampaignRequest { name: "e".into(), lease, value: "v".into() });
+                    let mut request = Request::new(CampaignRequest {
+                        name: "e".into(),
+                        lease,
+                        value: "v".into(),
+                    });
                     request.set_timeout(Duration::from_secs(20));
                     async move { elections.campaign(request).await }
                 };
@@ -153,7 +221,10 @@ fn the_lease_of_somebody_who_waits_in_line_ends_unless_they_renew_it() {
                 let (ended, ()) = futures_util::future::join(waiting, renewing).await;
                 assert_eq!(ended.unwrap_err().message(), "mutex: session is expired");
                 assert!(SimEnv::now().since(began) < ms(3500), "seed {seed}");
-                assert_eq!((user.left(idle).await, user.left(kept).await >= 0), (-1, true));
+                assert_eq!(
+                    (user.left(idle).await, user.left(kept).await >= 0),
+                    (-1, true)
+                );
             })
             .await;
         });
@@ -173,7 +244,9 @@ fn a_new_leader_gives_a_lease_its_whole_time_again() {
                 id
             })
             .await;
-            cluster.machine.end_process(cluster.machine.node(NodeId(leader as u32)), true);
+            cluster
+                .machine
+                .end_process(cluster.machine.node(NodeId(leader as u32)), true);
             as_client(&cluster, move |addrs| async move {
                 let killed = SimEnv::now();
                 let mut users: Vec<User> = addrs.into_iter().map(User::of).collect();
@@ -189,7 +262,10 @@ fn a_new_leader_gives_a_lease_its_whole_time_again() {
                 }
                 // Its reign began after the old one's end.
                 let lived = SimEnv::now().since(killed);
-                assert!(lived >= ms(2000) && lived < ms(6000), "seed {seed}: {lived:?} after the old leader's death");
+                assert!(
+                    lived >= ms(2000) && lived < ms(6000),
+                    "seed {seed}: {lived:?} after the old leader's death"
+                );
                 assert_eq!(user.left(id).await, -1);
             })
             .await;
@@ -202,13 +278,19 @@ fn a_leader_that_is_cut_off_renews_nothing() {
     for seed in 0..5 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap();
-            let id = as_client(&cluster, move |addrs| async move { User::of(addrs[leader as usize - 1]).grant(1).await }).await;
+            let id = as_client(&cluster, move |addrs| async move {
+                User::of(addrs[leader as usize - 1]).grant(1).await
+            })
+            .await;
             cluster.isolate(leader, true);
             as_client(&cluster, move |addrs| async move {
                 let mut user = User::of(addrs[leader as usize - 1]);
                 for _ in 0..5 {
                     let answer = user.renew(id).await;
-                    assert!(answer.is_err(), "seed {seed}: {answer:?}, and nobody confirmed that it leads");
+                    assert!(
+                        answer.is_err(),
+                        "seed {seed}: {answer:?}, and nobody confirmed that it leads"
+                    );
                 }
             })
             .await;

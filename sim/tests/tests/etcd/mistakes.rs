@@ -40,19 +40,42 @@ expect: valid
 
 fn vocabulary() -> Vocabulary {
     let etcd = service(&squall_etcd::Etcd);
-    let few = |all: Vec<Named>| all.into_iter().filter(|bug| ["stale-read", "forget-vote"].contains(&bug.name)).collect();
-    let etcd = Service { bugs: few(etcd.bugs.clone()), checkers: vec!["linearizable", "raft", "durable"], ..etcd };
-    let less = Service { name: "primary-backup", gives: Gives::NOTHING, ..etcd.clone() };
+    let few = |all: Vec<Named>| {
+        all.into_iter()
+            .filter(|bug| ["stale-read", "forget-vote"].contains(&bug.name))
+            .collect()
+    };
+    let etcd = Service {
+        bugs: few(etcd.bugs.clone()),
+        checkers: vec!["linearizable", "raft", "durable"],
+        ..etcd
+    };
+    let less = Service {
+        name: "primary-backup",
+        gives: Gives::NOTHING,
+        ..etcd.clone()
+    };
     const SCRIPT: &[WorkloadKind] = &[WorkloadKind::of::<Script>()];
-    let bare = Service { name: "bare", workloads: SCRIPT, bugs: vec![], failpoints: &[], ..less.clone() };
-    Vocabulary { services: [etcd, less, bare].map(Arc::new).into() }
+    let bare = Service {
+        name: "bare",
+        workloads: SCRIPT,
+        bugs: vec![],
+        failpoints: &[],
+        ..less.clone()
+    };
+    Vocabulary {
+        services: [etcd, less, bare].map(Arc::new).into(),
+    }
 }
 
 /// One edit of [`GOOD`] each: what is replaced, and by what.
 const CASES: &[(&str, &str)] = &[
     // Clients.
     ("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),
-    ("duration: 10s", "clients: { timeout: 3s, retries: -1 }\nduration: 10s"),
+    (
+        "duration: 10s",
+        "clients: { timeout: 3s, retries: -1 }\nduration: 10s",
+    ),
     ("duration: 10s", "clients: { timeout: 3s }\nduration: 10s"),
     ("duration: 10s", "clients: { timeout: 1m }\nduration: 10s"),
     ("duration: 10s", "clients: { sticky: n01 }\nduration: 10s"),
@@ -86,7 +109,10 @@ const CASES: &[(&str, &str)] = &[
     ("target: one, power_loss: true", "target: 2"),
     ("target: one, power_loss: true", "target: 'n1, n2'"),
     // Nodes that join.
-    ("  - id: cut-off", "  - { at: 2s, grow: {} }\n  - { at: 1s, restart: { target: n4 } }\n  - id: cut-off"),
+    (
+        "  - id: cut-off",
+        "  - { at: 2s, grow: {} }\n  - { at: 1s, restart: { target: n4 } }\n  - id: cut-off",
+    ),
     ("expect: valid", "quorum_writes: { within: 0s }"),
     ("pick: 1..2", "conditions: [lan]"),
     ("format: 1", "format: !!int 1"),
@@ -94,58 +120,148 @@ const CASES: &[(&str, &str)] = &[
     ("name: good", "name: good\nname: again"),
     ("name: good", "? [a, b]\n: c\nname: good"),
     // Words of others, and kinds without their group.
-    ("    kill: { target: one, power_loss: true }", "    crash: { target: one }"),
-    ("    kill: { target: one, power_loss: true }", "    isolate: leader"),
-    ("    kill: { target: one, power_loss: true }", "    slow: { target: one }"),
+    (
+        "    kill: { target: one, power_loss: true }",
+        "    crash: { target: one }",
+    ),
+    (
+        "    kill: { target: one, power_loss: true }",
+        "    isolate: leader",
+    ),
+    (
+        "    kill: { target: one, power_loss: true }",
+        "    slow: { target: one }",
+    ),
     // What can never be.
-    ("sometimes: [leader-changed]", "sometimes: [leader-changed, lock-acquired]"),
+    (
+        "sometimes: [leader-changed]",
+        "sometimes: [leader-changed, lock-acquired]",
+    ),
     ("sometimes: [leader-changed]", "sometimes: [watch-event]"),
-    ("swarm: { pick: 1..2, families: [network], kinds: [delay] }", "sometimes: [disk-damaged, failpoint-hit]"),
-    ("partition: { isolate: leader, for: 1s }", "pause: { target: lease-holder, for: 1s }"),
+    (
+        "swarm: { pick: 1..2, families: [network], kinds: [delay] }",
+        "sometimes: [disk-damaged, failpoint-hit]",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "pause: { target: lease-holder, for: 1s }",
+    ),
     ("system: etcd", "system: primary-backup"),
     ("system: etcd", "system: bare"),
-    ("system: etcd\nbugs: [stale-read]", "system: bare\nbugs: [no-such]"),
+    (
+        "system: etcd\nbugs: [stale-read]",
+        "system: bare\nbugs: [no-such]",
+    ),
     (
         "system: etcd\nbugs: [stale-read]\ncluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2, mix: { get: 1 } }\n  - kv: { clients: 2, large: 1/8 }\n  - script: { clients: 2, ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ] }\nduration: 10s\nfaults:\n  - id: cut-off\n    at: 3s\n    partition: { isolate: leader, for: 1s }",
         "system: primary-backup\nbugs: [stale-read]\ncluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2, mix: { get: 1 } }\n  - kv: { clients: 2, large: 1/8 }\n  - script: { clients: 2, ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ] }\nduration: 10s\nfaults:\n  - id: cut-off\n    at: 3s\n    compact: {}",
     ),
     // What a scenario bites with is one, too.
-    ("expect: valid", "bites: { with: { duration: 1s }, violation: raft }"),
-    ("checkers: [raft, linearizable]", "checkers: [raft]\nbites: { with: { bugs: [stale-read] }, violation: linearizable }"),
+    (
+        "expect: valid",
+        "bites: { with: { duration: 1s }, violation: raft }",
+    ),
+    (
+        "checkers: [raft, linearizable]",
+        "checkers: [raft]\nbites: { with: { bugs: [stale-read] }, violation: linearizable }",
+    ),
     // The other workloads and faults.
-    ("partition: { isolate: leader, for: 1s }", "partition: { groups: [], for: 1s }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "partition: { groups: [], for: 1s }",
+    ),
     ("register: { clients: 2, mix: { get: 1 } }", "txn: []"),
     ("register: { clients: 2, mix: { get: 1 } }", "watch: []"),
-    ("register: { clients: 2, mix: { get: 1 } }", "watch: { lasts: 1m, prefix: [a], progress: maybe }"),
+    (
+        "register: { clients: 2, mix: { get: 1 } }",
+        "watch: { lasts: 1m, prefix: [a], progress: maybe }",
+    ),
     ("register: { clients: 2, mix: { get: 1 } }", "lease: []"),
-    ("register: { clients: 2, mix: { get: 1 } }", "lease: { ttl: 0, think: soon }"),
+    (
+        "register: { clients: 2, mix: { get: 1 } }",
+        "lease: { ttl: 0, think: soon }",
+    ),
     ("register: { clients: 2, mix: { get: 1 } }", "lock: []"),
-    ("register: { clients: 2, mix: { get: 1 } }", "lock: { names: 21, fenced: perhaps }"),
+    (
+        "register: { clients: 2, mix: { get: 1 } }",
+        "lock: { names: 21, fenced: perhaps }",
+    ),
     ("register: { clients: 2, mix: { get: 1 } }", "election: []"),
-    ("register: { clients: 2, mix: { get: 1 } }", "election: { tag: '{a}' }"),
-    ("register: { clients: 2, mix: { get: 1 } }", "membership: []"),
+    (
+        "register: { clients: 2, mix: { get: 1 } }",
+        "election: { tag: '{a}' }",
+    ),
+    (
+        "register: { clients: 2, mix: { get: 1 } }",
+        "membership: []",
+    ),
     ("register: { clients: 2, mix: { get: 1 } }", "hello: []"),
     ("partition: { isolate: leader, for: 1s }", "grow: 3"),
-    ("partition: { isolate: leader, for: 1s }", "grow: { nodes: 9 }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "grow: { nodes: 9 }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "shrink: {}"),
-    ("partition: { isolate: leader, for: 1s }", "replace: { target: clients }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "replace: { target: clients }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "defragment: 3"),
     ("partition: { isolate: leader, for: 1s }", "flap: 3"),
-    ("partition: { isolate: leader, for: 1s }", "flap: { target: one, down: 1us, up: 1s, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { slow: 3 }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { slow: { target: one, latency: soon } }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "flap: { target: one, down: 1us, up: 1s, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { slow: 3 }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { slow: { target: one, latency: soon } }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "clock: 3"),
     ("partition: { isolate: leader, for: 1s }", "clock: {}"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { jum: { target: one, by: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { jump: { target: one, by: 1s }, leap: { target: one, by: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { jump: 3 }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { jump: { target: one, by: soon } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { jump: { target: c1, by: 6s..-6s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { drift: { target: one, rate: fast, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { drift: { target: one, rate: -11%..1%, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { strobe: { target: one, by: 1s, period: 10us, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { leap: { target: one, by: -1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "clock: { reset: {} }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { jum: { target: one, by: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { jump: { target: one, by: 1s }, leap: { target: one, by: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { jump: 3 }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { jump: { target: one, by: soon } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { jump: { target: c1, by: 6s..-6s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { drift: { target: one, rate: fast, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { drift: { target: one, rate: -11%..1%, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { strobe: { target: one, by: 1s, period: 10us, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { leap: { target: one, by: -1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "clock: { reset: {} }",
+    ),
     // The top level.
     ("format: 1\n", ""),
     ("format: 1", "format: 0"),
@@ -181,10 +297,16 @@ const CASES: &[(&str, &str)] = &[
     ("300ms..600ms", "600ms..300ms"),
     ("300ms..600ms", "100ms"),
     ("latency: 1ms", "latency: 200ms"),
-    ("latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2,", "latency: 0 } }\nworkloads:\n  - register: { think: 0,"),
+    (
+        "latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2,",
+        "latency: 0 } }\nworkloads:\n  - register: { think: 0,",
+    ),
     ("300ms..600ms", "50ms..600ms"),
     ("300ms..600ms", "300ms..300500us"),
-    ("heartbeat: 100ms, election_timeout: 300ms..600ms", "heartbeat: 800ms"),
+    (
+        "heartbeat: 100ms, election_timeout: 300ms..600ms",
+        "heartbeat: 800ms",
+    ),
     ("heartbeat: 100ms", "heartbeat: 0s"),
     ("latency: 1ms", "latency: { min: 1ms }"),
     ("loss: 1%", "loss: 5"),
@@ -193,11 +315,26 @@ const CASES: &[(&str, &str)] = &[
     ("network: {", "network: [] } #"),
     // Workloads.
     ("workloads:\n", "workloads: []\nfaulds:\n"),
-    ("  - register: { clients: 2, mix: { get: 1 } }", "  - registre: {}"),
-    ("  - register: { clients: 2, mix: { get: 1 } }", "  - register: {}\n    kv: {}"),
-    ("  - register: { clients: 2, mix: { get: 1 } }", "  - register: {}\n    clients: 3"),
-    ("  - register: { clients: 2, mix: { get: 1 } }", "  - register: 3"),
-    ("  - register: { clients: 2, mix: { get: 1 } }", "  - register"),
+    (
+        "  - register: { clients: 2, mix: { get: 1 } }",
+        "  - registre: {}",
+    ),
+    (
+        "  - register: { clients: 2, mix: { get: 1 } }",
+        "  - register: {}\n    kv: {}",
+    ),
+    (
+        "  - register: { clients: 2, mix: { get: 1 } }",
+        "  - register: {}\n    clients: 3",
+    ),
+    (
+        "  - register: { clients: 2, mix: { get: 1 } }",
+        "  - register: 3",
+    ),
+    (
+        "  - register: { clients: 2, mix: { get: 1 } }",
+        "  - register",
+    ),
     ("register: { clients: 2", "register: { clients: 0"),
     ("register: { clients: 2", "register: { clients: 200"),
     ("register: { clients: 2", "register: { keys: 0"),
@@ -216,40 +353,112 @@ const CASES: &[(&str, &str)] = &[
     ("script: { clients: 2", "script: { clients: 0"),
     ("script: {", "script: [] #"),
     ("ops: [ {", "ops: [ 3, {"),
-    ("ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ]", "ops: 3"),
-    ("at: 1s, put: { key: k, value: v }", "put: { key: k, value: v }"),
+    (
+        "ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ]",
+        "ops: 3",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "put: { key: k, value: v }",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1, get: k"),
     ("at: 1s, put: { key: k, value: v }", "at: 1s"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, once: { op: { get: k } }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, once: { op: { delete: k }, answers: 0 }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, once: { anew: true }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, get: k, put: { key: k, value: v }"),
-    ("at: 1s, put: { key: k, value: v }", "client: 0, at: 1s, get: k"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, once: { op: { get: k } }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, once: { op: { delete: k }, answers: 0 }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, once: { anew: true }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, get: k, put: { key: k, value: v }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "client: 0, at: 1s, get: k",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, get: ''"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, delete-range: { from: b, to: a }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, delete-range: k"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, delete-range: { from: b, to: a }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, delete-range: k",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, compact: 0"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, reads: { of: [] }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, reads: { serializable: true }"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, reads: { of: [] }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, reads: { serializable: true }",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, reads: k"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, reads: { of: [k] }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, reads: { of: [{ prefix: k }], put: { key: k, value: v }, serializable: true }"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, reads: { of: [k] }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, reads: { of: [{ prefix: k }], put: { key: k, value: v }, serializable: true }",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, put: k"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, put: { value: v }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, put: { key: k }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, put: { key: k, value: [v] }"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, put: { value: v }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, put: { key: k }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, put: { key: k, value: [v] }",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, range: [k]"),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, past: k"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, past: { prefix: k }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, past: { revision: 2 }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, past: { prefix: k, revision: 0 }"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, past: { prefix: k }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, past: { revision: 2 }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, past: { prefix: k, revision: 0 }",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, cas: k"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, cas: { key: k, expect: [a], value: v }"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, cas: { key: k, expect: [a], value: v }",
+    ),
     ("at: 1s, put: { key: k, value: v }", "at: 1s, txn: k"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, txn: { compare: k, then: k, else: [ k ] }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, txn: { compare: [ { holds: v }, 3 ], then: [ {}, { get: k, delete: k } ] }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, txn: { compare: [] }"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, txn: { then: [ { put: { key: k, value: v } }, { delete: k } ] }"),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, txn: { compare: k, then: k, else: [ k ] }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, txn: { compare: [ { holds: v }, 3 ], then: [ {}, { get: k, delete: k } ] }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, txn: { compare: [] }",
+    ),
+    (
+        "at: 1s, put: { key: k, value: v }",
+        "at: 1s, txn: { then: [ { put: { key: k, value: v } }, { delete: k } ] }",
+    ),
     // Faults: when.
     ("  - id: cut-off", "  - 3\n  - id: cut-off"),
     ("faults:\n", "faults: 3\nfoults:\n"),
@@ -262,24 +471,48 @@ const CASES: &[(&str, &str)] = &[
     ("at: 3s", "at: 30s"),
     ("every: 2s..3s", "every: 60s"),
     ("every: 2s..3s", "between: 4s..11s"),
-    ("event: leader-changed, count: 2", "event: leader-changed, after: 1s..11s"),
+    (
+        "event: leader-changed, count: 2",
+        "event: leader-changed, after: 1s..11s",
+    ),
     ("every: 2s..3s", "every: 1us"),
-    ("event: leader-changed, count: 2", "event: leader-changed, after: 60s"),
+    (
+        "event: leader-changed, count: 2",
+        "event: leader-changed, after: 60s",
+    ),
     ("at: 2s, get: k", "at: 1h, get: k"),
-    ("every: 2s..3s", "id: a123456789012345678901234567890123456789012345678901234567890\n    every: 2s..3s"),
-    ("target: subject, for: 1s", "target: { clients: 50 }, for: 1s"),
+    (
+        "every: 2s..3s",
+        "id: a123456789012345678901234567890123456789012345678901234567890\n    every: 2s..3s",
+    ),
+    (
+        "target: subject, for: 1s",
+        "target: { clients: 50 }, for: 1s",
+    ),
     ("isolate: leader, for: 1s", "isolate: all, for: 1s"),
     ("at: 3s", "at: 3s\n    every: 2s"),
     ("at: 3s", "at: 3s\n    repeat: 2"),
     ("at: 3s", "between: 4s..3s"),
     ("every: 2s..3s", "every: 0s"),
     ("every: 2s..3s", "every: 2s\n    repeat: 0"),
-    ("when: { event: leader-changed, count: 2 }", "when: leader-changed"),
+    (
+        "when: { event: leader-changed, count: 2 }",
+        "when: leader-changed",
+    ),
     ("event: leader-changed, count: 2", "count: 2"),
     ("event: leader-changed, count: 2", "event: leader-change"),
-    ("event: leader-changed, count: 2", "event: leader-changed, count: 0"),
-    ("event: leader-changed, count: 2", "event: leader-changed, after: later"),
-    ("event: leader-changed, count: 2", "event: write-during-partition"),
+    (
+        "event: leader-changed, count: 2",
+        "event: leader-changed, count: 0",
+    ),
+    (
+        "event: leader-changed, count: 2",
+        "event: leader-changed, after: later",
+    ),
+    (
+        "event: leader-changed, count: 2",
+        "event: write-during-partition",
+    ),
     (
         "event: leader-changed, count: 2 }\n    pause: { target: subject, for: 1s }",
         "event: lock-acquired }\n    restart: { target: subject }",
@@ -294,126 +527,318 @@ const CASES: &[(&str, &str)] = &[
     ("target: one, power_loss: true", "target: { fixed: 0 }"),
     ("target: one, power_loss: true", "target: { fixed: 9 }"),
     ("target: one, power_loss: true", "target: { some: 2 }"),
-    ("kill: { target: one, power_loss: true", "restart: { target: c1"),
+    (
+        "kill: { target: one, power_loss: true",
+        "restart: { target: c1",
+    ),
     ("target: one, power_loss: true", "power_loss: true"),
-    ("target: one, power_loss: true", "target: one, power_loss: maybe"),
-    ("target: one, power_loss: true", "target: one, restart_after: x"),
+    (
+        "target: one, power_loss: true",
+        "target: one, power_loss: maybe",
+    ),
+    (
+        "target: one, power_loss: true",
+        "target: one, restart_after: x",
+    ),
     ("target: subject, for: 1s", "target: c9, for: 1s"),
     ("target: subject, for: 1s", "target: subject"),
     ("nodes: 3", "nodes: 1"),
     // Faults: each kind.
-    ("partition: { isolate: leader, for: 1s }", "partiton: { isolate: leader, for: 1s }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "partiton: { isolate: leader, for: 1s }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "partition: 1s"),
     ("partition: { isolate: leader, for: 1s }", "kill: 1s"),
     ("partition: { isolate: leader, for: 1s }", "pause: 1s"),
     ("partition: { isolate: leader, for: 1s }", "restart: 1s"),
     ("partition: { isolate: leader, for: 1s }", "restart: {}"),
-    ("partition: { isolate: leader, for: 1s }", "rolling-restart: 1s"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "rolling-restart: 1s",
+    ),
     ("partition: { isolate: leader, for: 1s }", "crash-loop: 1s"),
     ("partition: { isolate: leader, for: 1s }", "delay: 1s"),
     ("partition: { isolate: leader, for: 1s }", "loss: 1s"),
     ("partition: { isolate: leader, for: 1s }", "bandwidth: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "reset-connections: 1s"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "reset-connections: 1s",
+    ),
     ("partition: { isolate: leader, for: 1s }", "refuse: 1s"),
     ("partition: { isolate: leader, for: 1s }", "refuse: {}"),
-    ("partition: { isolate: leader, for: 1s }", "drain-connections: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "limit-streams: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "limit-streams: { target: leader, streams: 0, for: 1s }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "drain-connections: 1s",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "limit-streams: 1s",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "limit-streams: { target: leader, streams: 0, for: 1s }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "cancel: 1s"),
     ("partition: { isolate: leader, for: 1s }", "slow-reader: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "transfer-leader: n1"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "transfer-leader: n1",
+    ),
     ("partition: { isolate: leader, for: 1s }", "compact: 3"),
-    ("partition: { isolate: leader, for: 1s }", "compact: { keep: all }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "compact: { keep: all }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "snapshot: n1"),
     ("partition: { isolate: leader, for: 1s }", "snapshot: {}"),
     ("isolate: leader, for: 1s", "isolate: leader"),
     ("isolate: leader, for: 1s", "for: 1s"),
     ("isolate: leader, for: 1s", "isolate: c1, for: 1s"),
-    ("isolate: leader, for: 1s", "isolate: leader, shape: halves, for: 1s"),
+    (
+        "isolate: leader, for: 1s",
+        "isolate: leader, shape: halves, for: 1s",
+    ),
     ("isolate: leader, for: 1s", "shape: thirds, for: 1s"),
-    ("isolate: leader, for: 1s", "shape: majorities-ring, for: 1s"),
+    (
+        "isolate: leader, for: 1s",
+        "shape: majorities-ring, for: 1s",
+    ),
     ("isolate: leader, for: 1s", "groups: n1, for: 1s"),
     ("isolate: leader, for: 1s", "groups: [n1], for: 1s"),
-    ("isolate: leader, for: 1s", "groups: [[n1], [n2], [n3]], direction: to, for: 1s"),
-    ("isolate: leader, for: 1s", "isolate: leader, direction: left, for: 1s"),
-    ("isolate: leader, for: 1s", "isolate: leader, links: some, for: 1s"),
+    (
+        "isolate: leader, for: 1s",
+        "groups: [[n1], [n2], [n3]], direction: to, for: 1s",
+    ),
+    (
+        "isolate: leader, for: 1s",
+        "isolate: leader, direction: left, for: 1s",
+    ),
+    (
+        "isolate: leader, for: 1s",
+        "isolate: leader, links: some, for: 1s",
+    ),
     ("isolate: leader, for: 1s", "cut: leader, for: 1s"),
     ("isolate: leader, for: 1s", "cut: [], for: 1s"),
     ("isolate: leader, for: 1s", "cut: [leader], for: 1s"),
     ("isolate: leader, for: 1s", "cut: [[leader]], for: 1s"),
-    ("isolate: leader, for: 1s", "cut: [[leader, n2]], links: all, for: 1s"),
+    (
+        "isolate: leader, for: 1s",
+        "cut: [[leader, n2]], links: all, for: 1s",
+    ),
     ("isolate: leader, for: 1s", "cut: [[n1, n1]], for: 1s"),
-    ("isolate: leader, for: 1s", "cut: [[n1, n2], [clients, c1]], for: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "delay: { target: clients, links: all, by: 10ms, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "delay: { target: all, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "loss: { target: all, rate: 95%, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "loss: { target: all, rate: x, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "bandwidth: { target: all, limit: 64kB, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "rolling-restart: { order: backwards }"),
-    ("partition: { isolate: leader, for: 1s }", "rolling-restart: { order: [n1, n7] }"),
-    ("partition: { isolate: leader, for: 1s }", "crash-loop: { target: one, up: 0s, for: 1s }"),
+    (
+        "isolate: leader, for: 1s",
+        "cut: [[n1, n2], [clients, c1]], for: 1s",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "delay: { target: clients, links: all, by: 10ms, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "delay: { target: all, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "loss: { target: all, rate: 95%, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "loss: { target: all, rate: x, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "bandwidth: { target: all, limit: 64kB, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "rolling-restart: { order: backwards }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "rolling-restart: { order: [n1, n7] }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "crash-loop: { target: one, up: 0s, for: 1s }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "disk: 3"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { slow: 3 }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { full: { target: n1, leaves: 3Mb, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: sync, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: [], for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: [sink], for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, fails: [sync, sync], for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { io-error: { target: n1, errno: EIOO, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { misdirect: { target: n1, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { bitflip: 3 }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { bitflip: { target: n1, bits: 0 } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { bitflip: { target: n1, files: 'a b' } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { truncate: { target: n1, bytes: 4s } }"),
-    ("partition: { isolate: leader, for: 1s }", "disk: { lose-unsynced: {} }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { slow: 3 }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { full: { target: n1, leaves: 3Mb, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { io-error: { target: n1, fails: sync, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { io-error: { target: n1, fails: [], for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { io-error: { target: n1, fails: [sink], for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { io-error: { target: n1, fails: [sync, sync], for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { io-error: { target: n1, errno: EIOO, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { misdirect: { target: n1, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { bitflip: 3 }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { bitflip: { target: n1, bits: 0 } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { bitflip: { target: n1, files: 'a b' } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { truncate: { target: n1, bytes: 4s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "disk: { lose-unsynced: {} }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "wipe: n1"),
-    ("partition: { isolate: leader, for: 1s }", "corrupt: { target: all, for: 1s }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "corrupt: { target: all, for: 1s }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "corrupt: 3"),
     ("partition: { isolate: leader, for: 1s }", "reorder: 3"),
-    ("partition: { isolate: leader, for: 1s }", "reorder: { target: all, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "duplicate: { target: c1, rate: 10%, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "duplicate: { target: all, rate: 10%, links: all, for: 1s }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "reorder: { target: all, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "duplicate: { target: c1, rate: 10%, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "duplicate: { target: all, rate: 10%, links: all, for: 1s }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "duplicate: 3"),
     ("partition: { isolate: leader, for: 1s }", "load: 3"),
-    ("partition: { isolate: leader, for: 1s }", "load: { spike: 3 }"),
-    ("partition: { isolate: leader, for: 1s }", "load: { spike: { times: 1, for: 1s } }"),
-    ("partition: { isolate: leader, for: 1s }", "load: { idle: {} }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "load: { spike: 3 }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "load: { spike: { times: 1, for: 1s } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "load: { idle: {} }",
+    ),
     ("partition: { isolate: leader, for: 1s }", "failpoint: 3"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { target: n1, action: kill, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { point: before-lunch, target: n1, action: kill, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { point: before-vote, target: n1, action: explode, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { point: before-vote, target: n1, action: pause, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { point: before-vote, target: n1, action: kill, by: 1s, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { point: before-vote, target: n1, action: kill, errno: EIO, for: 1s }"),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: { point: before-apply, target: n1, action: error, for: 1s }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { target: n1, action: kill, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { point: before-lunch, target: n1, action: kill, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { point: before-vote, target: n1, action: explode, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { point: before-vote, target: n1, action: pause, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { point: before-vote, target: n1, action: kill, by: 1s, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { point: before-vote, target: n1, action: kill, errno: EIO, for: 1s }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "failpoint: { point: before-apply, target: n1, action: error, for: 1s }",
+    ),
     (
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-vote, target: n1, action: delay, by: 1s, restart_after: 1s, for: 1s }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "kill: { target: { as: nobody } }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "kill: { target: { as: nobody } }",
+    ),
     (
         "    partition: { isolate: leader, for: 1s }",
         "    kill: { target: { as: late } }\n  - at: 8s\n    as: late\n    kill: { target: leader }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "kill: { target: { as: [x] } }"),
-    ("partition: { isolate: leader, for: 1s }", "restart: { target: lease-holder }"),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "kill: { target: { as: [x] } }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "restart: { target: lease-holder }",
+    ),
     // The rest.
     ("    at: 3s\n", "    at: 3s\n    as: a b\n"),
     ("    at: 3s\n", "    at: 3s\n    within: 1s..2s\n"),
     ("every: 2s..3s", "every: 2s\n    within: 3s"),
     ("every: 2s..3s", "every: 2s\n    within: 3s..20s"),
-    ("duration: 10s\n", "duration: 10s\nphases: [ { duration: 10s } ]\n"),
+    (
+        "duration: 10s\n",
+        "duration: 10s\nphases: [ { duration: 10s } ]\n",
+    ),
     ("duration: 10s\n", "phases: 3\n"),
     ("duration: 10s\n", "phases: []\n"),
     ("duration: 10s\n", "phases: [ 3 ]\n"),
-    ("duration: 10s\n", "phases: [ { name: [a], duration: 10s } ]\n"),
+    (
+        "duration: 10s\n",
+        "phases: [ { name: [a], duration: 10s } ]\n",
+    ),
     ("duration: 10s\n", "phases: [ { name: a } ]\n"),
-    ("duration: 10s\n", "phases: [ { duration: 0s }, { duration: 10s } ]\n"),
-    ("duration: 10s\n", "phases: [ { duration: 40m }, { duration: 40m } ]\n"),
-    ("duration: 10s\n", "phases: [ { duration: 10s, load: heavy } ]\n"),
-    ("duration: 10s\n", "phases: [ { duration: 10s, load: { times: 1 } } ]\n"),
-    ("duration: 10s\n", "phases: [ { duration: 10s, faults: 3 } ]\n"),
-    ("duration: 10s\n", "phases: [ { duration: 10s, faults: [ { at: 12s, kill: { target: one } } ] } ]\n"),
+    (
+        "duration: 10s\n",
+        "phases: [ { duration: 0s }, { duration: 10s } ]\n",
+    ),
+    (
+        "duration: 10s\n",
+        "phases: [ { duration: 40m }, { duration: 40m } ]\n",
+    ),
+    (
+        "duration: 10s\n",
+        "phases: [ { duration: 10s, load: heavy } ]\n",
+    ),
+    (
+        "duration: 10s\n",
+        "phases: [ { duration: 10s, load: { times: 1 } } ]\n",
+    ),
+    (
+        "duration: 10s\n",
+        "phases: [ { duration: 10s, faults: 3 } ]\n",
+    ),
+    (
+        "duration: 10s\n",
+        "phases: [ { duration: 10s, faults: [ { at: 12s, kill: { target: one } } ] } ]\n",
+    ),
     ("loss: 1%", "zones: 3"),
     ("loss: 1%", "zones: { between: 1ms }"),
     ("loss: 1%", "zones: { groups: 3, between: 1ms }"),
@@ -424,9 +849,18 @@ const CASES: &[(&str, &str)] = &[
     ("duration: 10s\n", "duration: 10s\ndropped: kill\n"),
     ("duration: 10s\n", "duration: 10s\ndropped: [[kill]]\n"),
     ("duration: 10s\n", "duration: 10s\nbites: stale-read\n"),
-    ("duration: 10s\n", "duration: 10s\nbites: { violation: raft }\n"),
-    ("duration: 10s\n", "duration: 10s\nbites: { with: stale-read, violation: raft }\n"),
-    ("duration: 10s\n", "duration: 10s\nbites: { with: { bugs: [stale-read] }, violation: rafft }\n"),
+    (
+        "duration: 10s\n",
+        "duration: 10s\nbites: { violation: raft }\n",
+    ),
+    (
+        "duration: 10s\n",
+        "duration: 10s\nbites: { with: stale-read, violation: raft }\n",
+    ),
+    (
+        "duration: 10s\n",
+        "duration: 10s\nbites: { with: { bugs: [stale-read] }, violation: rafft }\n",
+    ),
     ("pick: 1..2", "vary: size"),
     ("pick: 1..2", "vary: [seize]"),
     ("swarm: {", "swarm: [] #"),
@@ -442,14 +876,26 @@ const CASES: &[(&str, &str)] = &[
     ("available: {", "available: [] #"),
     ("max_gap: 3s, ", ""),
     ("during: faults", "during: lunch"),
-    ("expect: valid", "quorum_writes: { within: 0s }\nexpect: valid"),
-    ("expect: valid", "quorum_writes: { within: 5s }\nclients: { sticky: n1 }\nexpect: valid"),
+    (
+        "expect: valid",
+        "quorum_writes: { within: 0s }\nexpect: valid",
+    ),
+    (
+        "expect: valid",
+        "quorum_writes: { within: 5s }\nclients: { sticky: n1 }\nexpect: valid",
+    ),
     ("expect: valid", "prompt: []\nexpect: valid"),
     ("expect: valid", "prompt: { lasts: 5s }\nexpect: valid"),
     ("expect: valid", "prompt: { within: 0s }\nexpect: valid"),
     ("expect: valid", "prompt: { within: 3s }\nexpect: valid"),
-    ("expect: valid", "prompt: { within: 1s, lasts: 500ms }\nexpect: valid"),
-    ("expect: valid", "prompt: { within: 1s, lasts: 2m }\nexpect: valid"),
+    (
+        "expect: valid",
+        "prompt: { within: 1s, lasts: 500ms }\nexpect: valid",
+    ),
+    (
+        "expect: valid",
+        "prompt: { within: 1s, lasts: 2m }\nexpect: valid",
+    ),
     ("[raft, linearizable]", "raft"),
     ("[raft, linearizable]", "[]"),
     ("[raft, linearizable]", "[rafft]"),
@@ -459,7 +905,10 @@ const CASES: &[(&str, &str)] = &[
     ("expect: valid", "expect: [valid]"),
     ("expect: valid", "expect: {}"),
     ("expect: valid", "expect: { violation: rafft }"),
-    ("expect: valid", "expect: { violation: raft, within_seeds: 0 }"),
+    (
+        "expect: valid",
+        "expect: { violation: raft, within_seeds: 0 }",
+    ),
     ("expect: valid", "expect: { violation: durable }"),
 ];
 
@@ -479,18 +928,37 @@ fn corpus() -> String {
         accepted.extend((shown == "(no mistake)\n").then_some((from, to)));
         text.push_str(&format!("## {from:?} -> {to:?}\n{shown}\n"));
     }
-    assert!(accepted.is_empty(), "these edits were accepted: {accepted:#?}");
-    let idle = GOOD.replacen("system: etcd\nbugs: [stale-read]", "system: primary-backup", 1).replacen(
-        "families: [network], kinds: [delay]",
-        "families: [disk]",
-        1,
+    assert!(
+        accepted.is_empty(),
+        "these edits were accepted: {accepted:#?}"
     );
-    text.push_str(&format!("## a swarm of a system that has less\n{}\n", shown(&idle)));
+    let idle = GOOD
+        .replacen(
+            "system: etcd\nbugs: [stale-read]",
+            "system: primary-backup",
+            1,
+        )
+        .replacen("families: [network], kinds: [delay]", "families: [disk]", 1);
+    text.push_str(&format!(
+        "## a swarm of a system that has less\n{}\n",
+        shown(&idle)
+    ));
     keep_for_others();
     let deep = format!("format: {}1{}", "[".repeat(60), "]".repeat(60));
     let long = format!("format: 1 # {}", "x".repeat(17 << 20));
-    let text_of = |source: &str| shown(source).lines().take(2).map(|l| format!("{l}\n")).collect::<String>();
-    for (name, source) in [("an empty file", ""), ("too deep", &deep), ("too long", &long), ("not closed", "a: [")] {
+    let text_of = |source: &str| {
+        shown(source)
+            .lines()
+            .take(2)
+            .map(|l| format!("{l}\n"))
+            .collect::<String>()
+    };
+    for (name, source) in [
+        ("an empty file", ""),
+        ("too deep", &deep),
+        ("too long", &long),
+        ("not closed", "a: ["),
+    ] {
         text.push_str(&format!("## {name}\n{}\n", text_of(source)));
     }
     text
@@ -521,13 +989,22 @@ fn a_whole_file_of_mistakes_is_shown_at_once() {
         .replacen("stale-read", "stale-reed", 1);
     let shown = shown(&source);
     for (place, expect) in [
-        ("4:8", "each item of `bugs` must be a planted bug, found `stale-reed`"),
+        (
+            "4:8",
+            "each item of `bugs` must be a planted bug, found `stale-reed`",
+        ),
         ("5:22", "`cluster` has no key `pre_vot`"),
-        ("10:11", "`duration` must be a duration such as 250ms or 5s, found `10`"),
+        (
+            "10:11",
+            "`duration` must be a duration such as 250ms or 5s, found `10`",
+        ),
         ("17:20", "`event` must be an event, found `leader-change`"),
         ("20:19", "`heal` must be a heal mode, found `most`"),
     ] {
-        assert!(shown.contains(expect) && shown.contains(&format!("x.yaml:{place}\n")), "missing {place} {expect}:\n{shown}");
+        assert!(
+            shown.contains(expect) && shown.contains(&format!("x.yaml:{place}\n")),
+            "missing {place} {expect}:\n{shown}"
+        );
     }
     assert_eq!(shown.matches("did you mean").count(), 3, "{shown}");
 }
@@ -544,7 +1021,13 @@ fn literals(source: &str) -> Vec<String> {
             depth += i32::from(c == '(') - i32::from(c == ')');
             depth == 0
         });
-        found.extend(rest[..end.unwrap_or(rest.len())].split('"').skip(1).step_by(2).map(str::to_string));
+        found.extend(
+            rest[..end.unwrap_or(rest.len())]
+                .split('"')
+                .skip(1)
+                .step_by(2)
+                .map(str::to_string),
+        );
     }
     for call in [
         "Diagnostic::new(",
@@ -563,7 +1046,9 @@ fn literals(source: &str) -> Vec<String> {
         for (at, _) in code.match_indices(call) {
             // The first literal within the call, if it is near.
             let rest: String = code[at + call.len()..].chars().take(220).collect();
-            let Some((before, literal)) = rest.split_once('"') else { continue };
+            let Some((before, literal)) = rest.split_once('"') else {
+                continue;
+            };
             if before.contains(';') || before.contains("fn ") {
                 continue;
             }
@@ -588,7 +1073,12 @@ fn fixed_part(literal: &str) -> String {
             _ => {}
         }
     }
-    parts.into_iter().max_by_key(|p| p.len()).unwrap_or_default().trim().to_string()
+    parts
+        .into_iter()
+        .max_by_key(|p| p.len())
+        .unwrap_or_default()
+        .trim()
+        .to_string()
 }
 
 #[test]
@@ -597,7 +1087,10 @@ fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
     let sim = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut missing = BTreeSet::new();
     let mut count = 0;
-    let mut todo = vec![sim.join("scenario/src"), sim.join("packs/etcd/model/src/workloads")];
+    let mut todo = vec![
+        sim.join("scenario/src"),
+        sim.join("packs/etcd/model/src/workloads"),
+    ];
     while let Some(dir) = todo.pop() {
         for entry in fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
@@ -643,6 +1136,13 @@ fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
     missing.retain(|m| !m.contains("this system does not support `"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
-    assert!(count > 90, "only {count} messages were found: the search is broken");
-    assert!(missing.is_empty(), "no case of the corpus shows:\n{}", missing.into_iter().collect::<Vec<_>>().join("\n"));
+    assert!(
+        count > 90,
+        "only {count} messages were found: the search is broken"
+    );
+    assert!(
+        missing.is_empty(),
+        "no case of the corpus shows:\n{}",
+        missing.into_iter().collect::<Vec<_>>().join("\n")
+    );
 }

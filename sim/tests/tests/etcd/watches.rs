@@ -3,8 +3,8 @@
 use crate::support::{as_client, on_cluster};
 use futures_util::{StreamExt as _, stream};
 use squall_cluster::pb::etcdserverpb::{
-    PutRequest, WatchCreateRequest, WatchRequest, WatchResponse, kv_client::KvClient, watch_client::WatchClient,
-    watch_request::RequestUnion,
+    PutRequest, WatchCreateRequest, WatchRequest, WatchResponse, kv_client::KvClient,
+    watch_client::WatchClient, watch_request::RequestUnion,
 };
 use squall_env::{Env as _, timeout};
 use squall_machine::{SimEnv, SimNet};
@@ -17,15 +17,36 @@ fn channel(addr: SocketAddr) -> Channel<SimEnv> {
 }
 
 async fn put(addr: SocketAddr) -> i64 {
-    let put = PutRequest { key: "k".into(), value: "v".into(), ..Default::default() };
-    KvClient::new(channel(addr)).put(put).await.unwrap().into_inner().header.unwrap().revision
+    let put = PutRequest {
+        key: "k".into(),
+        value: "v".into(),
+        ..Default::default()
+    };
+    KvClient::new(channel(addr))
+        .put(put)
+        .await
+        .unwrap()
+        .into_inner()
+        .header
+        .unwrap()
+        .revision
 }
 
 /// A watch from now on, and the revision that it was told to begin at.
 async fn watch(addr: SocketAddr) -> (Streaming<WatchResponse>, i64) {
-    let create = WatchCreateRequest { key: "k".into(), ..Default::default() };
-    let asked = stream::iter([WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) }]).chain(stream::pending());
-    let mut told = WatchClient::new(channel(addr)).watch(asked).await.unwrap().into_inner();
+    let create = WatchCreateRequest {
+        key: "k".into(),
+        ..Default::default()
+    };
+    let asked = stream::iter([WatchRequest {
+        request_union: Some(RequestUnion::CreateRequest(create)),
+    }])
+    .chain(stream::pending());
+    let mut told = WatchClient::new(channel(addr))
+        .watch(asked)
+        .await
+        .unwrap()
+        .into_inner();
     let created = told.message().await.unwrap().unwrap();
     assert!(created.created && !created.canceled);
     (told, created.header.unwrap().revision)
@@ -41,7 +62,10 @@ fn a_new_watch_is_not_told_of_what_was_acknowledged_before() {
                     for member in 0..3 {
                         let written = put(addrs[leader]).await;
                         let (mut told, began) = watch(addrs[member]).await;
-                        assert!(began >= written, "seed {seed}: it begins at {began}, and {written} was acknowledged");
+                        assert!(
+                            began >= written,
+                            "seed {seed}: it begins at {began}, and {written} was acknowledged"
+                        );
                         let next = put(addrs[leader]).await;
                         let first = told.message().await.unwrap().unwrap().events.remove(0);
                         assert_eq!(first.kv.unwrap().mod_revision, next);
@@ -64,7 +88,12 @@ fn a_member_that_is_cut_off_takes_watches_too() {
             let (mut told, _) = watch(addrs[lonely as usize - 1]).await;
             let took = SimEnv::now().since(began);
             assert!(took < Duration::from_millis(150), "{took:?}");
-            assert!(timeout::<SimEnv, _>(Duration::from_secs(1), told.message()).await.is_err(), "nobody wrote");
+            assert!(
+                timeout::<SimEnv, _>(Duration::from_secs(1), told.message())
+                    .await
+                    .is_err(),
+                "nobody wrote"
+            );
         })
         .await;
     });
@@ -81,7 +110,10 @@ fn a_leader_that_has_lost_its_quorum_takes_watches_without_asking() {
             let began = SimEnv::now();
             watch(addrs[leader as usize - 1]).await;
             let took = SimEnv::now().since(began);
-            assert!(took < Duration::from_millis(75), "{took:?}: as long as a question that nobody answers");
+            assert!(
+                took < Duration::from_millis(75),
+                "{took:?}: as long as a question that nobody answers"
+            );
         })
         .await;
     });

@@ -43,7 +43,13 @@ fn timers() {
 #[test]
 fn files_and_directories() {
     on_machine(1, |machine| async move {
-        run_on(&machine, 1, || async { conformance::files_read_what_was_written::<SimEnv>(SimDisk::current()).await }).await;
-        run_on(&machine, 2, || async { conformance::directories_list_what_is_there::<SimEnv>(SimDisk::current()).await }).await;
+        run_on(&machine, 1, || async {
+            conformance::files_read_what_was_written::<SimEnv>(SimDisk::current()).await
+        })
+        .await;
+        run_on(&machine, 2, || async {
+            conformance::directories_list_what_is_there::<SimEnv>(SimDisk::current()).await
+        })
+        .await;
     });
 }

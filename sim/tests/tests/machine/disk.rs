@@ -9,7 +9,10 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 async fn names_after_power_loss(machine: &Arc<Machine>) -> Vec<String> {
     machine.end_process(n(machine, 1), true);
-    let names = run_on(machine, 1, || async { SimDisk::current().list("").await.unwrap() }).await;
+    let names = run_on(machine, 1, || async {
+        SimDisk::current().list("").await.unwrap()
+    })
+    .await;
     machine.end_process(n(machine, 1), false);
     names
 }
@@ -35,8 +38,16 @@ fn a_rename_is_lost_or_kept_without_sync_dir_and_kept_with_it() {
                 names_after_power_loss(&machine).await.join(",")
             }));
         }
-        let expect: &[&str] = if synced { &["final"] } else { &["final", "new"] };
-        assert_eq!(outcomes.iter().map(String::as_str).collect::<Vec<_>>(), expect, "never both, never none");
+        let expect: &[&str] = if synced {
+            &["final"]
+        } else {
+            &["final", "new"]
+        };
+        assert_eq!(
+            outcomes.iter().map(String::as_str).collect::<Vec<_>>(),
+            expect,
+            "never both, never none"
+        );
     }
 }
 
@@ -59,7 +70,10 @@ fn a_rename_into_another_directory_brings_its_file_along() {
             let found = run_on(&machine, 1, || async {
                 let disk = SimDisk::current();
                 let file = disk.open("b/y", OpenMode::Existing).await.unwrap();
-                (disk.list("a").await.unwrap(), file.read_at(0, 9).await.unwrap())
+                (
+                    disk.list("a").await.unwrap(),
+                    file.read_at(0, 9).await.unwrap(),
+                )
             })
             .await;
             assert_eq!(found, (vec![], b"kept".to_vec()), "seed {seed}");
@@ -101,15 +115,27 @@ fn a_killed_process_loses_nothing_and_a_power_loss_during_a_sync_may() {
             sleep(&machine, 3).await;
             machine.end_process(n(&machine, 1), false);
             let read = || async {
-                let file = SimDisk::current().open("f", OpenMode::Existing).await.unwrap();
+                let file = SimDisk::current()
+                    .open("f", OpenMode::Existing)
+                    .await
+                    .unwrap();
                 file.read_at(0, 100).await.unwrap()
             };
-            assert_eq!(run_on(&machine, 1, read).await, b"unsynced", "the page cache outlives the process");
+            assert_eq!(
+                run_on(&machine, 1, read).await,
+                b"unsynced",
+                "the page cache outlives the process"
+            );
             machine.end_process(n(&machine, 1), true);
             run_on(&machine, 1, read).await
         }));
     }
-    assert!(survived.contains(b"unsynced".as_slice()) && survived.contains([].as_slice()) && survived.len() > 2, "{survived:?}");
+    assert!(
+        survived.contains(b"unsynced".as_slice())
+            && survived.contains([].as_slice())
+            && survived.len() > 2,
+        "{survived:?}"
+    );
 }
 
 #[test]
@@ -118,7 +144,10 @@ fn syncs_take_their_time_one_after_another() {
         let m = machine.clone();
         let took = run_on(&machine, 1, move || async move {
             let disk = SimDisk::current();
-            let (a, b) = (disk.open("a", OpenMode::New).await.unwrap(), disk.open("b", OpenMode::New).await.unwrap());
+            let (a, b) = (
+                disk.open("a", OpenMode::New).await.unwrap(),
+                disk.open("b", OpenMode::New).await.unwrap(),
+            );
             let start = m.now();
             let (first, second) = futures_util::join!(a.sync_data(), b.sync_data());
             first.and(second).unwrap();
@@ -138,8 +167,17 @@ fn a_slow_disk_takes_longer_to_sync_until_it_is_well_again() {
             let mut took = Vec::new();
             for round in 0..4 {
                 match round {
-                    1 => m.worsen_disk(n(&m, 1), DiskChange::Slow(Span { min: Duration::from_millis(50), max: Duration::from_millis(60) })),
-                    2 => m.worsen_disk(n(&m, 1), DiskChange::Slow(Span::fixed(Duration::from_millis(100)))),
+                    1 => m.worsen_disk(
+                        n(&m, 1),
+                        DiskChange::Slow(Span {
+                            min: Duration::from_millis(50),
+                            max: Duration::from_millis(60),
+                        }),
+                    ),
+                    2 => m.worsen_disk(
+                        n(&m, 1),
+                        DiskChange::Slow(Span::fixed(Duration::from_millis(100))),
+                    ),
                     3 => m.mend_disk_entirely(n(&m, 1)),
                     _ => {}
                 }
@@ -152,7 +190,10 @@ fn a_slow_disk_takes_longer_to_sync_until_it_is_well_again() {
         })
         .await;
         assert!(took[0] < 30 && took[3] < 30, "{took:?}");
-        assert!((50..90).contains(&took[1]) && (150..190).contains(&took[2]), "several add up: {took:?}");
+        assert!(
+            (50..90).contains(&took[1]) && (150..190).contains(&took[2]),
+            "several add up: {took:?}"
+        );
     });
 }
 
@@ -160,7 +201,11 @@ fn a_slow_disk_takes_longer_to_sync_until_it_is_well_again() {
 #[test]
 fn what_a_disk_fault_booked_ends_with_it() {
     let slow = DiskChange::Slow(Span::fixed(Duration::from_secs(15)));
-    let errors = DiskChange::Errors { on: vec![DiskAccess::Sync], errno: Errno::Eio, rate: ALWAYS };
+    let errors = DiskChange::Errors {
+        on: vec![DiskAccess::Sync],
+        errno: Errno::Eio,
+        rate: ALWAYS,
+    };
     // Whether each is mended (or all), how many syncs fail, and within how many milliseconds they are done.
     for (mended, failed, within) in [
         (vec![Some(&slow), Some(&errors)], 0, 1_100),
@@ -169,7 +214,11 @@ fn what_a_disk_fault_booked_ends_with_it() {
         (vec![Some(&errors)], 0, 46_000),
         (vec![], 3, 46_000),
     ] {
-        let (slow, errors, mended) = (slow.clone(), errors.clone(), mended.into_iter().map(|m| m.cloned()).collect::<Vec<_>>());
+        let (slow, errors, mended) = (
+            slow.clone(),
+            errors.clone(),
+            mended.into_iter().map(|m| m.cloned()).collect::<Vec<_>>(),
+        );
         on_machine(5, move |machine| async move {
             let m = machine.clone();
             let asked = run_on(&machine, 1, move || async move {
@@ -181,20 +230,37 @@ fn what_a_disk_fault_booked_ends_with_it() {
                 let mends = async {
                     m.sleep_until(start + Duration::from_secs(1)).await;
                     for change in mended {
-                        change.map_or_else(|| m.mend_disk_entirely(n(&m, 1)), |change| m.mend_disk(n(&m, 1), &change));
+                        change.map_or_else(
+                            || m.mend_disk_entirely(n(&m, 1)),
+                            |change| m.mend_disk(n(&m, 1), &change),
+                        );
                     }
                 };
-                let (a, b, c, ()) = futures_util::join!(file.sync_data(), file.sync_data(), file.sync_data(), mends);
-                ([a, b, c].iter().filter(|r| r.is_err()).count(), m.now().since(start).as_millis())
+                let (a, b, c, ()) = futures_util::join!(
+                    file.sync_data(),
+                    file.sync_data(),
+                    file.sync_data(),
+                    mends
+                );
+                (
+                    [a, b, c].iter().filter(|r| r.is_err()).count(),
+                    m.now().since(start).as_millis(),
+                )
             });
             let (fails, took) = asked.await;
             assert_eq!(fails, failed, "{took} ms");
-            assert!(took <= within && took >= if within > 2_000 { 45_000 } else { 1_000 }, "{took} ms");
+            assert!(
+                took <= within && took >= if within > 2_000 { 45_000 } else { 1_000 },
+                "{took} ms"
+            );
         });
     }
 }
 
-const ALWAYS: Probability = Probability { numerator: 100, denominator: 100 };
+const ALWAYS: Probability = Probability {
+    numerator: 100,
+    denominator: 100,
+};
 
 #[test]
 fn a_full_disk_refuses_what_needs_blocks_and_takes_what_has_them() {
@@ -204,7 +270,12 @@ fn a_full_disk_refuses_what_needs_blocks_and_takes_what_has_them() {
             let disk = SimDisk::current();
             let reserved = disk.open("reserved", OpenMode::New).await.unwrap();
             reserved.allocate(1000).await.unwrap();
-            disk.open("old", OpenMode::New).await.unwrap().append(vec![1; 300]).await.unwrap();
+            disk.open("old", OpenMode::New)
+                .await
+                .unwrap()
+                .append(vec![1; 300])
+                .await
+                .unwrap();
             let full = DiskChange::Full { leaves: 100 };
             m.worsen_disk(n(&m, 1), full.clone());
             let file = disk.open("new", OpenMode::New).await.unwrap();
@@ -212,9 +283,15 @@ fn a_full_disk_refuses_what_needs_blocks_and_takes_what_has_them() {
             let refused = Err((std::io::ErrorKind::StorageFull, Some(28)));
             assert_eq!(file.append(vec![1; 101]).await.map_err(full_error), refused);
             assert_eq!(file.append(vec![1; 100]).await.map_err(full_error), Ok(0));
-            assert_eq!(file.write_at(50, vec![2; 51]).await.map_err(full_error), refused.map(drop));
+            assert_eq!(
+                file.write_at(50, vec![2; 51]).await.map_err(full_error),
+                refused.map(drop)
+            );
             reserved.write_at(0, vec![3; 1000]).await.unwrap();
-            assert_eq!(file.allocate(101).await.map_err(full_error), Err((std::io::ErrorKind::StorageFull, Some(28))));
+            assert_eq!(
+                file.allocate(101).await.map_err(full_error),
+                Err((std::io::ErrorKind::StorageFull, Some(28)))
+            );
             // What somebody gives back is there for others.
             disk.remove("old").await.unwrap();
             file.allocate(400).await.unwrap();
@@ -237,7 +314,11 @@ fn accesses_fail_as_they_are_told_and_a_failed_sync_makes_nothing_durable() {
                 let file = disk.open("f", OpenMode::New).await.unwrap();
                 disk.sync_dir("").await.unwrap();
                 file.append(vec![1; 600]).await.unwrap();
-                let errors = |on: &[DiskAccess]| DiskChange::Errors { on: on.to_vec(), errno: Errno::Eio, rate: ALWAYS };
+                let errors = |on: &[DiskAccess]| DiskChange::Errors {
+                    on: on.to_vec(),
+                    errno: Errno::Eio,
+                    rate: ALWAYS,
+                };
                 for (on, fails) in [
                     (&[DiskAccess::Sync][..], [false, false, true]),
                     (&[DiskAccess::Read], [true, false, false]),
@@ -247,7 +328,11 @@ fn accesses_fail_as_they_are_told_and_a_failed_sync_makes_nothing_durable() {
                     let read = file.read_at(0, 1).await.is_err();
                     let written = file.write_at(0, vec![1]).await.is_err();
                     let synced = file.sync_data().await.err().map(|e| e.raw_os_error());
-                    assert_eq!(([read, written, synced.is_some()], synced), (fails, fails[2].then_some(Some(5))), "{on:?}");
+                    assert_eq!(
+                        ([read, written, synced.is_some()], synced),
+                        (fails, fails[2].then_some(Some(5))),
+                        "{on:?}"
+                    );
                     m.mend_disk_entirely(n(&m, 1));
                 }
                 // The pages are taken for clean: this sync has nothing to write but what was written since.
@@ -256,14 +341,20 @@ fn accesses_fail_as_they_are_told_and_a_failed_sync_makes_nothing_durable() {
             .await;
             machine.end_process(n(&machine, 1), true);
             let file = run_on(&machine, 1, || async {
-                let file = SimDisk::current().open("f", OpenMode::Existing).await.unwrap();
+                let file = SimDisk::current()
+                    .open("f", OpenMode::Existing)
+                    .await
+                    .unwrap();
                 file.read_at(0, 1000).await.unwrap()
             })
             .await;
             file.len()
         }));
     }
-    assert!(survived.contains(&600) && survived.len() > 1, "lost, kept or torn, although a later sync succeeded: {survived:?}");
+    assert!(
+        survived.contains(&600) && survived.len() > 1,
+        "lost, kept or torn, although a later sync succeeded: {survived:?}"
+    );
 }
 
 #[test]
@@ -284,26 +375,79 @@ fn damage_is_done_to_the_files_that_are_named_and_a_wiped_disk_is_empty() {
         let host = n(&machine, 1);
         machine.end(host, Some(PowerLoss::Everything));
         let only = |files: &str| Some(files.to_string());
-        assert!(machine.damage_disk(host, &Damage::Flip { files: only("b/"), bits: 1 }).unwrap().contains("b/x"));
-        assert!(machine.damage_disk(host, &Damage::Cut { files: only("a/x"), bytes: 100 }).unwrap().contains("a/x"));
-        let within = machine.damage_disk(host, &Damage::Cut { files: only("d/"), bytes: 100 });
-        assert!(within.unwrap().contains("a/d/x"), "in whichever directory it is");
-        assert_eq!(machine.damage_disk(host, &Damage::Cut { files: only("c/"), bytes: 100 }), None);
+        assert!(
+            machine
+                .damage_disk(
+                    host,
+                    &Damage::Flip {
+                        files: only("b/"),
+                        bits: 1
+                    }
+                )
+                .unwrap()
+                .contains("b/x")
+        );
+        assert!(
+            machine
+                .damage_disk(
+                    host,
+                    &Damage::Cut {
+                        files: only("a/x"),
+                        bytes: 100
+                    }
+                )
+                .unwrap()
+                .contains("a/x")
+        );
+        let within = machine.damage_disk(
+            host,
+            &Damage::Cut {
+                files: only("d/"),
+                bytes: 100,
+            },
+        );
+        assert!(
+            within.unwrap().contains("a/d/x"),
+            "in whichever directory it is"
+        );
+        assert_eq!(
+            machine.damage_disk(
+                host,
+                &Damage::Cut {
+                    files: only("c/"),
+                    bytes: 100
+                }
+            ),
+            None
+        );
         let read = |name: &'static str| {
             run_on(&machine, 1, move || async move {
-                SimDisk::current().open(name, OpenMode::Existing).await.unwrap().read_at(0, 5000).await.unwrap()
+                SimDisk::current()
+                    .open(name, OpenMode::Existing)
+                    .await
+                    .unwrap()
+                    .read_at(0, 5000)
+                    .await
+                    .unwrap()
             })
         };
         let (a, b) = (read("a/x").await, {
             machine.end_process(host, false);
             read("b/x").await
         });
-        assert!((1900..2000).contains(&a.len()) && a.iter().all(|byte| *byte == 7), "{}", a.len());
+        assert!(
+            (1900..2000).contains(&a.len()) && a.iter().all(|byte| *byte == 7),
+            "{}",
+            a.len()
+        );
         assert_eq!(b.iter().map(|byte| (byte ^ 7).count_ones()).sum::<u32>(), 1);
         machine.end(host, Some(PowerLoss::Chance));
         machine.wipe_disk(host);
         assert!(machine.was_wiped(host));
-        let gone = run_on(&machine, 1, || async { SimDisk::current().list("a").await.is_err() }).await;
+        let gone = run_on(&machine, 1, || async {
+            SimDisk::current().list("a").await.is_err()
+        })
+        .await;
         assert!(gone);
     });
 }
@@ -325,8 +469,25 @@ fn what_a_power_loss_took_is_told_by_file() {
         machine.end(n(&machine, 1), Some(PowerLoss::Everything));
         machine.end(n(&machine, 1), Some(PowerLoss::Everything));
     };
-    Machine::run_watched(MachineConfig::bare(1), seen.clone(), body).unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    let lost: Vec<_> =
-        seen.all().into_iter().filter_map(|(.., saw)| if let Observation::Lost { files } = saw { Some(files) } else { None }).collect();
-    assert_eq!(lost, [[("kept".to_string(), Loss::From(700)), ("new".to_string(), Loss::Gone)].into()]);
+    Machine::run_watched(MachineConfig::bare(1), seen.clone(), body)
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    let lost: Vec<_> = seen
+        .all()
+        .into_iter()
+        .filter_map(|(.., saw)| {
+            if let Observation::Lost { files } = saw {
+                Some(files)
+            } else {
+                None
+            }
+        })
+        .collect();
+    assert_eq!(
+        lost,
+        [[
+            ("kept".to_string(), Loss::From(700)),
+            ("new".to_string(), Loss::Gone)
+        ]
+        .into()]
+    );
 }

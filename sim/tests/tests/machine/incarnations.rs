@@ -4,7 +4,9 @@ use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::ClockChange;
 use squall_env::{Bug, Disk, Env, File, OpenMode};
 use squall_history::{Observation, SimTime};
-use squall_machine::{HostId, Machine, MachineConfig, Process, Seen, SimDisk, SimEnv, SimFile, Watcher};
+use squall_machine::{
+    HostId, Machine, MachineConfig, Process, Seen, SimDisk, SimEnv, SimFile, Watcher,
+};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -53,12 +55,22 @@ fn careless_life(pause: bool, restart_at_once: bool) {
         }
         let read = run_on(&machine, 1, || async {
             SimEnv::sleep(Duration::from_millis(20)).await;
-            let file = SimDisk::current().open("log", OpenMode::Existing).await.unwrap();
+            let file = SimDisk::current()
+                .open("log", OpenMode::Existing)
+                .await
+                .unwrap();
             file.read_at(0, 100).await.unwrap()
         })
         .await;
-        assert_eq!(read, b"alive", "pause {pause}, restart at once {restart_at_once}");
-        assert_eq!(*ran.lock().unwrap(), ["dropped"], "pause {pause}, restart at once {restart_at_once}");
+        assert_eq!(
+            read, b"alive",
+            "pause {pause}, restart at once {restart_at_once}"
+        );
+        assert_eq!(
+            *ran.lock().unwrap(),
+            ["dropped"],
+            "pause {pause}, restart at once {restart_at_once}"
+        );
     });
 }
 
@@ -97,17 +109,31 @@ fn a_paused_process_stands_still_and_its_timers_queue_up() {
 fn a_panic_is_the_nodes_death_and_an_entry_not_the_runs_end() {
     let seen = Arc::new(Seen::default());
     let watcher = seen.clone();
-    let ran = Machine::run_watched(squall_machine::MachineConfig::bare(3), watcher, move |machine| async move {
-        machine.boot(n(&machine, 1), |_| async {
-            SimEnv::sleep(Duration::from_millis(5)).await;
-            panic!("the disk is on fire");
-        });
-        sleep(&machine, 20).await;
-        assert!(!machine.is_running(n(&machine, 1)));
-        let saws: Vec<Observation> = seen.all().into_iter().map(|(_, _, saw)| saw).collect();
-        let [Observation::Booted { .. }, Observation::Panicked { message }, Observation::Stopped] = &saws[..] else { panic!("{saws:?}") };
-        assert!(message.starts_with("the disk is on fire at incarnations.rs:"), "{message}");
-    });
+    let ran = Machine::run_watched(
+        squall_machine::MachineConfig::bare(3),
+        watcher,
+        move |machine| async move {
+            machine.boot(n(&machine, 1), |_| async {
+                SimEnv::sleep(Duration::from_millis(5)).await;
+                panic!("the disk is on fire");
+            });
+            sleep(&machine, 20).await;
+            assert!(!machine.is_running(n(&machine, 1)));
+            let saws: Vec<Observation> = seen.all().into_iter().map(|(_, _, saw)| saw).collect();
+            let [
+                Observation::Booted { .. },
+                Observation::Panicked { message },
+                Observation::Stopped,
+            ] = &saws[..]
+            else {
+                panic!("{saws:?}")
+            };
+            assert!(
+                message.starts_with("the disk is on fire at incarnations.rs:"),
+                "{message}"
+            );
+        },
+    );
     ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
 }
 
@@ -122,7 +148,10 @@ fn each_clock_runs_at_its_own_rate_and_timers_follow() {
             m.now().since(start)
         })
         .await;
-        assert!(fast >= Duration::from_millis(1000) && fast < Duration::from_millis(1001), "{fast:?}");
+        assert!(
+            fast >= Duration::from_millis(1000) && fast < Duration::from_millis(1001),
+            "{fast:?}"
+        );
 
         let m = machine.clone();
         let sleeper = async {
@@ -139,8 +168,14 @@ fn each_clock_runs_at_its_own_rate_and_timers_follow() {
             machine.change_clock(n(&machine, 2), ClockChange::Wall(-60_000_000_000));
         };
         let ((slept, wall), ()) = futures_util::join!(sleeper, changes);
-        assert!(slept >= Duration::from_secs(6) && slept < Duration::from_millis(6001), "a leap shortens the wait: {slept:?}");
-        assert!((-50_001_000_000..-49_999_000_000).contains(&wall), "ten seconds minus a minute: {wall}");
+        assert!(
+            slept >= Duration::from_secs(6) && slept < Duration::from_millis(6001),
+            "a leap shortens the wait: {slept:?}"
+        );
+        assert!(
+            (-50_001_000_000..-49_999_000_000).contains(&wall),
+            "ten seconds minus a minute: {wall}"
+        );
     });
 }
 
@@ -165,7 +200,10 @@ fn clocks_that_are_set_right_show_the_true_time_and_run_exactly() {
         .await;
         // Five seconds and two, less the tenth of the second that it ran too slowly.
         assert!((6_890_000_000..6_910_000_000).contains(&off), "{off}");
-        assert!(right.0.abs() < 1_000_000 && right.1 < Duration::from_millis(1001), "{right:?}");
+        assert!(
+            right.0.abs() < 1_000_000 && right.1 < Duration::from_millis(1001),
+            "{right:?}"
+        );
     });
 }
 
@@ -177,22 +215,39 @@ fn a_panic_of_the_machine_is_not_blamed_on_the_process_that_called_it() {
             assert!(!matches!(saw, Observation::Reached { .. }), "a bug of ours");
         }
     }
-    let ended = Machine::run_watched(MachineConfig::bare(1), Arc::new(Broken), |machine| async move {
-        machine.boot(n(&machine, 1), |_| async {
-            Process::reaches("here");
-            Ok(())
-        });
-        machine.sleep_until(SimTime(1_000_000)).await;
-    });
+    let ended = Machine::run_watched(
+        MachineConfig::bare(1),
+        Arc::new(Broken),
+        |machine| async move {
+            machine.boot(n(&machine, 1), |_| async {
+                Process::reaches("here");
+                Ok(())
+            });
+            machine.sleep_until(SimTime(1_000_000)).await;
+        },
+    );
     let panic = ended.expect_err("the run has no result");
-    assert!(panic.downcast_ref::<String>().unwrap().contains("under the machine's lock: a bug of ours"));
+    assert!(
+        panic
+            .downcast_ref::<String>()
+            .unwrap()
+            .contains("under the machine's lock: a bug of ours")
+    );
 }
 
 #[test]
 fn a_planted_bug_is_on_only_in_the_processes_of_its_machine() {
     let is_on = || SimEnv::bug(Bug("planted"));
-    let ask = move |machine: Arc<Machine>| async move { (run_on(&machine, 1, || async move { is_on() }).await, is_on()) };
-    let planted = MachineConfig { bugs: ["planted".to_string()].into(), ..MachineConfig::bare(1) };
+    let ask = move |machine: Arc<Machine>| async move {
+        (
+            run_on(&machine, 1, || async move { is_on() }).await,
+            is_on(),
+        )
+    };
+    let planted = MachineConfig {
+        bugs: ["planted".to_string()].into(),
+        ..MachineConfig::bare(1)
+    };
     assert_eq!(Machine::run(planted, ask).unwrap(), (true, false));
     assert_eq!(on_machine(1, ask), (false, false));
 }

@@ -3,7 +3,10 @@
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::{LinkChange, Probability, Span};
 use squall_env::{Env, Listener, Net};
-use squall_machine::{CONNECT_TIMEOUT, HostId, Keepalive, Machine, RETRANSMIT_TIMEOUT, SimEnv, SimNet, SimStream, USER_TIMEOUT};
+use squall_machine::{
+    CONNECT_TIMEOUT, HostId, Keepalive, Machine, RETRANSMIT_TIMEOUT, SimEnv, SimNet, SimStream,
+    USER_TIMEOUT,
+};
 use std::{
     io,
     sync::{Arc, Mutex},
@@ -17,16 +20,25 @@ struct Log(Arc<Mutex<Vec<(u64, String)>>>);
 
 impl Log {
     fn add(&self, machine: &Machine, what: impl Into<String>) {
-        self.0.lock().unwrap().push((machine.now().0 / 1_000_000, what.into()));
+        self.0
+            .lock()
+            .unwrap()
+            .push((machine.now().0 / 1_000_000, what.into()));
     }
 
     /// When this happened.
     fn at(&self, what: &str) -> Option<u64> {
-        self.0.lock().unwrap().iter().find(|(_, w)| w == what).map(|(at, _)| *at)
+        self.0
+            .lock()
+            .unwrap()
+            .iter()
+            .find(|(_, w)| w == what)
+            .map(|(at, _)| *at)
     }
 
     fn expect(&self, what: &str) -> u64 {
-        self.at(what).unwrap_or_else(|| panic!("{what:?} never happened: {:?}", self.0.lock().unwrap()))
+        self.at(what)
+            .unwrap_or_else(|| panic!("{what:?} never happened: {:?}", self.0.lock().unwrap()))
     }
 }
 
@@ -60,7 +72,13 @@ fn boot_writer(machine: &Arc<Machine>, log: &Log, every: u64, count: u8) {
 }
 
 /// Like [`boot_writer`], with socket options.
-fn boot_writer_with(machine: &Arc<Machine>, log: &Log, every: u64, count: u8, configure: fn(&SimStream)) {
+fn boot_writer_with(
+    machine: &Arc<Machine>,
+    log: &Log,
+    every: u64,
+    count: u8,
+    configure: fn(&SimStream),
+) {
     let (log, m) = (log.clone(), machine.clone());
     let addr = machine.addr(n(machine, 2), 80);
     machine.boot(n(machine, 1), |_| async move {
@@ -93,12 +111,21 @@ fn boot_writer_with(machine: &Arc<Machine>, log: &Log, every: u64, count: u8, co
 fn cut_both(machine: &Machine, cut: bool) {
     let (a, b) = (n(machine, 1), n(machine, 2));
     for (from, to) in [(a, b), (b, a)] {
-        if cut { machine.cut(from, to) } else { machine.heal(from, to) }
+        if cut {
+            machine.cut(from, to)
+        } else {
+            machine.heal(from, to)
+        }
     }
 }
 
 /// Runs the pair: `script` drives the faults; the log is what it is judged by.
-fn story<F: Future<Output = ()>>(seed: u64, every: u64, count: u8, script: impl FnOnce(Arc<Machine>) -> F + Send + 'static) -> Log {
+fn story<F: Future<Output = ()>>(
+    seed: u64,
+    every: u64,
+    count: u8,
+    script: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+) -> Log {
     story_with(seed, every, count, |_| {}, script)
 }
 
@@ -135,8 +162,14 @@ fn data_sent_into_a_partition_arrives_late_after_the_heal() {
     });
     let (wrote, got) = (log.expect("wrote 10"), log.expect("got 10"));
     assert!(wrote < 1100, "the writer is not held by silence");
-    assert!(got >= 3500, "nothing gets through while the link is cut: byte 10 at {got} ms");
-    assert!(log.at("got 20").is_some() && log.at("reader: TimedOut").is_none(), "the connection survives");
+    assert!(
+        got >= 3500,
+        "nothing gets through while the link is cut: byte 10 at {got} ms"
+    );
+    assert!(
+        log.at("got 20").is_some() && log.at("reader: TimedOut").is_none(),
+        "the connection survives"
+    );
 }
 
 #[test]
@@ -149,7 +182,10 @@ fn a_one_way_cut_delivers_but_the_sender_gives_up_in_the_end() {
     assert!(log.expect("got 100") < 11_000, "data still flows one way");
     let gave_up = log.expect("writer: TimedOut");
     let earliest = 500 + USER_TIMEOUT.as_millis() as u64;
-    assert!((earliest..earliest + 500).contains(&gave_up), "gave up at {gave_up} ms");
+    assert!(
+        (earliest..earliest + 500).contains(&gave_up),
+        "gave up at {gave_up} ms"
+    );
 }
 
 #[test]
@@ -160,8 +196,15 @@ fn unacknowledged_data_aborts_the_connection_after_the_user_timeout() {
         sleep(&machine, 30_000).await;
     });
     let gave_up = log.expect("writer: TimedOut");
-    assert!((20_400..21_000).contains(&gave_up), "gave up at {gave_up} ms");
-    assert_eq!(log.at("reader: TimedOut"), None, "the idle end never learns: half-open");
+    assert!(
+        (20_400..21_000).contains(&gave_up),
+        "gave up at {gave_up} ms"
+    );
+    assert_eq!(
+        log.at("reader: TimedOut"),
+        None,
+        "the idle end never learns: half-open"
+    );
     assert_eq!(log.at("reader: ConnectionReset"), None);
 }
 
@@ -178,14 +221,23 @@ fn without_a_user_timeout_data_is_retransmitted_for_fifteen_minutes() {
             sleep(&machine, 1_000_000).await;
         });
         let waited = log.expect("writer: TimedOut") - RETRANSMIT_TIMEOUT.as_millis() as u64;
-        assert!((400..1_000).contains(&waited), "one way {one_way}: {waited} ms");
+        assert!(
+            (400..1_000).contains(&waited),
+            "one way {one_way}: {waited} ms"
+        );
     }
 }
 
 #[test]
 fn keepalive_detects_a_dead_host_only_if_it_is_set() {
     let keepalive = |stream: &SimStream| {
-        stream.set_keepalive(Some(Keepalive { idle: Duration::from_secs(10), interval: Duration::from_secs(2), retries: 3 })).unwrap();
+        stream
+            .set_keepalive(Some(Keepalive {
+                idle: Duration::from_secs(10),
+                interval: Duration::from_secs(2),
+                retries: 3,
+            }))
+            .unwrap();
     };
     let after = |configure, reboots: bool| {
         story_with(15, 1, 1, configure, move |machine| async move {
@@ -201,7 +253,14 @@ fn keepalive_detects_a_dead_host_only_if_it_is_set() {
     assert!((46_000..46_100).contains(&after(keepalive, false).expect("writer: TimedOut")));
     assert!((40_000..40_100).contains(&after(keepalive, true).expect("writer: ConnectionReset")));
     let log = after(|_| {}, false);
-    assert!(!log.0.lock().unwrap().iter().any(|(_, what)| what.starts_with("writer")), "an idle socket waits for ever");
+    assert!(
+        !log.0
+            .lock()
+            .unwrap()
+            .iter()
+            .any(|(_, what)| what.starts_with("writer")),
+        "an idle socket waits for ever"
+    );
 }
 
 #[test]
@@ -233,7 +292,11 @@ fn the_kernel_delivers_what_a_killed_process_wrote_until_the_orphan_timeout() {
             cut_both(&machine, false);
             sleep(&machine, 200_000).await;
         });
-        assert_eq!((log.at("got 8").is_some(), log.at("end").is_some()), (delivered, delivered), "after {partition} ms");
+        assert_eq!(
+            (log.at("got 8").is_some(), log.at("end").is_some()),
+            (delivered, delivered),
+            "after {partition} ms"
+        );
     }
 }
 
@@ -248,7 +311,10 @@ fn a_host_without_power_is_silent_until_it_is_back() {
         sleep(&machine, 8000).await;
     });
     let reset = log.expect("writer: ConnectionReset");
-    assert!(reset > 6500, "reset at {reset} ms, before the host was back");
+    assert!(
+        reset > 6500,
+        "reset at {reset} ms, before the host was back"
+    );
 }
 
 #[test]
@@ -264,7 +330,12 @@ fn a_reset_into_a_cut_link_is_lost_and_the_peer_stays_half_open() {
         cut_both(&machine, false);
         sleep(&machine, 60_000).await;
     });
-    assert_eq!(log.at("writer: ConnectionReset").or(log.at("writer read 0")), None, "an idle peer never learns");
+    assert_eq!(
+        log.at("writer: ConnectionReset")
+            .or(log.at("writer read 0")),
+        None,
+        "an idle peer never learns"
+    );
 }
 
 #[test]
@@ -313,13 +384,19 @@ fn a_connect_into_a_partition_is_silent_and_completes_after_the_heal() {
         log
     });
     let connected = log.expect("connected");
-    assert!((3000..3050).contains(&connected), "at the retry after 3 s, not at {connected} ms");
+    assert!(
+        (3000..3050).contains(&connected),
+        "at the retry after 3 s, not at {connected} ms"
+    );
 }
 
 #[test]
 fn a_connect_to_a_dead_process_is_refused_and_to_a_dead_host_times_out() {
     let limit = CONNECT_TIMEOUT.as_millis() as u64;
-    for (power_loss, expect, at) in [(false, "connect: ConnectionRefused", 2..30), (true, "connect: TimedOut", limit..limit + 100)] {
+    for (power_loss, expect, at) in [
+        (false, "connect: ConnectionRefused", 2..30),
+        (true, "connect: TimedOut", limit..limit + 100),
+    ] {
         let log = on_machine(8, move |machine| async move {
             let log = Log::default();
             machine.end_process(n(&machine, 2), power_loss);
@@ -341,9 +418,15 @@ fn a_paused_process_reads_its_backlog_when_it_goes_on() {
         machine.resume(n(&machine, 2));
         sleep(&machine, 100).await;
     });
-    assert!(log.expect("wrote 50") < 600, "the writer goes on: the kernel takes the data");
+    assert!(
+        log.expect("wrote 50") < 600,
+        "the writer goes on: the kernel takes the data"
+    );
     let last = log.expect("got 50");
-    assert!((2000..2010).contains(&last), "everything is read at once, at {last} ms");
+    assert!(
+        (2000..2010).contains(&last),
+        "everything is read at once, at {last} ms"
+    );
 }
 
 #[test]
@@ -351,7 +434,10 @@ fn a_lossy_link_delays_by_the_retransmission_timeout_and_keeps_order() {
     let log = on_machine(10, |machine| async move {
         let log = Log::default();
         let lossy = squall_machine::LinkProfile {
-            loss: Probability { numerator: 20, denominator: 100 },
+            loss: Probability {
+                numerator: 20,
+                denominator: 100,
+            },
             ..squall_machine::MachineConfig::bare(0).link
         };
         machine.set_link(n(&machine, 1), n(&machine, 2), lossy);
@@ -361,16 +447,24 @@ fn a_lossy_link_delays_by_the_retransmission_timeout_and_keeps_order() {
         sleep(&machine, 90_000).await;
         log
     });
-    let delays: Vec<u64> = (1..=40).map(|i| log.expect(&format!("got {i}")) - log.expect(&format!("wrote {i}"))).collect();
+    let delays: Vec<u64> = (1..=40)
+        .map(|i| log.expect(&format!("got {i}")) - log.expect(&format!("wrote {i}")))
+        .collect();
     let late = delays.iter().filter(|d| **d >= 200).count();
-    assert!((2..=20).contains(&late), "about one in five is late: {delays:?}");
+    assert!(
+        (2..=20).contains(&late),
+        "about one in five is late: {delays:?}"
+    );
     assert!(delays.iter().all(|d| *d <= 10 || *d >= 200), "{delays:?}");
 }
 
 #[test]
 fn a_slow_link_takes_its_time_for_each_byte() {
     on_machine(11, |machine| async move {
-        let slow = squall_machine::LinkProfile { bandwidth: Some(1_000_000), ..squall_machine::MachineConfig::bare(0).link };
+        let slow = squall_machine::LinkProfile {
+            bandwidth: Some(1_000_000),
+            ..squall_machine::MachineConfig::bare(0).link
+        };
         machine.set_link(n(&machine, 1), n(&machine, 2), slow);
         let addr = machine.addr(n(&machine, 2), 80);
         let (tx, rx) = tokio::sync::oneshot::channel();
@@ -393,7 +487,10 @@ fn a_slow_link_takes_its_time_for_each_byte() {
         });
         assert_eq!(rx.await.unwrap(), 300_000);
         let took = machine.now().0 / 1_000_000;
-        assert!((300..350).contains(&took), "300 kB at 1 MB/s took {took} ms");
+        assert!(
+            (300..350).contains(&took),
+            "300 kB at 1 MB/s took {took} ms"
+        );
     });
 }
 
@@ -451,7 +548,11 @@ fn between(machine: &Machine) -> [(HostId, HostId); 2] {
 
 fn shape_both(machine: &Machine, change: LinkChange, on: bool) {
     for (from, to) in between(machine) {
-        if on { machine.shape(from, to, change) } else { machine.unshape(from, to, change) }
+        if on {
+            machine.shape(from, to, change)
+        } else {
+            machine.unshape(from, to, change)
+        }
     }
 }
 
@@ -472,7 +573,11 @@ fn a_delay_makes_each_byte_late_by_as_much_and_ends_with_the_fault() {
     });
     assert!(took(&log, 3) <= 11, "before");
     for i in 8..=14 {
-        assert!((300..=332).contains(&took(&log, i)), "byte {i} took {} ms", took(&log, i));
+        assert!(
+            (300..=332).contains(&took(&log, i)),
+            "byte {i} took {} ms",
+            took(&log, i)
+        );
     }
     // What is sent after may wait for what was sent before, and no longer.
     assert!(took(&log, 25) <= 11, "after");
@@ -490,14 +595,19 @@ fn delays_of_two_faults_add_up() {
 
 #[test]
 fn losses_are_retransmissions_nothing_is_missing_and_the_order_stands() {
-    let rate = Probability { numerator: 30, denominator: 100 };
+    let rate = Probability {
+        numerator: 30,
+        denominator: 100,
+    };
     let log = story(23, 50, 60, move |machine| async move {
         shape_both(&machine, LinkChange::Loss(rate), true);
         sleep(&machine, 20_000).await;
     });
     let late = (1..=60).filter(|i| took(&log, *i) >= 190).count();
     assert!((5..=55).contains(&late), "{late} of 60 were late");
-    assert!((2..=60).all(|i| log.expect(&format!("got {i}")) >= log.expect(&format!("got {}", i - 1))));
+    assert!(
+        (2..=60).all(|i| log.expect(&format!("got {i}")) >= log.expect(&format!("got {}", i - 1)))
+    );
 }
 
 #[test]
@@ -507,7 +617,10 @@ fn a_narrow_link_makes_bytes_queue_up() {
         sleep(&machine, 6_000).await;
     });
     let last = log.expect("got 20");
-    assert!((1_900..=2_300).contains(&last), "20 bytes at 10 B/s take 2 s: {last} ms");
+    assert!(
+        (1_900..=2_300).contains(&last),
+        "20 bytes at 10 B/s take 2 s: {last} ms"
+    );
 }
 
 #[test]
@@ -521,7 +634,10 @@ fn what_queued_up_at_a_narrow_place_flows_once_it_is_wide_again() {
         sleep(&machine, 2_000).await;
     });
     let last = log.expect("got 40");
-    assert!((1_000..=1_040).contains(&last), "40 bytes at 1 B/s would take 40 s: {last} ms");
+    assert!(
+        (1_000..=1_040).contains(&last),
+        "40 bytes at 1 B/s would take 40 s: {last} ms"
+    );
 }
 
 #[test]
@@ -529,12 +645,20 @@ fn a_reset_kills_the_connection_at_both_ends_at_once() {
     let log = story(25, 100, 50, |machine| async move {
         sleep(&machine, 1000).await;
         let [(a, b), _] = between(&machine);
-        assert_eq!(machine.reset_connections(b, a), 1, "whichever end is named first");
+        assert_eq!(
+            machine.reset_connections(b, a),
+            1,
+            "whichever end is named first"
+        );
         assert_eq!(machine.reset_connections(a, b), 0, "it is gone");
         sleep(&machine, 1000).await;
     });
     for end in ["reader: ConnectionReset", "writer: ConnectionReset"] {
-        assert!((1_000..=1_110).contains(&log.expect(end)), "{end} at {}", log.expect(end));
+        assert!(
+            (1_000..=1_110).contains(&log.expect(end)),
+            "{end} at {}",
+            log.expect(end)
+        );
     }
 }
 
@@ -551,18 +675,30 @@ fn a_host_that_refuses_answers_at_once_and_lets_what_stands_go_on() {
         machine.refuse(n(&machine, 2), true);
         machine.refuse(n(&machine, 2), false);
         let addr = machine.addr(n(&machine, 2), 80);
-        let kinds = run_on(&machine, 3, move || async move { SimNet::current().connect(addr).await.map(drop).map_err(|e| e.kind()) });
+        let kinds = run_on(&machine, 3, move || async move {
+            SimNet::current()
+                .connect(addr)
+                .await
+                .map(drop)
+                .map_err(|e| e.kind())
+        });
         assert_eq!(kinds.await, Err(std::io::ErrorKind::ConnectionRefused));
         machine.refuse(n(&machine, 2), false);
         sleep(&machine, 3000).await;
         log
     });
-    assert!(log.at("got 20").is_some(), "the connection that stood goes on");
+    assert!(
+        log.at("got 20").is_some(),
+        "the connection that stood goes on"
+    );
 }
 
 #[test]
 fn a_corrupted_segment_arrives_with_a_bit_of_its_first_byte_flipped() {
-    let rate = Probability { numerator: 100, denominator: 100 };
+    let rate = Probability {
+        numerator: 100,
+        denominator: 100,
+    };
     let flipped = on_machine(31, move |machine| async move {
         let addr = machine.addr(n(&machine, 2), 1000);
         let (tx, rx) = tokio::sync::oneshot::channel();
@@ -607,7 +743,11 @@ fn each_connection_of_a_reordering_link_has_a_delay_of_its_own() {
                 }));
             }
         });
-        machine.shape(n(&machine, 1), n(&machine, 2), LinkChange::Reorder(Span::millis(0, 1_000)));
+        machine.shape(
+            n(&machine, 1),
+            n(&machine, 2),
+            LinkChange::Reorder(Span::millis(0, 1_000)),
+        );
         run_on(&machine, 1, move || async move {
             let mut took = Vec::new();
             for _ in 0..6 {
@@ -623,7 +763,10 @@ fn each_connection_of_a_reordering_link_has_a_delay_of_its_own() {
         })
         .await
     });
-    assert!(took.chunks(2).all(|same| same[0].abs_diff(same[1]) <= 20), "the same for all that a connection carries: {took:?}");
+    assert!(
+        took.chunks(2).all(|same| same[0].abs_diff(same[1]) <= 20),
+        "the same for all that a connection carries: {took:?}"
+    );
     let (low, high) = (took.iter().min().unwrap(), took.iter().max().unwrap());
     assert!(high - low > 200, "and another for each: {took:?}");
 }
@@ -634,7 +777,12 @@ fn requests_are_sent_twice_where_a_link_says_so() {
         let addr = machine.addr(n(&machine, 2), 1000);
         let m = machine.clone();
         run_on(&machine, 1, move || async move {
-            let rate = |percent| LinkChange::Duplicate(Probability { numerator: percent, denominator: 100 });
+            let rate = |percent| {
+                LinkChange::Duplicate(Probability {
+                    numerator: percent,
+                    denominator: 100,
+                })
+            };
             let mut counts = Vec::new();
             for percent in [0, 100, 30] {
                 let change = rate(percent);

@@ -4,7 +4,9 @@ use crate::support::{n, on_machine, run_on, sleep};
 use hyper_util::rt::TokioIo;
 use squall_env::{Env, Listener, Net};
 use squall_history::{Observation, SimTime};
-use squall_machine::{DeviceEvent, HostId, Machine, MachineConfig, SimEnv, SimNet, Tap, Watcher, Wire, WireEvent};
+use squall_machine::{
+    DeviceEvent, HostId, Machine, MachineConfig, SimEnv, SimNet, Tap, Watcher, Wire, WireEvent,
+};
 use squall_rpc::{
     Channel, ChannelOptions, Routes, ServerOptions,
     outcome::{Certainty, Refusals, classify},
@@ -61,12 +63,16 @@ fn boot_server(machine: &Arc<Machine>) {
     let addr = machine.addr(n(machine, 2), 80);
     machine.boot(n(machine, 2), |_| async move {
         let listener = SimNet::current().listen(addr).await.unwrap();
-        serve::<SimEnv>(listener, Routes::new(Slow), ServerOptions::default()).await.map_err(|e| e.to_string())
+        serve::<SimEnv>(listener, Routes::new(Slow), ServerOptions::default())
+            .await
+            .map_err(|e| e.to_string())
     });
 }
 
 /// One call from n1, with a deadline of a second; how it ended.
-fn call(channel: &Channel<SimEnv>) -> impl Future<Output = Result<Option<i32>, Status>> + Send + use<> {
+fn call(
+    channel: &Channel<SimEnv>,
+) -> impl Future<Output = Result<Option<i32>, Status>> + Send + use<> {
     let mut channel = channel.clone();
     async move {
         let request = http::Request::post("/test.Slow/Call")
@@ -74,12 +80,18 @@ fn call(channel: &Channel<SimEnv>) -> impl Future<Output = Result<Option<i32>, S
             .header("te", "trailers")
             .header("content-type", "application/grpc");
         let answer = channel.call(request.body(Body::empty()).unwrap()).await?;
-        Ok(answer.headers().get("grpc-status").and_then(|v| v.to_str().ok()?.parse().ok()))
+        Ok(answer
+            .headers()
+            .get("grpc-status")
+            .and_then(|v| v.to_str().ok()?.parse().ok()))
     }
 }
 
 /// What `script` does to the machine while n1's call is on its way; how the call ended.
-fn story<F: Future<Output = ()>>(serving: bool, script: impl FnOnce(Arc<Machine>) -> F + Send + 'static) -> Result<Option<i32>, Status> {
+fn story<F: Future<Output = ()>>(
+    serving: bool,
+    script: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+) -> Result<Option<i32>, Status> {
     on_machine(1, move |machine| async move {
         if serving {
             boot_server(&machine);
@@ -89,7 +101,8 @@ fn story<F: Future<Output = ()>>(serving: bool, script: impl FnOnce(Arc<Machine>
         sleep(&machine, 10).await;
         let addr = machine.addr(n(&machine, 2), 80);
         let calling = run_on(&machine, 1, move || async move {
-            let channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+            let channel =
+                Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
             call(&channel).await
         });
         let (ended, ()) = futures_util::join!(calling, script(machine.clone()));
@@ -111,13 +124,21 @@ fn an_undisturbed_call_is_answered() {
 #[test]
 fn a_refused_connection_is_definite() {
     let status = story(false, |_| async {}).unwrap_err();
-    assert_eq!((classify(&status, &Refusals::NONE), status.code()), (Certainty::Definite, tonic::Code::Unavailable), "{status:?}");
+    assert_eq!(
+        (classify(&status, &Refusals::NONE), status.code()),
+        (Certainty::Definite, tonic::Code::Unavailable),
+        "{status:?}"
+    );
 }
 
 #[test]
 fn a_deadline_while_dialling_is_definite() {
     let status = story(true, |machine| async move { cut_both(&machine) }).unwrap_err();
-    assert_eq!(classify(&status, &Refusals::NONE), Certainty::Definite, "{status:?}");
+    assert_eq!(
+        classify(&status, &Refusals::NONE),
+        Certainty::Definite,
+        "{status:?}"
+    );
 }
 
 #[test]
@@ -128,7 +149,11 @@ fn a_reset_in_the_middle_is_unknown() {
             machine.end_process(n(&machine, 2), power_loss);
         })
         .unwrap_err();
-        assert_eq!(classify(&status, &Refusals::NONE), Certainty::Unknown, "power loss {power_loss}: {status:?}");
+        assert_eq!(
+            classify(&status, &Refusals::NONE),
+            Certainty::Unknown,
+            "power loss {power_loss}: {status:?}"
+        );
     }
 }
 
@@ -139,7 +164,11 @@ fn silence_in_the_middle_is_unknown() {
         cut_both(&machine);
     })
     .unwrap_err();
-    assert_eq!((classify(&status, &Refusals::NONE), status.code()), (Certainty::Unknown, tonic::Code::DeadlineExceeded), "{status:?}");
+    assert_eq!(
+        (classify(&status, &Refusals::NONE), status.code()),
+        (Certainty::Unknown, tonic::Code::DeadlineExceeded),
+        "{status:?}"
+    );
 }
 
 #[test]
@@ -151,11 +180,18 @@ fn a_goaway_ends_no_call_and_the_next_one_dials_again() {
             loop {
                 let (stream, _) = listener.accept().await.unwrap();
                 // hyper by hand: each connection says GOAWAY after 50 ms.
-                let service = hyper::service::service_fn(|request: http::Request<hyper::body::Incoming>| Slow.call(request.map(Body::new)));
-                let connection =
-                    hyper::server::conn::http2::Builder::new(Spawn).auto_date_header(false).serve_connection(TokioIo::new(stream), service);
+                let service =
+                    hyper::service::service_fn(|request: http::Request<hyper::body::Incoming>| {
+                        Slow.call(request.map(Body::new))
+                    });
+                let connection = hyper::server::conn::http2::Builder::new(Spawn)
+                    .auto_date_header(false)
+                    .serve_connection(TokioIo::new(stream), service);
                 drop(SimEnv::spawn(async move {
-                    let (mut connection, mut goaway) = (Box::pin(connection), SimEnv::sleep(Duration::from_millis(50)));
+                    let (mut connection, mut goaway) = (
+                        Box::pin(connection),
+                        SimEnv::sleep(Duration::from_millis(50)),
+                    );
                     let mut said = false;
                     std::future::poll_fn(|cx| {
                         if !said && Pin::new(&mut goaway).poll(cx).is_ready() {
@@ -170,7 +206,8 @@ fn a_goaway_ends_no_call_and_the_next_one_dials_again() {
         });
         sleep(&machine, 10).await;
         let ended = run_on(&machine, 1, move || async move {
-            let channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+            let channel =
+                Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
             let first = call(&channel).await;
             SimEnv::sleep(Duration::from_millis(200)).await;
             (first, call(&channel).await)
@@ -189,17 +226,31 @@ fn the_server_enforces_the_deadline_that_the_client_sent() {
         // A client by hand, which waits as long as it takes but tells the server 30 ms.
         let (status, took) = run_on(&machine, 1, move || async move {
             let stream = SimNet::current().connect(addr).await.unwrap();
-            let (mut sender, connection) = hyper::client::conn::http2::handshake::<_, _, Body>(Spawn, TokioIo::new(stream)).await.unwrap();
+            let (mut sender, connection) =
+                hyper::client::conn::http2::handshake::<_, _, Body>(Spawn, TokioIo::new(stream))
+                    .await
+                    .unwrap();
             drop(SimEnv::spawn(async move { connection.await.is_ok() }));
             let started = SimEnv::now();
             let uri = format!("http://{addr}/test.Slow/Call");
-            let request = http::Request::post(uri).header("grpc-timeout", "30m").header("content-type", "application/grpc");
-            let answer = sender.send_request(request.body(Body::empty()).unwrap()).await.unwrap();
-            (answer.headers()["grpc-status"].clone(), SimEnv::now().since(started))
+            let request = http::Request::post(uri)
+                .header("grpc-timeout", "30m")
+                .header("content-type", "application/grpc");
+            let answer = sender
+                .send_request(request.body(Body::empty()).unwrap())
+                .await
+                .unwrap();
+            (
+                answer.headers()["grpc-status"].clone(),
+                SimEnv::now().since(started),
+            )
         })
         .await;
         assert_eq!(status, "4", "DEADLINE_EXCEEDED");
-        assert!(took >= Duration::from_millis(30) && took < Duration::from_millis(60), "{took:?}");
+        assert!(
+            took >= Duration::from_millis(30) && took < Duration::from_millis(60),
+            "{took:?}"
+        );
     });
 }
 
@@ -216,7 +267,9 @@ impl Sent {
 impl Tap for Sent {
     fn wire(&self, wire: Wire<'_>) {
         match wire.what {
-            WireEvent::Sent(bytes) if wire.end == 0 => self.0.lock().unwrap().push(Some(bytes.to_vec())),
+            WireEvent::Sent(bytes) if wire.end == 0 => {
+                self.0.lock().unwrap().push(Some(bytes.to_vec()))
+            }
             WireEvent::Closed(_) if wire.end == 0 => self.0.lock().unwrap().push(None),
             _ => {}
         }
@@ -240,7 +293,10 @@ struct Endless;
 impl hyper::body::Body for Endless {
     type Data = hyper::body::Bytes;
     type Error = Infallible;
-    fn poll_frame(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<Option<Result<hyper::body::Frame<Self::Data>, Infallible>>> {
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        _cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<hyper::body::Frame<Self::Data>, Infallible>>> {
         Poll::Pending
     }
 }
@@ -249,36 +305,56 @@ impl hyper::body::Body for Endless {
 fn a_call_is_one_packet_and_whoever_drops_it_says_so() {
     let sent = Arc::new(Sent::default());
     let listening = sent.clone();
-    let ran = Machine::run_watched(MachineConfig::bare(4), Arc::new(Listening(sent.clone())), |machine| async move {
-        boot_server(&machine);
-        sleep(&machine, 10).await;
-        let addr = machine.addr(n(&machine, 2), 80);
-        run_on(&machine, 1, move || async move {
-            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
-            let post = || http::Request::post("/test.Slow/Call").header("content-type", "application/grpc");
-            call(&channel).await.unwrap();
-            SimEnv::sleep(Duration::from_millis(50)).await;
+    let ran = Machine::run_watched(
+        MachineConfig::bare(4),
+        Arc::new(Listening(sent.clone())),
+        |machine| async move {
+            boot_server(&machine);
+            sleep(&machine, 10).await;
+            let addr = machine.addr(n(&machine, 2), 80);
+            run_on(&machine, 1, move || async move {
+                let mut channel =
+                    Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+                let post = || {
+                    http::Request::post("/test.Slow/Call")
+                        .header("content-type", "application/grpc")
+                };
+                call(&channel).await.unwrap();
+                SimEnv::sleep(Duration::from_millis(50)).await;
 
-            listening.take();
-            channel.call(post().body(Body::new("a message".to_string())).unwrap()).await.unwrap();
-            let packets = listening.take();
-            assert_eq!(packets.len(), 1, "{packets:?}");
-            assert!(packets[0].as_ref().unwrap().ends_with(b"a message"));
+                listening.take();
+                channel
+                    .call(post().body(Body::new("a message".to_string())).unwrap())
+                    .await
+                    .unwrap();
+                let packets = listening.take();
+                assert_eq!(packets.len(), 1, "{packets:?}");
+                assert!(packets[0].as_ref().unwrap().ends_with(b"a message"));
 
-            let uploading = channel.call(post().body(Body::new(Endless)).unwrap());
-            let late = squall_env::timeout::<SimEnv, _>(Duration::from_millis(50), uploading).await;
-            assert!(late.is_err(), "it is answered after 100 ms");
-            SimEnv::sleep(Duration::from_millis(10)).await;
-            // The fourth byte of a frame tells its kind: RST_STREAM.
-            let kinds: Vec<_> = listening.take().into_iter().map(|packet| packet.unwrap()[3]).collect();
-            assert_eq!(kinds, [1, 3], "a request's head, and its end");
+                let uploading = channel.call(post().body(Body::new(Endless)).unwrap());
+                let late =
+                    squall_env::timeout::<SimEnv, _>(Duration::from_millis(50), uploading).await;
+                assert!(late.is_err(), "it is answered after 100 ms");
+                SimEnv::sleep(Duration::from_millis(10)).await;
+                // The fourth byte of a frame tells its kind: RST_STREAM.
+                let kinds: Vec<_> = listening
+                    .take()
+                    .into_iter()
+                    .map(|packet| packet.unwrap()[3])
+                    .collect();
+                assert_eq!(kinds, [1, 3], "a request's head, and its end");
 
-            drop(channel);
-            SimEnv::sleep(Duration::from_millis(50)).await;
-            assert_eq!(listening.take().pop(), Some(None), "nobody needs the connection");
-        })
-        .await;
-    });
+                drop(channel);
+                SimEnv::sleep(Duration::from_millis(50)).await;
+                assert_eq!(
+                    listening.take().pop(),
+                    Some(None),
+                    "nobody needs the connection"
+                );
+            })
+            .await;
+        },
+    );
     ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
 }
 
@@ -293,8 +369,13 @@ impl NamedService for Streams {
 impl hyper::body::Body for Streams {
     type Data = bytes::Bytes;
     type Error = Infallible;
-    fn poll_frame(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<Option<Result<hyper::body::Frame<Self::Data>, Infallible>>> {
-        self.0.map_or(Poll::Pending, |message| Poll::Ready(Some(Ok(hyper::body::Frame::data(message.into())))))
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        _cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<hyper::body::Frame<Self::Data>, Infallible>>> {
+        self.0.map_or(Poll::Pending, |message| {
+            Poll::Ready(Some(Ok(hyper::body::Frame::data(message.into()))))
+        })
     }
 }
 
@@ -313,7 +394,10 @@ impl Service<http::Request<Body>> for Streams {
 }
 
 /// Runs `client` on n1 with the address of a server that has `routes`.
-fn against<T: Send + 'static, F>(routes: Routes, client: impl FnOnce(SocketAddr) -> F + Send + 'static) -> T
+fn against<T: Send + 'static, F>(
+    routes: Routes,
+    client: impl FnOnce(SocketAddr) -> F + Send + 'static,
+) -> T
 where
     F: Future<Output = T> + Send + 'static,
 {
@@ -321,7 +405,9 @@ where
         let addr = machine.addr(n(&machine, 2), 80);
         machine.boot(n(&machine, 2), |_| async move {
             let listener = SimNet::current().listen(addr).await.unwrap();
-            serve::<SimEnv>(listener, routes, ServerOptions::default()).await.map_err(|e| e.to_string())
+            serve::<SimEnv>(listener, routes, ServerOptions::default())
+                .await
+                .map_err(|e| e.to_string())
         });
         sleep(&machine, 10).await;
         run_on(&machine, 1, move || client(addr)).await
@@ -329,22 +415,39 @@ where
 }
 
 fn grpc_request(method: &str, addr: SocketAddr, path: &str) -> http::request::Builder {
-    http::Request::builder().method(method).uri(format!("http://{addr}{path}")).header("content-type", "application/grpc")
+    http::Request::builder()
+        .method(method)
+        .uri(format!("http://{addr}{path}"))
+        .header("content-type", "application/grpc")
 }
 
 /// Sends a request with a client that enforces no deadline of its own.
-async fn send_raw(addr: SocketAddr, request: http::request::Builder) -> http::Response<hyper::body::Incoming> {
+async fn send_raw(
+    addr: SocketAddr,
+    request: http::request::Builder,
+) -> http::Response<hyper::body::Incoming> {
     let stream = SimNet::current().connect(addr).await.unwrap();
-    let (mut sender, connection) = hyper::client::conn::http2::handshake::<_, _, Body>(Spawn, TokioIo::new(stream)).await.unwrap();
+    let (mut sender, connection) =
+        hyper::client::conn::http2::handshake::<_, _, Body>(Spawn, TokioIo::new(stream))
+            .await
+            .unwrap();
     drop(SimEnv::spawn(async move { connection.await.is_ok() }));
-    sender.send_request(request.body(Body::empty()).unwrap()).await.unwrap()
+    sender
+        .send_request(request.body(Body::empty()).unwrap())
+        .await
+        .unwrap()
 }
 
 /// Reads a response body to its end, and returns the status in its trailers.
-async fn final_status<B: hyper::body::Body + Unpin>(mut body: B) -> Result<Option<tonic::Code>, B::Error> {
+async fn final_status<B: hyper::body::Body + Unpin>(
+    mut body: B,
+) -> Result<Option<tonic::Code>, B::Error> {
     let mut code = None;
     while let Some(frame) = std::future::poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
-        code = frame?.trailers_ref().and_then(Status::from_header_map).map(|status| status.code());
+        code = frame?
+            .trailers_ref()
+            .and_then(Status::from_header_map)
+            .map(|status| status.code());
     }
     Ok(code)
 }
@@ -355,9 +458,20 @@ fn the_server_rejects_methods_other_than_post() {
         for method in ["GET", "PUT", "DELETE", "OPTIONS"] {
             let response = send_raw(addr, grpc_request(method, addr, "/test.Slow/Call")).await;
             assert_eq!(response.status(), 405, "{method}");
-            assert_eq!([&response.headers()["allow"], &response.headers()["grpc-status"]], ["POST", "13"]);
+            assert_eq!(
+                [
+                    &response.headers()["allow"],
+                    &response.headers()["grpc-status"]
+                ],
+                ["POST", "13"]
+            );
         }
-        assert_eq!(send_raw(addr, grpc_request("POST", addr, "/test.Slow/Call")).await.headers()["grpc-status"], "0");
+        assert_eq!(
+            send_raw(addr, grpc_request("POST", addr, "/test.Slow/Call"))
+                .await
+                .headers()["grpc-status"],
+            "0"
+        );
     });
 }
 
@@ -365,9 +479,16 @@ fn the_server_rejects_methods_other_than_post() {
 fn grpc_timeout_ends_a_silent_or_a_busy_stream() {
     for message in [None, Some(&[0; 5 * 1024][..])] {
         let (code, took) = against(Routes::new(Streams(message)), |addr| async move {
-            let response = send_raw(addr, grpc_request("POST", addr, "/test.Streams/Call").header("grpc-timeout", "100m")).await;
+            let response = send_raw(
+                addr,
+                grpc_request("POST", addr, "/test.Streams/Call").header("grpc-timeout", "100m"),
+            )
+            .await;
             let began = SimEnv::now();
-            (final_status(response.into_body()).await.unwrap(), SimEnv::now().since(began))
+            (
+                final_status(response.into_body()).await.unwrap(),
+                SimEnv::now().since(began),
+            )
         });
         assert_eq!(code, Some(tonic::Code::DeadlineExceeded));
         assert!((80..160).contains(&took.as_millis()), "{took:?}");
@@ -378,15 +499,33 @@ fn grpc_timeout_ends_a_silent_or_a_busy_stream() {
 fn a_timeout_for_opening_does_not_end_a_stream() {
     for (whole_answers, timeout) in [(true, None), (false, None), (false, Some("1S"))] {
         let is_open = against(Routes::new(Streams(None)), move |addr| async move {
-            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions { whole_answers, ..Default::default() });
+            let mut channel = Channel::<SimEnv>::new(
+                SimNet::current(),
+                addr,
+                ChannelOptions {
+                    whole_answers,
+                    ..Default::default()
+                },
+            );
             let mut request = grpc_request("POST", addr, "/test.Streams/Call");
             if let Some(timeout) = timeout {
                 request = request.header("grpc-timeout", timeout);
             }
-            let response = channel.call(request.body(Body::empty()).unwrap()).await.unwrap();
-            squall_env::timeout::<SimEnv, _>(Duration::from_secs(20), final_status(response.into_body())).await.is_err()
+            let response = channel
+                .call(request.body(Body::empty()).unwrap())
+                .await
+                .unwrap();
+            squall_env::timeout::<SimEnv, _>(
+                Duration::from_secs(20),
+                final_status(response.into_body()),
+            )
+            .await
+            .is_err()
         });
-        assert!(is_open, "whole_answers {whole_answers}, timeout {timeout:?}");
+        assert!(
+            is_open,
+            "whole_answers {whole_answers}, timeout {timeout:?}"
+        );
     }
 }
 
@@ -405,16 +544,30 @@ fn stream_resets_have_the_status_codes_of_the_grpc_specification() {
         (Reason::INADEQUATE_SECURITY, Code::PermissionDenied),
     ];
     // Each reset is tried before and after the response headers.
-    let cases = move || table.into_iter().flat_map(|(reason, code)| [false, true].map(|responds| (reason, code, responds)));
+    let cases = move || {
+        table
+            .into_iter()
+            .flat_map(|(reason, code)| [false, true].map(|responds| (reason, code, responds)))
+    };
     on_machine(6, move |machine| async move {
         let addr = machine.addr(n(&machine, 2), 80);
         machine.boot(n(&machine, 2), |_| async move {
-            let (stream, _) = SimNet::current().listen(addr).await.unwrap().accept().await.unwrap();
+            let (stream, _) = SimNet::current()
+                .listen(addr)
+                .await
+                .unwrap()
+                .accept()
+                .await
+                .unwrap();
             let mut connection = h2::server::handshake(stream).await.unwrap();
             for (reason, _, responds) in cases() {
                 let (_request, mut respond) = connection.accept().await.unwrap().unwrap();
                 drop(SimEnv::spawn(async move {
-                    let _body = responds.then(|| respond.send_response(http::Response::new(()), false).unwrap());
+                    let _body = responds.then(|| {
+                        respond
+                            .send_response(http::Response::new(()), false)
+                            .unwrap()
+                    });
                     SimEnv::sleep(Duration::from_millis(30)).await;
                     respond.send_reset(reason);
                 }));
@@ -424,13 +577,25 @@ fn stream_resets_have_the_status_codes_of_the_grpc_specification() {
         });
         sleep(&machine, 10).await;
         run_on(&machine, 1, move || async move {
-            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+            let mut channel =
+                Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
             for (reason, code, responds) in cases() {
-                let status = match channel.call(grpc_request("POST", addr, "/any/Call").body(Body::empty()).unwrap()).await {
+                let status = match channel
+                    .call(
+                        grpc_request("POST", addr, "/any/Call")
+                            .body(Body::empty())
+                            .unwrap(),
+                    )
+                    .await
+                {
                     Ok(response) => final_status(response.into_body()).await.unwrap_err(),
                     Err(status) => status,
                 };
-                assert_eq!((status.code(), classify(&status, &Refusals::NONE)), (code, Certainty::Unknown), "{reason:?}, {responds}");
+                assert_eq!(
+                    (status.code(), classify(&status, &Refusals::NONE)),
+                    (code, Certainty::Unknown),
+                    "{reason:?}, {responds}"
+                );
             }
         })
         .await;
@@ -444,19 +609,34 @@ fn end_of_file_in_the_middle_of_a_response_is_an_unknown_outcome() {
         machine.boot(n(&machine, 2), |_| async move {
             let listener = SimNet::current().listen(addr).await.unwrap();
             let exits = Duration::from_millis(300);
-            let _ =
-                squall_env::timeout::<SimEnv, _>(exits, serve::<SimEnv>(listener, Routes::new(Streams(None)), Default::default())).await;
+            let _ = squall_env::timeout::<SimEnv, _>(
+                exits,
+                serve::<SimEnv>(listener, Routes::new(Streams(None)), Default::default()),
+            )
+            .await;
             Ok(())
         });
         sleep(&machine, 10).await;
         run_on(&machine, 1, move || async move {
-            let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
-            let response = channel.call(grpc_request("POST", addr, "/test.Streams/Call").body(Body::empty()).unwrap()).await.unwrap();
+            let mut channel =
+                Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+            let response = channel
+                .call(
+                    grpc_request("POST", addr, "/test.Streams/Call")
+                        .body(Body::empty())
+                        .unwrap(),
+                )
+                .await
+                .unwrap();
             final_status(response.into_body()).await.unwrap_err()
         })
         .await
     });
-    assert_eq!((status.code(), classify(&status, &Refusals::NONE)), (tonic::Code::Unavailable, Certainty::Unknown), "{status:?}");
+    assert_eq!(
+        (status.code(), classify(&status, &Refusals::NONE)),
+        (tonic::Code::Unavailable, Certainty::Unknown),
+        "{status:?}"
+    );
 }
 
 #[test]
@@ -467,15 +647,32 @@ fn a_channel_gives_up_on_unacknowledged_data_after_the_user_timeout() {
         let (addr, network) = (machine.addr(n(&machine, 2), 80), machine.clone());
         run_on(&machine, 1, move || async move {
             // Neither a deadline nor a ping ends the call.
-            let options = ChannelOptions { default_deadline: None, ping_after: Duration::from_secs(3600), ..Default::default() };
+            let options = ChannelOptions {
+                default_deadline: None,
+                ping_after: Duration::from_secs(3600),
+                ..Default::default()
+            };
             let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, options);
             call(&channel).await.unwrap();
             cut_both(&network);
             let began = SimEnv::now();
-            let result = channel.call(grpc_request("POST", addr, "/test.Slow/Call").body(Body::empty()).unwrap()).await;
+            let result = channel
+                .call(
+                    grpc_request("POST", addr, "/test.Slow/Call")
+                        .body(Body::empty())
+                        .unwrap(),
+                )
+                .await;
             (result.map(drop).unwrap_err(), SimEnv::now().since(began))
         })
         .await
     });
-    assert_eq!((classify(&status, &Refusals::NONE), took.as_secs_f64().round()), (Certainty::Unknown, 20.0), "{status:?}");
+    assert_eq!(
+        (
+            classify(&status, &Refusals::NONE),
+            took.as_secs_f64().round()
+        ),
+        (Certainty::Unknown, 20.0),
+        "{status:?}"
+    );
 }

@@ -30,7 +30,10 @@ use tonic::{
 
 /// Reads the manual page at run time, because it is not part of the packaged crate.
 fn page() -> String {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/outcomes.md");
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../docs/reference/outcomes.md"
+    );
     std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"))
 }
 
@@ -118,7 +121,10 @@ impl tower::Service<http::Request<Body>> for Store {
             if request.uri().path() != "/test.Store/Put" {
                 return Ok(Status::unimplemented("").into_http());
             }
-            Ok(tonic::server::Grpc::new(Raw).max_decoding_message_size(MESSAGE_MAX).unary(store, request).await)
+            Ok(tonic::server::Grpc::new(Raw)
+                .max_decoding_message_size(MESSAGE_MAX)
+                .unary(store, request)
+                .await)
         })
     }
 }
@@ -151,38 +157,71 @@ enum Other {
 impl Default for Story {
     fn default() -> Story {
         let (method, message) = ("/test.Store/Put", b"it".to_vec());
-        Story { method, message, answer_max: 1_000, serving: true, server_deadline: None, other: None }
+        Story {
+            method,
+            message,
+            answer_max: 1_000,
+            serving: true,
+            server_deadline: None,
+            other: None,
+        }
     }
 }
 
-async fn put(channel: Channel<SimEnv>, method: &'static str, message: Vec<u8>, answer_max: usize) -> Result<(), Status> {
+async fn put(
+    channel: Channel<SimEnv>,
+    method: &'static str,
+    message: Vec<u8>,
+    answer_max: usize,
+) -> Result<(), Status> {
     let mut request = Request::new(message);
     request.set_timeout(Duration::from_millis(800));
     let mut grpc = tonic::client::Grpc::new(channel).max_decoding_message_size(answer_max);
-    grpc.unary(request, http::uri::PathAndQuery::from_static(method), Raw).await.map(drop)
+    grpc.unary(request, http::uri::PathAndQuery::from_static(method), Raw)
+        .await
+        .map(drop)
 }
 
 impl Story {
     /// Tells it, with what is done to the machine from the moment at which the call is made; compares the end with a row of the page.
-    fn is<F: Future<Output = ()> + Send>(self, row: &str, meanwhile: impl FnOnce(Arc<Machine>) -> F + Send + 'static) {
-        let config = MachineConfig { http2: true, ..MachineConfig::bare(1) };
+    fn is<F: Future<Output = ()> + Send>(
+        self,
+        row: &str,
+        meanwhile: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+    ) {
+        let config = MachineConfig {
+            http2: true,
+            ..MachineConfig::bare(1)
+        };
         let (ended, ran) = Machine::run(config, move |machine| async move {
             let (store, addr) = (Store::default(), machine.addr(n(&machine, 2), 80));
-            let (ran, serving, deadline_max) = (store.0.clone(), self.serving, self.server_deadline);
+            let (ran, serving, deadline_max) =
+                (store.0.clone(), self.serving, self.server_deadline);
             machine.boot(n(&machine, 2), |_| async move {
                 if !serving {
                     return std::future::pending().await;
                 }
-                let listener = SimNet::current().listen(addr).await.expect("the port is free");
-                serve::<SimEnv>(listener, Routes::new(store), ServerOptions { deadline_max, ..Default::default() })
+                let listener = SimNet::current()
+                    .listen(addr)
                     .await
-                    .map_err(|e| e.to_string())
+                    .expect("the port is free");
+                serve::<SimEnv>(
+                    listener,
+                    Routes::new(store),
+                    ServerOptions {
+                        deadline_max,
+                        ..Default::default()
+                    },
+                )
+                .await
+                .map_err(|e| e.to_string())
             });
             sleep(&machine, 10).await;
             let (begins, begun) = tokio::sync::oneshot::channel();
             let (ends, ended) = tokio::sync::oneshot::channel();
             machine.boot(n(&machine, 1), |_| async move {
-                let channel = Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
+                let channel =
+                    Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
                 let other = put(channel.clone(), "/test.Store/Put", OTHER.to_vec(), 1_000);
                 let it = put(channel, self.method, self.message, self.answer_max);
                 let told = match self.other {
@@ -211,15 +250,31 @@ impl Story {
             let (ended, ()) = futures_util::join!(ended, meanwhile(machine.clone()));
             // What goes on without its client has time to.
             sleep(&machine, 500).await;
-            (ended.expect("the client lives"), ran.load(Ordering::Relaxed))
+            (
+                ended.expect("the client lives"),
+                ran.load(Ordering::Relaxed),
+            )
         })
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         let (code, outcome) = match &ended {
             Ok(()) => (Code::Ok, "ok"),
-            Err(status) => (status.code(), if classify(status, &Refusals::NONE) == Certainty::Definite { "failed" } else { "unknown" }),
+            Err(status) => (
+                status.code(),
+                if classify(status, &Refusals::NONE) == Certainty::Definite {
+                    "failed"
+                } else {
+                    "unknown"
+                },
+            ),
         };
-        let line = format!("| {code:?} | {row} | {} | {outcome} |", if ran { "yes" } else { "no" });
-        assert!(page().lines().any(|of_page| of_page == line), "outcomes.md lacks this row: {line}\n{ended:?}");
+        let line = format!(
+            "| {code:?} | {row} | {} | {outcome} |",
+            if ran { "yes" } else { "no" }
+        );
+        assert!(
+            page().lines().any(|of_page| of_page == line),
+            "outcomes.md lacks this row: {line}\n{ended:?}"
+        );
     }
 }
 
@@ -228,18 +283,28 @@ fn cut(machine: &Machine, from: u32, to: u32) {
 }
 
 /// What the client (1) or the server (2) does to its connections after so many milliseconds.
-fn after(ms: u64, host: u32, change: Http2Change) -> impl FnOnce(Arc<Machine>) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send {
+fn after(
+    ms: u64,
+    host: u32,
+    change: Http2Change,
+) -> impl FnOnce(Arc<Machine>) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send {
     move |machine| {
         Box::pin(async move {
             sleep(&machine, ms).await;
-            assert_ne!(machine.change_http2(n(&machine, host), change), Some(0), "there is a connection, or a call");
+            assert_ne!(
+                machine.change_http2(n(&machine, host), change),
+                Some(0),
+                "there is a connection, or a call"
+            );
         })
     }
 }
 
 async fn nothing(_machine: Arc<Machine>) {}
 
-const ALL: Http2Change = Http2Change::Drain { age: Duration::ZERO };
+const ALL: Http2Change = Http2Change::Drain {
+    age: Duration::ZERO,
+};
 
 /// The stories of the page. Each is a test below.
 macro_rules! rows {

@@ -39,13 +39,19 @@ struct User(KvClient<Channel>);
 
 impl User {
     fn of(addr: SocketAddr) -> User {
-        User(KvClient::new(rpc::connect_lazy(Endpoint::from_shared(format!("http://{addr}")).expect("an address"))))
+        User(KvClient::new(rpc::connect_lazy(
+            Endpoint::from_shared(format!("http://{addr}")).expect("an address"),
+        )))
     }
 }
 
 /// The service says FailedPrecondition before it begins anything.
 fn ended(status: Status) -> Unanswered {
-    if status.code() == Code::FailedPrecondition { Unanswered::refused(status.message()) } else { status.into() }
+    if status.code() == Code::FailedPrecondition {
+        Unanswered::refused(status.message())
+    } else {
+        status.into()
+    }
 }
 
 impl Client for User {
@@ -54,8 +60,19 @@ impl Client for User {
 
     async fn call(&mut self, op: &Op) -> Result<Option<u64>, Unanswered> {
         match op.clone() {
-            Op::Get { key } => Ok(self.0.get(GetRequest { key }).await.map_err(ended)?.into_inner().value),
-            Op::Put { key, value } => self.0.put(PutRequest { key, value }).await.map(|_| None).map_err(ended),
+            Op::Get { key } => Ok(self
+                .0
+                .get(GetRequest { key })
+                .await
+                .map_err(ended)?
+                .into_inner()
+                .value),
+            Op::Put { key, value } => self
+                .0
+                .put(PutRequest { key, value })
+                .await
+                .map(|_| None)
+                .map_err(ended),
         }
     }
 }
@@ -77,7 +94,11 @@ async fn life(node: Node) -> Result<(), Failed> {
                 (metrics.current_term, metrics.state.is_leader())
             };
             if before.replace((term, leads)) != Some((term, leads)) {
-                if leads { node.leads(term) } else { node.follows(term) }
+                if leads {
+                    node.leads(term)
+                } else {
+                    node.follows(term)
+                }
             }
             if metrics.changed().await.is_err() {
                 return;
@@ -89,7 +110,14 @@ async fn life(node: Node) -> Result<(), Failed> {
 
 fn mixed(draws: &mut Draws) -> Op {
     let key = format!("k{}", draws.in_range(1..=4));
-    if draws.below(2) == 0 { Op::Get { key } } else { Op::Put { key, value: draws.below(1_000_000_000) } }
+    if draws.below(2) == 0 {
+        Op::Get { key }
+    } else {
+        Op::Put {
+            key,
+            value: draws.below(1_000_000_000),
+        }
+    }
 }
 
 fn main() -> ExitCode {

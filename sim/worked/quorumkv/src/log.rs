@@ -32,7 +32,10 @@ pub(crate) fn merge(versions: &mut Versions, version: Version) {
 
 fn record(version: &Version) -> Vec<u8> {
     let body = version.encode_to_vec();
-    let head = [(body.len() as u32).to_le_bytes(), crc32c::crc32c(&body).to_le_bytes()];
+    let head = [
+        (body.len() as u32).to_le_bytes(),
+        crc32c::crc32c(&body).to_le_bytes(),
+    ];
     [&head.concat()[..], &body].concat()
 }
 
@@ -64,11 +67,15 @@ impl<E: Env> Log<E> {
         }
         // Only the last record may be torn: nobody was told that it is there.
         if (1..rest.len()).any(|at| read(&rest[at..]).is_some()) {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "the log is damaged: there are records after a broken one"));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the log is damaged: there are records after a broken one",
+            ));
         }
         let next = disk.open(NEXT, OpenMode::OrCreate).await?;
         next.truncate(0).await?;
-        next.append(versions.values().flat_map(record).collect()).await?;
+        next.append(versions.values().flat_map(record).collect())
+            .await?;
         next.sync_data().await?;
         disk.rename(NEXT, LOG).await?;
         disk.sync_dir("").await?;

@@ -6,8 +6,17 @@ use std::{collections::BTreeMap, error::Error, net::SocketAddr, path::Path};
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let [id, dir, addresses @ ..] = &args[..] else { return Err("usage: quorumkvd ID DIR ADDRESS...".into()) };
-    let members: BTreeMap<u64, SocketAddr> = (1..).zip(addresses.iter().map(|addr| addr.parse()).collect::<Result<Vec<_>, _>>()?).collect();
+    let [id, dir, addresses @ ..] = &args[..] else {
+        return Err("usage: quorumkvd ID DIR ADDRESS...".into());
+    };
+    let members: BTreeMap<u64, SocketAddr> = (1..)
+        .zip(
+            addresses
+                .iter()
+                .map(|addr| addr.parse())
+                .collect::<Result<Vec<_>, _>>()?,
+        )
+        .collect();
     let id = id.parse()?;
     if !members.contains_key(&id) {
         return Err(format!("there is no address of node {id}").into());

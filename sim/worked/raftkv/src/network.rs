@@ -8,7 +8,10 @@ use openraft::{
     BasicNode, RaftNetwork, RaftNetworkFactory,
     error::{InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, Unreachable},
     network::RPCOption,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest, VoteResponse},
+    raft::{
+        AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest,
+        InstallSnapshotResponse, VoteRequest, VoteResponse,
+    },
 };
 use serde::{Serialize, de::DeserializeOwned};
 use std::{error::Error, time::Duration};
@@ -34,12 +37,17 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             .expect("an address")
             .connect_timeout(Duration::from_millis(300))
             .http2_keep_alive_interval(Duration::from_secs(1));
-        Peer { id, client: RaftClient::new(squall_host::rpc::connect_lazy(endpoint)) }
+        Peer {
+            id,
+            client: RaftClient::new(squall_host::rpc::connect_lazy(endpoint)),
+        }
     }
 }
 
 fn message(what: &impl Serialize) -> Message {
-    Message { json: serde_json::to_vec(what).expect("openraft's messages have a JSON form") }
+    Message {
+        json: serde_json::to_vec(what).expect("openraft's messages have a JSON form"),
+    }
 }
 
 fn request(what: &impl Serialize, option: &RPCOption) -> Request<Message> {
@@ -55,11 +63,13 @@ fn answer<T: DeserializeOwned, E: Error + DeserializeOwned + 'static>(
 ) -> Result<T, RPCError<u64, BasicNode, E>> {
     match answered {
         Ok(reply) => {
-            let result: Result<T, E> =
-                serde_json::from_slice(&reply.into_inner().json).map_err(|e| RPCError::Network(NetworkError::new(&e)))?;
+            let result: Result<T, E> = serde_json::from_slice(&reply.into_inner().json)
+                .map_err(|e| RPCError::Network(NetworkError::new(&e)))?;
             result.map_err(|e| RPCError::RemoteError(RemoteError::new(peer, e)))
         }
-        Err(status) if status.code() == Code::Unavailable => Err(RPCError::Unreachable(Unreachable::new(&status))),
+        Err(status) if status.code() == Code::Unavailable => {
+            Err(RPCError::Unreachable(Unreachable::new(&status)))
+        }
         Err(status) => Err(RPCError::Network(NetworkError::new(&status))),
     }
 }
@@ -77,7 +87,10 @@ impl RaftNetwork<TypeConfig> for Peer {
         &mut self,
         rpc: InstallSnapshotRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<InstallSnapshotResponse<u64>, RPCError<u64, BasicNode, RaftError<u64, InstallSnapshotError>>> {
+    ) -> Result<
+        InstallSnapshotResponse<u64>,
+        RPCError<u64, BasicNode, RaftError<u64, InstallSnapshotError>>,
+    > {
         answer(self.id, self.client.snapshot(request(&rpc, &option)).await)
     }
 

@@ -31,7 +31,8 @@ pub struct Node {
 }
 
 fn read<T: DeserializeOwned>(request: Request<Message>) -> Result<T, Status> {
-    serde_json::from_slice(&request.into_inner().json).map_err(|e| Status::invalid_argument(e.to_string()))
+    serde_json::from_slice(&request.into_inner().json)
+        .map_err(|e| Status::invalid_argument(e.to_string()))
 }
 
 fn written(result: &impl Serialize) -> Result<Response<Message>, Status> {
@@ -62,13 +63,24 @@ impl raft_server::Raft for Node {
 #[tonic::async_trait]
 impl kv_server::Kv for Node {
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetReply>, Status> {
-        let answer = || Ok(Response::new(GetReply { value: self.values.state().values.get(&request.get_ref().key).copied() }));
+        let answer = || {
+            Ok(Response::new(GetReply {
+                value: self
+                    .values
+                    .state()
+                    .values
+                    .get(&request.get_ref().key)
+                    .copied(),
+            }))
+        };
         if bug!("stale-read", "any node answers reads, from what it holds") {
             return answer();
         }
         match self.raft.ensure_linearizable().await {
             Ok(_) => answer(),
-            Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => Err(not_the_leader()),
+            Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
+                Err(not_the_leader())
+            }
             Err(e) => Err(Status::unavailable(e.to_string())),
         }
     }
@@ -78,13 +90,22 @@ impl kv_server::Kv for Node {
         if !self.raft.metrics().borrow().state.is_leader() {
             return Err(not_the_leader());
         }
-        if bug!("ack-before-quorum", "a write is acknowledged before anybody else has it") {
-            self.raft.client_write_ff(Put { key, value }).await.map_err(|e| Status::unknown(e.to_string()))?;
+        if bug!(
+            "ack-before-quorum",
+            "a write is acknowledged before anybody else has it"
+        ) {
+            self.raft
+                .client_write_ff(Put { key, value })
+                .await
+                .map_err(|e| Status::unknown(e.to_string()))?;
             return Ok(Response::new(PutReply {}));
         }
         // From here on no error is certain. openraft says that there is another leader, too, when it drops an entry that was written here;
         // but somebody else may have that entry, and be the leader after the next one.
-        self.raft.client_write(Put { key, value }).await.map_err(|e| Status::unknown(e.to_string()))?;
+        self.raft
+            .client_write(Put { key, value })
+            .await
+            .map_err(|e| Status::unknown(e.to_string()))?;
         Ok(Response::new(PutReply {}))
     }
 }
@@ -94,7 +115,11 @@ impl Node {
     ///
     /// # Errors
     /// When its files cannot be opened.
-    pub async fn start(id: u64, members: &BTreeMap<u64, SocketAddr>, dir: &Path) -> Result<Node, Failed> {
+    pub async fn start(
+        id: u64,
+        members: &BTreeMap<u64, SocketAddr>,
+        dir: &Path,
+    ) -> Result<Node, Failed> {
         let config = Config {
             heartbeat_interval: 100,
             election_timeout_min: 400,
@@ -104,12 +129,26 @@ impl Node {
             ..Config::default()
         };
         let (log, values) = (Log::open(dir)?, Values::open(dir)?);
-        let raft = Raft::new(id, Arc::new(config.validate()?), Network, log, values.clone()).await?;
+        let raft = Raft::new(
+            id,
+            Arc::new(config.validate()?),
+            Network,
+            log,
+            values.clone(),
+        )
+        .await?;
         if id == 1 && !raft.is_initialized().await? {
-            let nodes: BTreeMap<u64, BasicNode> = members.iter().map(|(id, addr)| (*id, BasicNode::new(addr))).collect();
+            let nodes: BTreeMap<u64, BasicNode> = members
+                .iter()
+                .map(|(id, addr)| (*id, BasicNode::new(addr)))
+                .collect();
             raft.initialize(nodes).await?;
         }
-        Ok(Node { raft, values, addr: members[&id] })
+        Ok(Node {
+            raft,
+            values,
+            addr: members[&id],
+        })
     }
 
     /// Answers, for as long as its Raft lives.
@@ -118,8 +157,9 @@ impl Node {
     /// When it cannot listen, or its Raft has given up, such as after an error of the disk.
     pub async fn serve(self) -> Result<(), Failed> {
         let mut metrics = self.raft.metrics();
-        let router =
-            Server::builder().add_service(raft_server::RaftServer::new(self.clone())).add_service(kv_server::KvServer::new(self.clone()));
+        let router = Server::builder()
+            .add_service(raft_server::RaftServer::new(self.clone()))
+            .add_service(kv_server::KvServer::new(self.clone()));
         tokio::select! {
             served = squall_host::rpc::serve(router, self.addr) => served?,
             ended = metrics.wait_for(|metrics| metrics.running_state.is_err()) => ended?.running_state.clone()?,

@@ -2,8 +2,9 @@
 
 use crate::types::{Put, TypeConfig};
 use openraft::{
-    BasicNode, Entry, EntryPayload, LogId, LogState, OptionalSend, RaftLogReader, RaftSnapshotBuilder, RaftTypeConfig, Snapshot,
-    SnapshotMeta, StorageError, StorageIOError, StoredMembership, Vote,
+    BasicNode, Entry, EntryPayload, LogId, LogState, OptionalSend, RaftLogReader,
+    RaftSnapshotBuilder, RaftTypeConfig, Snapshot, SnapshotMeta, StorageError, StorageIOError,
+    StoredMembership, Vote,
     storage::{LogFlushed, RaftLogStorage, RaftStateMachine},
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -45,8 +46,12 @@ fn contents(path: &Path) -> io::Result<Option<Vec<u8>>> {
 /// The lines of a log; what the power left of the last ones was never told to anybody.
 fn records<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
     let text = contents(path)?.unwrap_or_default();
-    let whole = text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
-    Ok(whole.map_while(|line| serde_json::from_slice(line).ok()).collect())
+    let whole = text
+        .split_inclusive(|byte| *byte == b'\n')
+        .filter(|line| line.ends_with(b"\n"));
+    Ok(whole
+        .map_while(|line| serde_json::from_slice(line).ok())
+        .collect())
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -94,7 +99,10 @@ impl Held {
             self.holds(record);
         }
         self.file.write_all(&lines)?;
-        if bug!("no-fsync", "what is in the log is told as durable before it is") {
+        if bug!(
+            "no-fsync",
+            "what is in the log is told as durable before it is"
+        ) {
             return Ok(());
         }
         self.file.sync_all()
@@ -111,11 +119,26 @@ impl Log {
         }
         let path = dir.join("log");
         let file = File::create(dir.join("log.new"))?;
-        let mut held = Held { file, vote: None, purged: None, committed: None, entries: BTreeMap::new() };
-        records(&path)?.into_iter().for_each(|record| held.holds(record));
+        let mut held = Held {
+            file,
+            vote: None,
+            purged: None,
+            committed: None,
+            entries: BTreeMap::new(),
+        };
+        records(&path)?
+            .into_iter()
+            .for_each(|record| held.holds(record));
         // What is left of it, in a new file: the torn end of the old one is gone.
-        let kept = held.vote.map(Record::Vote).into_iter().chain(held.purged.map(Record::Purge)).chain([Record::Committed(held.committed)]);
-        let kept: Vec<Record> = kept.chain(held.entries.values().cloned().map(Record::Entry)).collect();
+        let kept = held
+            .vote
+            .map(Record::Vote)
+            .into_iter()
+            .chain(held.purged.map(Record::Purge))
+            .chain([Record::Committed(held.committed)]);
+        let kept: Vec<Record> = kept
+            .chain(held.entries.values().cloned().map(Record::Entry))
+            .collect();
         held.write(kept)?;
         fs::rename(dir.join("log.new"), &path)?;
         File::open(dir)?.sync_all()?;
@@ -128,8 +151,16 @@ impl Log {
 }
 
 impl RaftLogReader<TypeConfig> for Log {
-    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(&mut self, range: RB) -> Of<Vec<Entry<TypeConfig>>> {
-        Ok(self.held().entries.range(range).map(|(_, entry)| entry.clone()).collect())
+    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
+        &mut self,
+        range: RB,
+    ) -> Of<Vec<Entry<TypeConfig>>> {
+        Ok(self
+            .held()
+            .entries
+            .range(range)
+            .map(|(_, entry)| entry.clone())
+            .collect())
     }
 }
 
@@ -138,8 +169,16 @@ impl RaftLogStorage<TypeConfig> for Log {
 
     async fn get_log_state(&mut self) -> Of<LogState<TypeConfig>> {
         let held = self.held();
-        let last = held.entries.values().next_back().map(|entry| entry.log_id).or(held.purged);
-        Ok(LogState { last_purged_log_id: held.purged, last_log_id: last })
+        let last = held
+            .entries
+            .values()
+            .next_back()
+            .map(|entry| entry.log_id)
+            .or(held.purged);
+        Ok(LogState {
+            last_purged_log_id: held.purged,
+            last_log_id: last,
+        })
     }
 
     async fn get_log_reader(&mut self) -> Log {
@@ -147,7 +186,10 @@ impl RaftLogStorage<TypeConfig> for Log {
     }
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Of<()> {
-        if bug!("forgotten-vote", "a vote is not written down: who restarts votes twice") {
+        if bug!(
+            "forgotten-vote",
+            "a vote is not written down: who restarts votes twice"
+        ) {
             self.held().vote = Some(*vote);
             return Ok(());
         }
@@ -161,7 +203,9 @@ impl RaftLogStorage<TypeConfig> for Log {
     /// Who leads goes on as the leader after a restart, and its values are those of the snapshot then: without this it would answer reads from
     /// them.
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Of<()> {
-        self.held().write(vec![Record::Committed(committed)]).map_err(failed)
+        self.held()
+            .write(vec![Record::Committed(committed)])
+            .map_err(failed)
     }
 
     async fn read_committed(&mut self) -> Of<Option<LogId<u64>>> {
@@ -173,17 +217,23 @@ impl RaftLogStorage<TypeConfig> for Log {
         I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let written = self.held().write(entries.into_iter().map(Record::Entry).collect());
+        let written = self
+            .held()
+            .write(entries.into_iter().map(Record::Entry).collect());
         callback.log_io_completed(written);
         Ok(())
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Of<()> {
-        self.held().write(vec![Record::Truncate(log_id.index)]).map_err(failed)
+        self.held()
+            .write(vec![Record::Truncate(log_id.index)])
+            .map_err(failed)
     }
 
     async fn purge(&mut self, log_id: LogId<u64>) -> Of<()> {
-        self.held().write(vec![Record::Purge(log_id)]).map_err(failed)
+        self.held()
+            .write(vec![Record::Purge(log_id)])
+            .map_err(failed)
     }
 }
 
@@ -203,8 +253,14 @@ impl State {
     }
 
     fn meta(&self) -> SnapshotMeta<u64, BasicNode> {
-        let snapshot_id = self.applied.map_or("none".to_string(), |log_id| log_id.to_string());
-        SnapshotMeta { last_log_id: self.applied, last_membership: self.membership.clone(), snapshot_id }
+        let snapshot_id = self
+            .applied
+            .map_or("none".to_string(), |log_id| log_id.to_string());
+        SnapshotMeta {
+            last_log_id: self.applied,
+            last_membership: self.membership.clone(),
+            snapshot_id,
+        }
     }
 }
 
@@ -219,8 +275,14 @@ impl Values {
     /// Those of a directory's snapshot, if there is one.
     pub fn open(dir: &Path) -> io::Result<Values> {
         let path = dir.join("snapshot");
-        let state = contents(&path)?.map_or_else(|| Ok(State::default()), |bytes| serde_json::from_slice(&bytes))?;
-        Ok(Values { path, state: Arc::new(Mutex::new(state)) })
+        let state = contents(&path)?.map_or_else(
+            || Ok(State::default()),
+            |bytes| serde_json::from_slice(&bytes),
+        )?;
+        Ok(Values {
+            path,
+            state: Arc::new(Mutex::new(state)),
+        })
     }
 
     /// What it holds now.
@@ -230,7 +292,10 @@ impl Values {
 
     fn snapshot_of(&self, state: &State) -> Of<Snapshot<TypeConfig>> {
         let bytes = serde_json::to_vec(state).map_err(|e| failed(e.into()))?;
-        Ok(Snapshot { meta: state.meta(), snapshot: Box::new(Cursor::new(bytes)) })
+        Ok(Snapshot {
+            meta: state.meta(),
+            snapshot: Box::new(Cursor::new(bytes)),
+        })
     }
 }
 
@@ -247,7 +312,9 @@ impl RaftSnapshotBuilder<TypeConfig> for Values {
 impl RaftStateMachine<TypeConfig> for Values {
     type SnapshotBuilder = Values;
 
-    async fn applied_state(&mut self) -> Of<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>)> {
+    async fn applied_state(
+        &mut self,
+    ) -> Of<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>)> {
         let state = self.state();
         Ok((state.applied, state.membership.clone()))
     }
@@ -264,7 +331,9 @@ impl RaftStateMachine<TypeConfig> for Values {
             match entry.payload {
                 EntryPayload::Blank => {}
                 EntryPayload::Normal(Put { key, value }) => _ = state.values.insert(key, value),
-                EntryPayload::Membership(membership) => state.membership = StoredMembership::new(Some(entry.log_id), membership),
+                EntryPayload::Membership(membership) => {
+                    state.membership = StoredMembership::new(Some(entry.log_id), membership)
+                }
             }
             results.push(());
         }
@@ -275,11 +344,17 @@ impl RaftStateMachine<TypeConfig> for Values {
         self.clone()
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Of<Box<<TypeConfig as RaftTypeConfig>::SnapshotData>> {
+    async fn begin_receiving_snapshot(
+        &mut self,
+    ) -> Of<Box<<TypeConfig as RaftTypeConfig>::SnapshotData>> {
         Ok(Box::new(Cursor::new(Vec::new())))
     }
 
-    async fn install_snapshot(&mut self, _meta: &SnapshotMeta<u64, BasicNode>, snapshot: Box<Cursor<Vec<u8>>>) -> Of<()> {
+    async fn install_snapshot(
+        &mut self,
+        _meta: &SnapshotMeta<u64, BasicNode>,
+        snapshot: Box<Cursor<Vec<u8>>>,
+    ) -> Of<()> {
         let bytes = snapshot.into_inner();
         let mut state = self.state();
         let installed = serde_json::from_slice(&bytes).map_err(|e| failed(e.into()))?;
@@ -289,7 +364,9 @@ impl RaftStateMachine<TypeConfig> for Values {
     }
 
     async fn get_current_snapshot(&mut self) -> Of<Option<Snapshot<TypeConfig>>> {
-        let Some(bytes) = contents(&self.path).map_err(failed)? else { return Ok(None) };
+        let Some(bytes) = contents(&self.path).map_err(failed)? else {
+            return Ok(None);
+        };
         let state = serde_json::from_slice(&bytes).map_err(|e| failed(e.into()))?;
         self.snapshot_of(&state).map(Some)
     }

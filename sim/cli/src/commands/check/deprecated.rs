@@ -12,8 +12,14 @@ pub(super) fn upgraded(args: &Args) -> Result<Args, Failure> {
     }
     if args.time_limit.is_some() || args.memory_limit.is_some() {
         let why = "it prints the history without checking it";
-        return Err(Failure::Usage(format!("--format {name} cannot be used with --time-limit or --memory-limit: {why}")));
+        return Err(Failure::Usage(format!(
+            "--format {name} cannot be used with --time-limit or --memory-limit: {why}"
+        )));
     }
     eprintln!("warning: `check --format {name}` is deprecated; use `check --export {name}`");
-    Ok(Args { format: Format::TEXT, export: Some(name.to_string()), ..args.clone() })
+    Ok(Args {
+        format: Format::TEXT,
+        export: Some(name.to_string()),
+        ..args.clone()
+    })
 }

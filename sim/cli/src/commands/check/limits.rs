@@ -45,15 +45,24 @@ const TELLS_FROM: Duration = Duration::from_secs(1);
 
 impl Limits {
     fn are_passed(&self, by: f64) -> bool {
-        self.time.is_some_and(|limit| cpu().as_secs_f64() >= limit.as_secs_f64() * by)
-            || self.memory.is_some_and(|limit| rss_mb() * f64::from(1 << 20) >= limit as f64 * by)
+        self.time
+            .is_some_and(|limit| cpu().as_secs_f64() >= limit.as_secs_f64() * by)
+            || self
+                .memory
+                .is_some_and(|limit| rss_mb() * f64::from(1 << 20) >= limit as f64 * by)
     }
 
     /// When it is worth looking again. A process of one busy thread takes no more CPU time than passes.
     fn look_again(&self, by: f64) -> Duration {
-        let left = self.time.map_or(f64::MAX, |limit| limit.as_secs_f64() * by - cpu().as_secs_f64());
+        let left = self.time.map_or(f64::MAX, |limit| {
+            limit.as_secs_f64() * by - cpu().as_secs_f64()
+        });
         let left = Duration::from_secs_f64(left.clamp(0.0, LOOKS_AT_LEAST_EVERY.as_secs_f64()));
-        if self.memory.is_some() { left.min(LOOKS_EVERY) } else { left.max(LOOKS_EVERY) }
+        if self.memory.is_some() {
+            left.min(LOOKS_EVERY)
+        } else {
+            left.max(LOOKS_EVERY)
+        }
     }
 }
 
@@ -80,19 +89,25 @@ impl Guard {
         how_far: impl Fn() -> String + Send + 'static,
         report_limit: impl FnOnce() -> Exit + Send + 'static,
     ) -> Guard {
-        let (over, word) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(false)));
+        let (over, word) = (
+            Arc::new(AtomicBool::new(false)),
+            Arc::new(Mutex::new(false)),
+        );
         let (end, ended) = mpsc::channel();
         let interrupted = interrupted();
         let (tell, may_speak) = (Arc::clone(&over), Arc::clone(&word));
         thread::spawn(move || {
             let progress = Progress::new();
-            let is_over_after = |time: Duration| ended.recv_timeout(time) == Err(RecvTimeoutError::Disconnected);
+            let is_over_after =
+                |time: Duration| ended.recv_timeout(time) == Err(RecvTimeoutError::Disconnected);
             let looks_until = |by: f64| {
                 while !limits.are_passed(by) && !interrupted.load(Ordering::Relaxed) {
                     if is_over_after(limits.look_again(by)) {
                         return false;
                     }
-                    if cpu() > TELLS_FROM && !*may_speak.lock().unwrap_or_else(PoisonError::into_inner) {
+                    if cpu() > TELLS_FROM
+                        && !*may_speak.lock().unwrap_or_else(PoisonError::into_inner)
+                    {
                         progress.say(&how_far);
                     }
                 }
@@ -102,7 +117,11 @@ impl Guard {
                 return;
             }
             tell.store(true, Ordering::Relaxed);
-            let is_late = if interrupted.load(Ordering::Relaxed) { !is_over_after(ENDS_WITHIN) } else { looks_until(GRACE) };
+            let is_late = if interrupted.load(Ordering::Relaxed) {
+                !is_over_after(ENDS_WITHIN)
+            } else {
+                looks_until(GRACE)
+            };
             progress.clear();
             if is_late && take(&may_speak) {
                 // Where they cannot be said, it is over all the same.
@@ -111,7 +130,11 @@ impl Guard {
                 process::exit(exit as i32);
             }
         });
-        Guard { over, word, _end: Some(end) }
+        Guard {
+            over,
+            word,
+            _end: Some(end),
+        }
     }
 
     /// Whether no limit is passed.
@@ -131,5 +154,8 @@ impl Guard {
 }
 
 fn take(word: &Mutex<bool>) -> bool {
-    !std::mem::replace(&mut *word.lock().unwrap_or_else(PoisonError::into_inner), true)
+    !std::mem::replace(
+        &mut *word.lock().unwrap_or_else(PoisonError::into_inner),
+        true,
+    )
 }

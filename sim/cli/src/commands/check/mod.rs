@@ -94,20 +94,48 @@ impl Args {
 
     /// What `model` has found.
     fn found<'h>(&self, found: ByModel<'h>) -> CheckReport<'h> {
-        CheckReport { file: self.file.display().to_string(), by: JudgedBy::Model(found) }
+        CheckReport {
+            file: self.file.display().to_string(),
+            by: JudgedBy::Model(found),
+        }
     }
 
     /// What checkers have found, and why others have not.
-    fn checked<'h>(&self, verdicts: &'h [(&'static str, Verdict)], stopped: Option<&'h str>) -> CheckReport<'h> {
-        CheckReport { file: self.file.display().to_string(), by: JudgedBy::Checkers { verdicts, stopped, cpu: cpu() } }
+    fn checked<'h>(
+        &self,
+        verdicts: &'h [(&'static str, Verdict)],
+        stopped: Option<&'h str>,
+    ) -> CheckReport<'h> {
+        CheckReport {
+            file: self.file.display().to_string(),
+            by: JudgedBy::Checkers {
+                verdicts,
+                stopped,
+                cpu: cpu(),
+            },
+        }
     }
 }
 
 /// What a model has found, of a history that is told of by number.
-fn by_number<'h>(args: &'h Args, format: &'h str, judged: &'h Judged, (read, whole): (Duration, bool)) -> ByModel<'h> {
+fn by_number<'h>(
+    args: &'h Args,
+    format: &'h str,
+    judged: &'h Judged,
+    (read, whole): (Duration, bool),
+) -> ByModel<'h> {
     let model = args.model.as_deref().unwrap_or("kv");
     let took = (read, cpu().saturating_sub(read));
-    ByModel { model, format, judged, history: None, witness: args.witness, whole, took, peak_mb: peak_rss_mb() }
+    ByModel {
+        model,
+        format,
+        judged,
+        history: None,
+        witness: args.witness,
+        whole,
+        took,
+        peak_mb: peak_rss_mb(),
+    }
 }
 
 /// What is decided by now: for the last words, where a limit ends it before anybody asked.
@@ -132,11 +160,20 @@ impl std::fmt::Display for SoFar {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             SoFar::Reading => f.write_str("reading the history")?,
-            SoFar::Judging { found: Some(_), .. } => f.write_str("minimizing the counterexample")?,
-            SoFar::Judging { events, .. } => write!(f, "checking: {events} events of the current key done")?,
+            SoFar::Judging { found: Some(_), .. } => {
+                f.write_str("minimizing the counterexample")?
+            }
+            SoFar::Judging { events, .. } => {
+                write!(f, "checking: {events} events of the current key done")?
+            }
             SoFar::Checkers(verdicts) => write!(f, "{} checkers finished", verdicts.len())?,
         }
-        write!(f, ", {:.0} CPU-seconds, {:.0} MB (Ctrl-C prints the results so far)", cpu().as_secs_f64(), rss_mb())
+        write!(
+            f,
+            ", {:.0} CPU-seconds, {:.0} MB (Ctrl-C prints the results so far)",
+            cpu().as_secs_f64(),
+            rss_mb()
+        )
     }
 }
 
@@ -150,10 +187,17 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let args = &deprecated::upgraded(args)?;
     options::validate(args, systems)?;
     // A model that only the histories of one system have.
-    let own = systems.all().iter().filter_map(|pack| pack.model()).find(|own| Some(own.name) == args.model.as_deref());
+    let own = systems
+        .all()
+        .iter()
+        .filter_map(|pack| pack.model())
+        .find(|own| Some(own.name) == args.model.as_deref());
     let so_far: Shared = Arc::new(Mutex::new(SoFar::Reading));
     let (last, of) = (Arc::clone(&so_far), args.clone());
-    let limits = Limits { time: args.time_limit, memory: args.memory_limit };
+    let limits = Limits {
+        time: args.time_limit,
+        memory: args.memory_limit,
+    };
     let now = Arc::clone(&so_far);
     let guard = Guard::start(
         limits,
@@ -178,7 +222,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             print!("{edn}");
             Exit::Ok
         }
-        (Source::Ours(history, pack), None, _) => every_checker(args, history, &**pack, &guard, &so_far)?,
+        (Source::Ours(history, pack), None, _) => {
+            every_checker(args, history, &**pack, &guard, &so_far)?
+        }
         (Source::Other(loaded), None, _) => {
             guard.claim_output();
             return Err(Failure::Usage(format!(
@@ -190,38 +236,88 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         (Source::Ours(history, pack), Some(model), _) => {
             let view = View::new(history);
             let whole = view.ended();
-            let own = own.filter(|own| pack.model().is_some_and(|of_pack| of_pack.name == own.name));
-            let positions = own.is_some() && view.ops().iter().all(|op| op.output().is_none() || op.position.is_some());
-            *lock(&so_far) = SoFar::Judging { format: "squall", read: took, positions, events: 0, found: None, whole };
+            let own =
+                own.filter(|own| pack.model().is_some_and(|of_pack| of_pack.name == own.name));
+            let positions = own.is_some()
+                && view
+                    .ops()
+                    .iter()
+                    .all(|op| op.output().is_none() || op.position.is_some());
+            *lock(&so_far) = SoFar::Judging {
+                format: "squall",
+                read: took,
+                positions,
+                events: 0,
+                found: None,
+                whole,
+            };
             let (judged, calls) = if let Some(OwnModel { judge: decide, .. }) = own {
-                let mut judged = judge(args, (Reads::NilIsSeen, &[]), &guard, &so_far, |options| Ok(decide(&view, options)))?;
-                if matches!(judged.verdict, Found::Linearizable(_)) && view.ops().iter().all(|op| op.output().is_none()) {
+                let mut judged =
+                    judge(args, (Reads::NilIsSeen, &[]), &guard, &so_far, |options| {
+                        Ok(decide(&view, options))
+                    })?;
+                if matches!(judged.verdict, Found::Linearizable(_))
+                    && view.ops().iter().all(|op| op.output().is_none())
+                {
                     judged.verdict = Found::nothing_succeeded();
                 }
                 // What its calls are is wanted only where some are told of.
                 let tells = match &judged.verdict {
                     Found::Not(_) | Found::Anomalies(_) => true,
-                    Found::Linearizable(orders) => args.format().shows_calls() && !orders.is_empty(),
+                    Found::Linearizable(orders) => {
+                        args.format().shows_calls() && !orders.is_empty()
+                    }
                     Found::Unknown(_) => false,
                 };
                 (judged, if tells { pack.calls()(&view) } else { None })
             } else {
                 let calls = calls_of(args, &**pack, &view)?;
-                (judge(args, (Reads::NilIsSeen, &[]), &guard, &so_far, |options| by_model(args, model, &calls, options))?, Some(calls))
+                (
+                    judge(args, (Reads::NilIsSeen, &[]), &guard, &so_far, |options| {
+                        by_model(args, model, &calls, options)
+                    })?,
+                    Some(calls),
+                )
             };
-            guard.claim_output();
-            tell(args, &args.found(ByModel { history: calls.as_ref(), ..by_number(args, "squall", &judged, (took, whole)) }))?
-        }
-        (Source::Other(loaded), Some(model), _) => {
-            let (format, calls) = (loaded.format, &loaded.history);
-            *lock(&so_far) = SoFar::Judging { format: format.name(), read: took, positions: false, events: 0, found: None, whole: true };
-            let judged = judge(args, (loaded.reads, &calls.remarks), &guard, &so_far, |options| {
-                if loaded.has_records { check_records(args, calls, options) } else { by_model(args, model, calls, options) }
-            })?;
             guard.claim_output();
             tell(
                 args,
-                &args.found(ByModel { history: Some(&for_display(loaded)), ..by_number(args, format.name(), &judged, (took, true)) }),
+                &args.found(ByModel {
+                    history: calls.as_ref(),
+                    ..by_number(args, "squall", &judged, (took, whole))
+                }),
+            )?
+        }
+        (Source::Other(loaded), Some(model), _) => {
+            let (format, calls) = (loaded.format, &loaded.history);
+            *lock(&so_far) = SoFar::Judging {
+                format: format.name(),
+                read: took,
+                positions: false,
+                events: 0,
+                found: None,
+                whole: true,
+            };
+            let judged = judge(
+                args,
+                (loaded.reads, &calls.remarks),
+                &guard,
+                &so_far,
+                |options| {
+                    if loaded.has_records {
+                        check_records(args, calls, options)
+                    } else {
+                        by_model(args, model, calls, options)
+                    }
+                },
+            )?;
+            guard.claim_output();
+            tell(
+                args,
+                &args.found(ByModel {
+                    history: Some(&for_display(loaded)),
+                    ..by_number(args, format.name(), &judged, (took, true))
+                }),
             )?
         }
     };
@@ -233,32 +329,64 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 /// Whether a Squall history has a successful operation. Reads only as far as the first one.
 fn has_success(args: &Args) -> Result<bool, Failure> {
     let file = File::open(&args.file).map_err(Failure::io(&args.file))?;
-    Ok(BufReader::new(file).lines().map_while(Result::ok).any(|line| line.contains("{\"ok\":")))
+    Ok(BufReader::new(file)
+        .lines()
+        .map_while(Result::ok)
+        .any(|line| line.contains("{\"ok\":")))
 }
 
 /// Checks a Squall history while reading it. Returns `None` if it needs the general checker.
-fn in_one_go(args: &Args, at_once: AtOnce, guard: &Guard, so_far: &Shared) -> Result<Option<Exit>, Failure> {
+fn in_one_go(
+    args: &Args,
+    at_once: AtOnce,
+    guard: &Guard,
+    so_far: &Shared,
+) -> Result<Option<Exit>, Failure> {
     let file = File::open(&args.file).map_err(Failure::io(&args.file))?;
     let mut read = Duration::ZERO;
     let mut is_read = || {
         read = cpu();
-        *lock(so_far) = SoFar::Judging { format: "squall", read, positions: true, events: 0, found: None, whole: true };
+        *lock(so_far) = SoFar::Judging {
+            format: "squall",
+            read,
+            positions: true,
+            events: 0,
+            found: None,
+            whole: true,
+        };
     };
-    let decided = at_once(file, &mut is_read, &mut |progress| asked(guard, so_far, progress)).map_err(Failure::io(&args.file))?;
-    let Some(decided) = decided else { return Ok(None) };
+    let decided = at_once(file, &mut is_read, &mut |progress| {
+        asked(guard, so_far, progress)
+    })
+    .map_err(Failure::io(&args.file))?;
+    let Some(decided) = decided else {
+        return Ok(None);
+    };
     let (calls, verdict, ended) = match decided {
         StreamingVerdict::Valid { ops, ended } => (ops, Found::Linearizable(vec![]), ended),
-        StreamingVerdict::Stopped { ops, at } => {
-            (ops, Found::Unknown(format!("stopped at position {at}; the history is linearizable up to there")), true)
-        }
+        StreamingVerdict::Stopped { ops, at } => (
+            ops,
+            Found::Unknown(format!(
+                "stopped at position {at}; the history is linearizable up to there"
+            )),
+            true,
+        ),
         StreamingVerdict::Undecided => {
             *lock(so_far) = SoFar::Reading;
             return Ok(None);
         }
     };
     guard.claim_output();
-    let judged = Judged { calls, keys: 1, verdict, remarks: vec![] };
-    let exit = tell(args, &args.found(by_number(args, "squall", &judged, (read, ended))))?;
+    let judged = Judged {
+        calls,
+        keys: 1,
+        verdict,
+        remarks: vec![],
+    };
+    let exit = tell(
+        args,
+        &args.found(by_number(args, "squall", &judged, (read, ended))),
+    )?;
     Ok(Some(exit))
 }
 
@@ -280,7 +408,12 @@ fn judge(
 ) -> Result<Judged, Failure> {
     let (since, explain) = (Cell::new(None), args.explain.unwrap_or(EXPLAIN));
     let watchdog = |progress: Progress| asked(guard, so_far, progress);
-    let may_explain = |_| guard.may_go_on() && since.get().is_none_or(|since| cpu() < explained_by(args.explain, since));
+    let may_explain = |_| {
+        guard.may_go_on()
+            && since
+                .get()
+                .is_none_or(|since| cpu() < explained_by(args.explain, since))
+    };
     let known = |judged: &Judged| {
         if let SoFar::Judging { found, .. } = &mut *lock(so_far) {
             *found = Some(judged.clone());
@@ -288,7 +421,10 @@ fn judge(
         // Explaining holds back no verdict.
         if since.replace(Some(cpu())).is_none() && matches!(judged.verdict, Found::Not(_)) {
             // What cannot be told now is told in the end, or that it cannot.
-            _ = head(args, &args.found(by_number(args, "", judged, (Duration::ZERO, true))));
+            _ = head(
+                args,
+                &args.found(by_number(args, "", judged, (Duration::ZERO, true))),
+            );
         }
     };
     let mut options = Options {
@@ -303,7 +439,12 @@ fn judge(
     Ok(judged)
 }
 
-fn by_model(args: &Args, model: &str, history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Failure> {
+fn by_model(
+    args: &Args,
+    model: &str,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, Failure> {
     let named = MODELS.iter().find(|m| m.name == model).ok_or_else(|| {
         Failure::Usage(format!(
             "{}: the model {model} applies only to histories of its own system; try register or append-kv",
@@ -311,8 +452,15 @@ fn by_model(args: &Args, model: &str, history: &RawHistory, options: &mut Option
         ))
     })?;
     let judged = match Workload::from_name(model) {
-        Some(workload) => txn::check(history, workload, args.isolation.unwrap_or_default(), options),
-        None if args.allow_negative_balances => Bank::check_allowing_negative_balances(history, options),
+        Some(workload) => txn::check(
+            history,
+            workload,
+            args.isolation.unwrap_or_default(),
+            options,
+        ),
+        None if args.allow_negative_balances => {
+            Bank::check_allowing_negative_balances(history, options)
+        }
         None => (named.judge)(history, options),
     };
     judged.map_err(|e| Failure::Usage(format!("{}: model {model}: {e}", args.file.display())))
@@ -321,40 +469,79 @@ fn by_model(args: &Args, model: &str, history: &RawHistory, options: &mut Option
 /// Reports the results so far when a limit or an interrupt stops the check.
 fn report_limit(args: &Args, so_far: &SoFar) -> Result<Exit, Failure> {
     let limits = [
-        args.time_limit.map(|limit| format!("--time-limit {}ms", limit.as_millis())),
-        args.memory_limit.map(|limit| format!("--memory-limit {}MB", limit >> 20)),
+        args.time_limit
+            .map(|limit| format!("--time-limit {}ms", limit.as_millis())),
+        args.memory_limit
+            .map(|limit| format!("--memory-limit {}MB", limit >> 20)),
     ];
     let stopped = match interrupted().load(Ordering::Relaxed) {
         true => "interrupted".to_string(),
-        false => format!("stopped by {}", limits.into_iter().flatten().collect::<Vec<_>>().join(" or ")),
+        false => format!(
+            "stopped by {}",
+            limits
+                .into_iter()
+                .flatten()
+                .collect::<Vec<_>>()
+                .join(" or ")
+        ),
     };
-    let unknown = |why: String| Judged { calls: 0, keys: 0, verdict: Found::Unknown(why), remarks: vec![] };
+    let unknown = |why: String| Judged {
+        calls: 0,
+        keys: 0,
+        verdict: Found::Unknown(why),
+        remarks: vec![],
+    };
     match so_far {
-        SoFar::Checkers(verdicts) => {
-            tell(args, &args.checked(verdicts, Some(&format!("{stopped} before the remaining checkers finished"))))
-        }
+        SoFar::Checkers(verdicts) => tell(
+            args,
+            &args.checked(
+                verdicts,
+                Some(&format!("{stopped} before the remaining checkers finished")),
+            ),
+        ),
         SoFar::Reading => {
             let why = format!("{stopped} while reading the history; nothing was checked");
             match args.model {
                 None => tell(args, &args.checked(&[], Some(&why))),
-                Some(_) => tell(args, &args.found(by_number(args, "", &unknown(why), (cpu(), true)))),
+                Some(_) => tell(
+                    args,
+                    &args.found(by_number(args, "", &unknown(why), (cpu(), true))),
+                ),
             }
         }
-        SoFar::Judging { format, read, positions, events, found, whole } => {
+        SoFar::Judging {
+            format,
+            read,
+            positions,
+            events,
+            found,
+            whole,
+        } => {
             let judged = found.clone().unwrap_or_else(|| {
                 unknown(match events {
                     0 => format!("{stopped} before any result was known"),
-                    _ if *positions => format!("{stopped} at position {events}; the history is linearizable up to there"),
+                    _ if *positions => format!(
+                        "{stopped} at position {events}; the history is linearizable up to there"
+                    ),
                     _ => format!("{stopped} after checking {events} events of the current key"),
                 })
             });
-            tell(args, &args.found(by_number(args, format, &judged, (*read, *whole))))
+            tell(
+                args,
+                &args.found(by_number(args, format, &judged, (*read, *whole))),
+            )
         }
     }
 }
 
 /// Runs every applicable checker on a Squall history.
-fn every_checker(args: &Args, history: &History, pack: &dyn Pack, guard: &Guard, so_far: &Shared) -> Result<Exit, Failure> {
+fn every_checker(
+    args: &Args,
+    history: &History,
+    pack: &dyn Pack,
+    guard: &Guard,
+    so_far: &Shared,
+) -> Result<Exit, Failure> {
     *lock(so_far) = SoFar::Checkers(vec![]);
     for (name, judge) in check_each(&View::new(history), &[], pack.checkers()) {
         if !guard.may_go_on() {
@@ -367,6 +554,8 @@ fn every_checker(args: &Args, history: &History, pack: &dyn Pack, guard: &Guard,
         }
     }
     guard.claim_output();
-    let SoFar::Checkers(verdicts) = &*lock(so_far) else { unreachable!("it was put there") };
+    let SoFar::Checkers(verdicts) = &*lock(so_far) else {
+        unreachable!("it was put there")
+    };
     tell(args, &args.checked(verdicts, None))
 }

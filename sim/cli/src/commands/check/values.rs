@@ -16,7 +16,10 @@ pub(super) struct Explain {
 }
 
 /// What is explained unless somebody says otherwise: the same for the same history, as far as this time is enough.
-pub(super) const EXPLAIN: Explain = Explain { effort: Effort::Bounded, time: Duration::from_secs(2) };
+pub(super) const EXPLAIN: Explain = Explain {
+    effort: Effort::Bounded,
+    time: Duration::from_secs(2),
+};
 
 /// What explaining has where finding the violation took that long, or longer.
 const LEAST: Duration = Duration::from_millis(500);
@@ -32,22 +35,38 @@ pub(super) fn explained_by(asked: Option<Explain>, since: Duration) -> Duration 
 
 pub(super) fn explaining(text: &str) -> Result<Explain, String> {
     if text.eq_ignore_ascii_case("full") {
-        return Ok(Explain { effort: Effort::Full, time: Duration::MAX });
+        return Ok(Explain {
+            effort: Effort::Full,
+            time: Duration::MAX,
+        });
     }
     match duration(text).map_err(|e| format!("{e}, or use `full` for no limit"))? {
-        Duration::ZERO => Ok(Explain { effort: Effort::Nothing, time: Duration::ZERO }),
+        Duration::ZERO => Ok(Explain {
+            effort: Effort::Nothing,
+            time: Duration::ZERO,
+        }),
         time if time == EXPLAIN.time => Ok(EXPLAIN),
-        time => Ok(Explain { effort: Effort::Full, time }),
+        time => Ok(Explain {
+            effort: Effort::Full,
+            time,
+        }),
     }
 }
 
 pub(super) fn initial(text: &str) -> Result<Initial, String> {
-    formats::initial(text).map_err(|e| format!("{e}: expected a value such as `0`, values by key such as `x=0,y=0`, or `unknown`"))
+    formats::initial(text).map_err(|e| {
+        format!("{e}: expected a value such as `0`, values by key such as `x=0,y=0`, or `unknown`")
+    })
 }
 
 pub(super) fn isolation(text: &str) -> Result<Level, String> {
     let names: Vec<&str> = Level::ALL.iter().map(|(_, name)| *name).collect();
-    Level::from_name(text).ok_or_else(|| format!("unknown isolation level `{text}`; expected one of {}", names.join(", ")))
+    Level::from_name(text).ok_or_else(|| {
+        format!(
+            "unknown isolation level `{text}`; expected one of {}",
+            names.join(", ")
+        )
+    })
 }
 
 pub(super) fn size(text: &str) -> Result<u64, UnitError> {
@@ -69,6 +88,9 @@ mod tests {
         assert_eq!(by(None, 60_000), 60_500);
         assert_eq!(by(Some("10s"), 1700), 11_700);
         assert_eq!(by(Some("0"), 1700), 1700);
-        assert_eq!(explained_by(Some(explaining("full").unwrap()), Duration::from_secs(1)), Duration::MAX);
+        assert_eq!(
+            explained_by(Some(explaining("full").unwrap()), Duration::from_secs(1)),
+            Duration::MAX
+        );
     }
 }

@@ -45,7 +45,11 @@ impl Tally {
 
 impl std::fmt::Display for Tally {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        if self.of == 0 { f.pad("not tried") } else { f.pad(&format!("{} of {}", self.failed, self.of)) }
+        if self.of == 0 {
+            f.pad("not tried")
+        } else {
+            f.pad(&format!("{} of {}", self.failed, self.of))
+        }
     }
 }
 
@@ -75,14 +79,26 @@ impl Lab<'_> {
             if self.is_closed() {
                 break;
             }
-            let (systems, violation) = (self.systems, Violation::new(self.wanted.checker, self.wanted.kind));
-            let run = |(plan, otherwise): &(Plan, Otherwise)| violation.is_in_variant(plan, *otherwise, systems).unwrap_or_default();
+            let (systems, violation) = (
+                self.systems,
+                Violation::new(self.wanted.checker, self.wanted.kind),
+            );
+            let run = |(plan, otherwise): &(Plan, Otherwise)| {
+                violation
+                    .is_in_variant(plan, *otherwise, systems)
+                    .unwrap_or_default()
+            };
             for (yes, cost) in in_parallel(some, self.jobs, run) {
                 failed.push(yes);
                 self.spent += cost;
                 self.runs += 1;
             }
-            self.progress.say(|| format!("{} runs, {:.0} of {:.0} CPU-seconds", self.runs, self.spent, self.budget));
+            self.progress.say(|| {
+                format!(
+                    "{} runs, {:.0} of {:.0} CPU-seconds",
+                    self.runs, self.spent, self.budget
+                )
+            });
         }
         self.progress.clear();
         failed
@@ -93,7 +109,10 @@ impl Lab<'_> {
         let mut tally = Tally::default();
         for some in trials.chunks(self.jobs) {
             let more = self.tally(some);
-            tally = Tally { failed: tally.failed + more.failed, of: tally.of + more.of };
+            tally = Tally {
+                failed: tally.failed + more.failed,
+                of: tally.of + more.of,
+            };
             if !tally.always() {
                 break;
             }
@@ -103,7 +122,10 @@ impl Lab<'_> {
 
     pub(super) fn tally(&mut self, trials: &[(Plan, Otherwise)]) -> Tally {
         let failed = self.fail(trials);
-        Tally { failed: failed.iter().filter(|failed| **failed).count(), of: failed.len() }
+        Tally {
+            failed: failed.iter().filter(|failed| **failed).count(),
+            of: failed.len(),
+        }
     }
 
     /// The worlds in which the plan fails as it is, its own first; and in how many of those that were tried.
@@ -111,9 +133,15 @@ impl Lab<'_> {
         let (mut found, mut tally) = (vec![plan.world_seed()], Tally::default());
         let candidates: Vec<u64> = (1..=LOOKED_AT).map(fresh).collect();
         for some in candidates.chunks(self.jobs) {
-            let trials: Vec<_> = some.iter().map(|world| (plan.with_world_seed(*world), Otherwise::default())).collect();
+            let trials: Vec<_> = some
+                .iter()
+                .map(|world| (plan.with_world_seed(*world), Otherwise::default()))
+                .collect();
             for (failed, world) in self.fail(&trials).into_iter().zip(some) {
-                tally = Tally { failed: tally.failed + usize::from(failed), of: tally.of + 1 };
+                tally = Tally {
+                    failed: tally.failed + usize::from(failed),
+                    of: tally.of + 1,
+                };
                 found.extend(failed.then_some(*world));
             }
             if found.len() >= WORLDS {
@@ -147,12 +175,26 @@ pub(super) fn narrowed(
 ) -> Narrowed {
     let tried = |lab: &mut Lab<'_>, from: SimTime| {
         let trials = trials(from);
-        let tally = if from == SimTime(0) { lab.tally(&trials) } else { lab.until_one_does_not(&trials) };
+        let tally = if from == SimTime(0) {
+            lab.tally(&trials)
+        } else {
+            lab.until_one_does_not(&trials)
+        };
         match (trials.len(), tally.of) {
-            (1, 1) => println!("  {from}  {}", if tally.always() { "fails" } else { "does not fail" }),
+            (1, 1) => println!(
+                "  {from}  {}",
+                if tally.always() {
+                    "fails"
+                } else {
+                    "does not fail"
+                }
+            ),
             _ => println!("  {from}  {tally}"),
         }
-        (tally, tally.of > 0 && (!tally.always() || tally.of == trials.len()))
+        (
+            tally,
+            tally.of > 0 && (!tally.always() || tally.of == trials.len()),
+        )
     };
     if is_last_tried && !matches!(tried(lab, certain), (tally, true) if tally.always()) {
         return Narrowed::Never;
@@ -170,5 +212,9 @@ pub(super) fn narrowed(
             _ => open = between,
         }
     }
-    if certain.since(open) > FINE { Narrowed::Open(open, certain) } else { Narrowed::Between(open, certain) }
+    if certain.since(open) > FINE {
+        Narrowed::Open(open, certain)
+    } else {
+        Narrowed::Between(open, certain)
+    }
 }

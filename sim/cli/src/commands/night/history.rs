@@ -63,7 +63,9 @@ pub(super) struct Page {
 
 /// The end of a day, in milliseconds since 1970.
 fn day(text: &str) -> Result<u64, String> {
-    let parsed = chrono::NaiveDate::parse_from_str(text, "%Y-%m-%d").ok().and_then(|day| day.and_hms_opt(23, 59, 59));
+    let parsed = chrono::NaiveDate::parse_from_str(text, "%Y-%m-%d")
+        .ok()
+        .and_then(|day| day.and_hms_opt(23, 59, 59));
     let end = parsed.and_then(|end| u64::try_from(end.and_utc().timestamp_millis()).ok());
     end.ok_or_else(|| format!("`{text}` is not a date such as 2027-01-31"))
 }
@@ -73,7 +75,10 @@ fn read(paths: &[PathBuf]) -> Result<NightHistory, Failure> {
     let mut history = NightHistory::default();
     for path in paths {
         let bytes = fs::read(path).map_err(Failure::io(path))?;
-        for line in history.read(&bytes).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))? {
+        for line in history
+            .read(&bytes)
+            .map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?
+        {
             eprintln!("warning: {}:{line}: skipped a damaged line", path.display());
         }
     }
@@ -83,38 +88,70 @@ fn read(paths: &[PathBuf]) -> Result<NightHistory, Failure> {
 fn append(path: &Path, line: &str) -> Result<(), Failure> {
     let torn = fs::read(path).is_ok_and(|text| !text.is_empty() && !text.ends_with(b"\n"));
     let line = format!("{}{line}\n", if torn { "\n" } else { "" });
-    let mut file = fs::OpenOptions::new().create(true).append(true).open(path).map_err(Failure::io(path))?;
+    let mut file = fs::OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(path)
+        .map_err(Failure::io(path))?;
     file.write_all(line.as_bytes()).map_err(Failure::io(path))
 }
 
 /// When a file was last written, in milliseconds since 1970.
 fn modified_ms(path: &Path) -> Option<u64> {
-    let since_epoch = fs::metadata(path).ok()?.modified().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+    let since_epoch = fs::metadata(path)
+        .ok()?
+        .modified()
+        .ok()?
+        .duration_since(std::time::UNIX_EPOCH)
+        .ok()?;
     u64::try_from(since_epoch.as_millis()).ok()
 }
 
 pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
-    let mut history = if args.nights.exists() { read(std::slice::from_ref(&args.nights))? } else { NightHistory::default() };
+    let mut history = if args.nights.exists() {
+        read(std::slice::from_ref(&args.nights))?
+    } else {
+        NightHistory::default()
+    };
     for given in &args.sweeps {
         // Where sweeps write, `latest` leads to the newest.
         let latest = given.join("latest");
-        let dir = if !given.join("sweep.json").exists() && latest.join("sweep.json").exists() { &latest } else { given };
+        let dir = if !given.join("sweep.json").exists() && latest.join("sweep.json").exists() {
+            &latest
+        } else {
+            given
+        };
         let (asked, sweep) = read_sweep(dir)?;
         let file = |name: &str| {
-            let of = asked.scenarios.iter().find(|chosen| chosen.expected.scenario == name);
+            let of = asked
+                .scenarios
+                .iter()
+                .find(|chosen| chosen.expected.scenario == name);
             of.map_or(String::new(), |chosen| chosen.path.display().to_string())
         };
         let mut night = Night::of(&sweep, file);
-        night.commit = args.commit.clone().or_else(commit_here).unwrap_or(night.commit);
+        night.commit = args
+            .commit
+            .clone()
+            .or_else(commit_here)
+            .unwrap_or(night.commit);
         if sweep.runs() == 0 {
-            return Err(Failure::Usage(format!("{}: the sweep has no runs", dir.display())));
+            return Err(Failure::Usage(format!(
+                "{}: the sweep has no runs",
+                dir.display()
+            )));
         }
         // Records of release 1657bdb have no timestamp. The file's is the best substitute, but a copy has a different one.
         let is_undated = night.at == 0;
         if is_undated {
             night.at = modified_ms(&dir.join("sweep.json")).unwrap_or(0);
         }
-        if history.sorted().0.iter().any(|other| other.digest == night.digest && (is_undated || other.at == night.at)) {
+        if history
+            .sorted()
+            .0
+            .iter()
+            .any(|other| other.digest == night.digest && (is_undated || other.at == night.at))
+        {
             eprintln!("{} is already in {}", dir.display(), args.nights.display());
         } else {
             let line = NightHistory::line(&night, &sweep);
@@ -129,13 +166,22 @@ pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
         draft(&findings, &history, dir)?;
     }
     let is_open = |finding: &Finding<'_>| finding.status.is_seen() && finding.known.is_none();
-    Ok(if findings.iter().any(is_open) && !args.exit_zero { Exit::Violation } else { Exit::Ok })
+    Ok(if findings.iter().any(is_open) && !args.exit_zero {
+        Exit::Violation
+    } else {
+        Exit::Ok
+    })
 }
 
 fn table(findings: &[Finding<'_>], nights: &[Night]) -> String {
     let last = nights.last().map_or(String::new(), |night| {
         let runs: u64 = night.scenarios.values().map(|ran| ran.runs).sum();
-        format!("night {} of {}, commit {}: {runs} runs", nights.len(), nights.len(), escaped(short(&night.commit)))
+        format!(
+            "night {} of {}, commit {}: {runs} runs",
+            nights.len(),
+            nights.len(),
+            escaped(short(&night.commit))
+        )
     });
     if findings.is_empty() {
         return format!("{last}, no findings so far\n");
@@ -143,29 +189,69 @@ fn table(findings: &[Finding<'_>], nights: &[Night]) -> String {
     let mut table = Builder::default();
     table.push_record(["finding", "scenario", "status", "runs", "since", "known"]);
     for finding in findings {
-        let Finding { status, last, nights: (first, _), count, known } = finding;
+        let Finding {
+            status,
+            last,
+            nights: (first, _),
+            count,
+            known,
+        } = finding;
         let known = known.map_or("", |known| &known.link);
-        table.push_record([&last.fingerprint, &last.scenario, status.word(), &count.to_string(), short(&first.commit), known].map(escaped));
+        table.push_record(
+            [
+                &last.fingerprint,
+                &last.scenario,
+                status.word(),
+                &count.to_string(),
+                short(&first.commit),
+                known,
+            ]
+            .map(escaped),
+        );
     }
     format!("{}\n\n{last}\n", table.build().with(Style::blank()))
 }
 
 pub(super) fn know(args: &Know) -> Result<Exit, Failure> {
     let (nights, _) = read(std::slice::from_ref(&args.nights))?.sorted();
-    let all: BTreeSet<&str> = nights.iter().flat_map(|night| &night.found).map(|found| found.fingerprint.as_str()).collect();
+    let all: BTreeSet<&str> = nights
+        .iter()
+        .flat_map(|night| &night.found)
+        .map(|found| found.fingerprint.as_str())
+        .collect();
     // A fingerprint without its cause acknowledges every cause.
-    if !all.iter().any(|found| *found == args.fingerprint || found.starts_with(&format!("{}/", args.fingerprint))) {
-        let all = if all.is_empty() { "none".to_string() } else { escaped(&all.into_iter().collect::<Vec<_>>().join(", ")) };
-        return Err(Failure::Usage(format!("{} has no finding `{}`. Its findings: {all}", args.nights.display(), args.fingerprint)));
+    if !all.iter().any(|found| {
+        *found == args.fingerprint || found.starts_with(&format!("{}/", args.fingerprint))
+    }) {
+        let all = if all.is_empty() {
+            "none".to_string()
+        } else {
+            escaped(&all.into_iter().collect::<Vec<_>>().join(", "))
+        };
+        return Err(Failure::Usage(format!(
+            "{} has no finding `{}`. Its findings: {all}",
+            args.nights.display(),
+            args.fingerprint
+        )));
     }
-    let known = Known { fingerprint: args.fingerprint.clone(), link: args.link.clone(), until: args.until };
-    append(&args.nights, &serde_json::to_string(&NightLine::Known(known)).expect("it has a JSON form")).map(|()| Exit::Ok)
+    let known = Known {
+        fingerprint: args.fingerprint.clone(),
+        link: args.link.clone(),
+        until: args.until,
+    };
+    append(
+        &args.nights,
+        &serde_json::to_string(&NightLine::Known(known)).expect("it has a JSON form"),
+    )
+    .map(|()| Exit::Ok)
 }
 
 pub(super) fn page(args: &Page) -> Result<Exit, Failure> {
     let history = read(&args.nights)?;
     if history.sorted().0.is_empty() {
-        return Err(Failure::Usage("the history is empty: add a sweep with `night add` first".to_string()));
+        return Err(Failure::Usage(
+            "the history is empty: add a sweep with `night add` first".to_string(),
+        ));
     }
     fs::write(&args.out, history.page(wall_ms())).map_err(Failure::io(&args.out))?;
     println!("{}", args.out.display());

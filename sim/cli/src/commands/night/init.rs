@@ -95,11 +95,17 @@ impl Engine {
             Engine::Slurm => &[
                 ("squall-MODE-slurm.sh", include_str!("slurm.sh")),
                 ("squall-MODE.sbatch", include_str!("slurm.sbatch")),
-                ("squall-MODE-merge.sbatch", include_str!("slurm-merge.sbatch")),
+                (
+                    "squall-MODE-merge.sbatch",
+                    include_str!("slurm-merge.sbatch"),
+                ),
             ],
             Engine::Kubernetes => &[("squall-MODE.yaml", include_str!("kubernetes.yaml"))],
             Engine::Gitlab => &[("squall-MODE.gitlab-ci.yml", include_str!("gitlab.yml"))],
-            Engine::Github => &[(".github/workflows/squall-MODE.yml", include_str!("github.yml"))],
+            Engine::Github => &[(
+                ".github/workflows/squall-MODE.yml",
+                include_str!("github.yml"),
+            )],
             Engine::Cron => &[("squall-MODE.sh", include_str!("cron.sh"))],
         }
     }
@@ -120,7 +126,9 @@ impl Engine {
 
 impl Args {
     fn mode_name(&self) -> String {
-        self.mode.to_possible_value().map_or(String::new(), |value| value.get_name().to_string())
+        self.mode
+            .to_possible_value()
+            .map_or(String::new(), |value| value.get_name().to_string())
     }
 
     fn budget(&self) -> Duration {
@@ -130,7 +138,8 @@ impl Args {
             (Mode::Night, None) => 6 * 60,
             (Mode::Soak, None) => 47 * 60,
         };
-        self.time_budget.unwrap_or(Duration::from_secs(minutes * 60))
+        self.time_budget
+            .unwrap_or(Duration::from_secs(minutes * 60))
     }
 
     /// Returns the time limit of one shard.
@@ -140,23 +149,40 @@ impl Args {
 
     /// Returns the cron expression. Schedulers are busiest on the hour.
     fn schedule(&self) -> &'static str {
-        if self.mode == Mode::Soak { "17 1 * * 6" } else { "17 1 * * *" }
+        if self.mode == Mode::Soak {
+            "17 1 * * 6"
+        } else {
+            "17 1 * * *"
+        }
     }
 
     /// Rejects options that the engine cannot honour.
     fn validate(&self) -> Result<(), Failure> {
-        let over_limit = self.engine.job_limit().filter(|limit| self.shard_minutes() > *limit);
+        let over_limit = self
+            .engine
+            .job_limit()
+            .filter(|limit| self.shard_minutes() > *limit);
         let problem = match self.engine {
-            Engine::Cron if self.tasks.is_some() => "cron runs on one machine and uses all its cores: remove --tasks".to_string(),
-            Engine::Gitlab if self.tasks > Some(GITLAB_PARALLEL_MAX) => format!("GitLab allows at most {GITLAB_PARALLEL_MAX} --tasks"),
+            Engine::Cron if self.tasks.is_some() => {
+                "cron runs on one machine and uses all its cores: remove --tasks".to_string()
+            }
+            Engine::Gitlab if self.tasks > Some(GITLAB_PARALLEL_MAX) => {
+                format!("GitLab allows at most {GITLAB_PARALLEL_MAX} --tasks")
+            }
             Engine::Cron | Engine::Slurm | Engine::Github if self.image.is_some() => {
                 "--image applies only to GitLab and Kubernetes".to_string()
             }
-            engine if engine != Engine::Kubernetes && self.repository.is_some() => "--repository applies only to Kubernetes".to_string(),
+            engine if engine != Engine::Kubernetes && self.repository.is_some() => {
+                "--repository applies only to Kubernetes".to_string()
+            }
             engine => {
-                let Some(limit) = over_limit else { return Ok(()) };
-                let text =
-                    format!("hosted runners stop a job after {limit} minutes, so --time-budget can be at most {}m", limit - SHARD_MARGIN);
+                let Some(limit) = over_limit else {
+                    return Ok(());
+                };
+                let text = format!(
+                    "hosted runners stop a job after {limit} minutes, so --time-budget can be at most {}m",
+                    limit - SHARD_MARGIN
+                );
                 // A GitLab job may be picked up by a runner without that limit.
                 if engine == Engine::Gitlab {
                     eprintln!("warning: {text}, unless you use your own runners");
@@ -170,14 +196,34 @@ impl Args {
 
     /// Returns the scenario paths as command-line arguments.
     fn scenario_paths(&self) -> Vec<PathBuf> {
-        let default = if Path::new("scenarios/nightly").is_dir() { "scenarios/nightly" } else { "scenarios" };
-        let argument = |path: &String| if path.starts_with('-') { Path::new(".").join(path) } else { PathBuf::from(path) };
-        if self.scenarios.is_empty() { vec![default.into()] } else { self.scenarios.iter().map(argument).collect() }
+        let default = if Path::new("scenarios/nightly").is_dir() {
+            "scenarios/nightly"
+        } else {
+            "scenarios"
+        };
+        let argument = |path: &String| {
+            if path.starts_with('-') {
+                Path::new(".").join(path)
+            } else {
+                PathBuf::from(path)
+            }
+        };
+        if self.scenarios.is_empty() {
+            vec![default.into()]
+        } else {
+            self.scenarios.iter().map(argument).collect()
+        }
     }
 
     /// Returns the values of the templates' placeholders.
     fn values(&self, setup: &Setup, scenarios: &[PathBuf]) -> Result<Values, Failure> {
-        let flag = |holds: bool| if holds { "yes".to_string() } else { String::new() };
+        let flag = |holds: bool| {
+            if holds {
+                "yes".to_string()
+            } else {
+                String::new()
+            }
+        };
         let tasks = self.tasks.unwrap_or(8);
         let (count, until_quiet) = match self.mode {
             Mode::Pr => (100_000, ""),
@@ -190,8 +236,16 @@ impl Args {
             _ => squall_scenario::format_duration(self.budget()),
         };
         let paths: Vec<String> = scenarios.iter().map(CommandLine::quote).collect();
-        let selection = format!("{} --count {} --time-budget {budget}{until_quiet} --shrink", paths.join(" "), self.count.unwrap_or(count));
-        let (up, out) = if self.engine.is_script() { script_directory(&self.out)? } else { Default::default() };
+        let selection = format!(
+            "{} --count {} --time-budget {budget}{until_quiet} --shrink",
+            paths.join(" "),
+            self.count.unwrap_or(count)
+        );
+        let (up, out) = if self.engine.is_script() {
+            script_directory(&self.out)?
+        } else {
+            Default::default()
+        };
         let wait_minutes = STEP_MINUTES + self.shard_minutes();
         Ok(vec![
             ("MODE", self.mode_name()),
@@ -203,19 +257,38 @@ impl Args {
             ("SLURM_PATH", setup::local_slurm()),
             ("BUILD", setup.build.clone()),
             ("ARTIFACT", setup.artifact.clone()),
-            ("ARTIFACT_DIR", setup.artifact.rsplit_once('/').map_or("", |(dir, _)| dir).to_string()),
+            (
+                "ARTIFACT_DIR",
+                setup
+                    .artifact
+                    .rsplit_once('/')
+                    .map_or("", |(dir, _)| dir)
+                    .to_string(),
+            ),
             ("SET_PATH", setup.path.clone()),
             ("PROGRAM", setup.program.clone()),
             ("SELECTION", selection),
-            ("IMAGE", serde_json::Value::from(self.image.as_deref().unwrap_or("rust:1")).to_string()),
+            (
+                "IMAGE",
+                serde_json::Value::from(self.image.as_deref().unwrap_or("rust:1")).to_string(),
+            ),
             ("TASKS", tasks.to_string()),
             ("PARALLEL", flag(tasks > 1)),
             ("PODS", (tasks + 1).to_string()),
-            ("SHARDS", (1..=tasks).map(|i| i.to_string()).collect::<Vec<_>>().join(", ")),
+            (
+                "SHARDS",
+                (1..=tasks)
+                    .map(|i| i.to_string())
+                    .collect::<Vec<_>>()
+                    .join(", "),
+            ),
             ("MINUTES", self.shard_minutes().to_string()),
             ("STEP_MINUTES", STEP_MINUTES.to_string()),
             ("WAIT_SECONDS", (wait_minutes * 60).to_string()),
-            ("DEADLINE_SECONDS", ((wait_minutes + STEP_MINUTES) * 60).to_string()),
+            (
+                "DEADLINE_SECONDS",
+                ((wait_minutes + STEP_MINUTES) * 60).to_string(),
+            ),
         ])
     }
 }
@@ -223,10 +296,26 @@ impl Args {
 /// Returns the path from `out` back to the current directory, such as `/..`, and `out` as a quoted prefix of file names.
 fn script_directory(out: &Path) -> Result<(String, String), Failure> {
     let steps = out.components().filter(|part| *part != Component::CurDir);
-    let up = steps.map(|part| if let Component::Normal(_) = part { Some("/..") } else { None }).collect::<Option<String>>();
-    let up =
-        up.ok_or_else(|| Failure::Usage(format!("--out {}: scripts must be written below this directory, where they run", out.display())))?;
-    let prefix = if up.is_empty() { String::new() } else { format!("{}/", CommandLine::quote(Path::new(".").join(out))) };
+    let up = steps
+        .map(|part| {
+            if let Component::Normal(_) = part {
+                Some("/..")
+            } else {
+                None
+            }
+        })
+        .collect::<Option<String>>();
+    let up = up.ok_or_else(|| {
+        Failure::Usage(format!(
+            "--out {}: scripts must be written below this directory, where they run",
+            out.display()
+        ))
+    })?;
+    let prefix = if up.is_empty() {
+        String::new()
+    } else {
+        format!("{}/", CommandLine::quote(Path::new(".").join(out)))
+    };
     Ok((up, prefix))
 }
 
@@ -234,9 +323,16 @@ fn script_directory(out: &Path) -> Result<(String, String), Failure> {
 fn check_selection(scenarios: &[PathBuf]) -> Result<Exit, Failure> {
     let own = std::env::current_exe().map_err(Failure::io(Path::new("squall")))?;
     let mut dry_run = Command::new(&own);
-    dry_run.arg0(CommandLine::program()).args(["sweep", "--dry-run", "--count", "1"]).args(scenarios).stdout(Stdio::null());
+    dry_run
+        .arg0(CommandLine::program())
+        .args(["sweep", "--dry-run", "--count", "1"])
+        .args(scenarios)
+        .stdout(Stdio::null());
     let code = dry_run.status().map_err(Failure::io(&own))?.code();
-    Ok([Exit::Ok, Exit::Nothing, Exit::Scenario].into_iter().find(|exit| code == Some(*exit as i32)).unwrap_or(Exit::Usage))
+    Ok([Exit::Ok, Exit::Nothing, Exit::Scenario]
+        .into_iter()
+        .find(|exit| code == Some(*exit as i32))
+        .unwrap_or(Exit::Usage))
 }
 
 pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
@@ -250,8 +346,16 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
     let scenarios = args.scenario_paths();
     let missing = scenarios.iter().find(|path| !path.exists());
     match missing {
-        Some(path) if in_image || args.repository.is_some() => eprintln!("warning: {} is not here, so it was not checked", path.display()),
-        Some(path) => return Err(Failure::Usage(format!("{} does not exist: name scenarios, or directories of them", path.display()))),
+        Some(path) if in_image || args.repository.is_some() => eprintln!(
+            "warning: {} is not here, so it was not checked",
+            path.display()
+        ),
+        Some(path) => {
+            return Err(Failure::Usage(format!(
+                "{} does not exist: name scenarios, or directories of them",
+                path.display()
+            )));
+        }
         None => {}
     }
     let setup = Setup::choose(&args.program, host)?;
@@ -264,15 +368,34 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
         }
     }
     if args.engine == Engine::Kubernetes {
-        values.extend(kubernetes::sources(&setup, args.repository.as_deref(), in_image, &scenarios)?);
+        values.extend(kubernetes::sources(
+            &setup,
+            args.repository.as_deref(),
+            in_image,
+            &scenarios,
+        )?);
     }
-    let file = |(name, template): &(&str, &str)| (args.out.join(name.replace("MODE", &args.mode_name())), render(template, &values));
+    let file = |(name, template): &(&str, &str)| {
+        (
+            args.out.join(name.replace("MODE", &args.mode_name())),
+            render(template, &values),
+        )
+    };
     let mut files: Vec<(PathBuf, String)> = args.engine.files().iter().map(file).collect();
     if let Some((path, _)) = files.iter().find(|(path, _)| !args.force && path.exists()) {
-        return Err(Failure::Usage(format!("{} already exists: pass --force to overwrite it, or choose another --out", path.display())));
+        return Err(Failure::Usage(format!(
+            "{} already exists: pass --force to overwrite it, or choose another --out",
+            path.display()
+        )));
     }
     if args.engine == Engine::Gitlab && !args.out.join(GITLAB_MAIN).exists() {
-        files.push((args.out.join(GITLAB_MAIN), format!("include:\n  - local: squall-{}.gitlab-ci.yml\n", args.mode_name())));
+        files.push((
+            args.out.join(GITLAB_MAIN),
+            format!(
+                "include:\n  - local: squall-{}.gitlab-ci.yml\n",
+                args.mode_name()
+            ),
+        ));
     }
     for (path, text) in &files {
         write(path, text).map_err(Failure::io(path))?;
@@ -282,7 +405,11 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
     if args.engine.is_script() && args.mode != Mode::Pr {
         let script = std::path::absolute(&files[0].0).map_err(Failure::io(&files[0].0))?;
         // cron replaces an unescaped % with a newline.
-        println!("\nAdd this line with `crontab -e`:\n{} {}", args.schedule(), CommandLine::quote(script).replace('%', "\\%"));
+        println!(
+            "\nAdd this line with `crontab -e`:\n{} {}",
+            args.schedule(),
+            CommandLine::quote(script).replace('%', "\\%")
+        );
     }
     Ok(Exit::Ok)
 }
@@ -290,11 +417,18 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
 fn write(path: &Path, text: &str) -> std::io::Result<()> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     fs::write(path, text)?;
-    if text.starts_with("#!") { fs::set_permissions(path, fs::Permissions::from_mode(0o755)) } else { Ok(()) }
+    if text.starts_with("#!") {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755))
+    } else {
+        Ok(())
+    }
 }
 
 /// Returns the comment at the top of a file, which explains how to use it.
 fn header(text: &str) -> String {
-    let lines = text.lines().filter(|line| !line.starts_with("#!")).map_while(|line| line.strip_prefix("# "));
+    let lines = text
+        .lines()
+        .filter(|line| !line.starts_with("#!"))
+        .map_while(|line| line.strip_prefix("# "));
     lines.collect::<Vec<_>>().join("\n")
 }

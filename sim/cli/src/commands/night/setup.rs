@@ -59,7 +59,10 @@ pub(super) struct Setup {
 pub(super) fn embeddable(text: &str) -> Result<String, String> {
     // GitHub and Kubernetes expand `$` before the shell sees the script.
     match text.is_empty() || text.contains('$') || CommandLine::quote(text).contains('$') {
-        true => Err("job files cannot hold an empty value, `$`, control characters or repeated spaces".to_string()),
+        true => Err(
+            "job files cannot hold an empty value, `$`, control characters or repeated spaces"
+                .to_string(),
+        ),
         false => Ok(text.to_string()),
     }
 }
@@ -79,7 +82,12 @@ impl Setup {
         let is_squall = squall_report::program() == "squall";
         let own = env::current_exe().map_err(Failure::io(Path::new(program_name())))?;
         if args.git.is_some() || args.rev.is_some() {
-            if host == Host::Image || args.binary.as_ref().is_some_and(|binary| binary != "squall") {
+            if host == Host::Image
+                || args
+                    .binary
+                    .as_ref()
+                    .is_some_and(|binary| binary != "squall")
+            {
                 return Err(Failure::Usage(
                     "--git and --rev install Squall, but this job uses a program that --binary or --image provides".into(),
                 ));
@@ -87,17 +95,24 @@ impl Setup {
             return Setup::installed(args, host, is_squall);
         }
         if host == Host::Image {
-            return Ok(Setup::existing(args.binary.as_deref().unwrap_or(program_name()), args.binary.is_none()));
+            return Ok(Setup::existing(
+                args.binary.as_deref().unwrap_or(program_name()),
+                args.binary.is_none(),
+            ));
         }
         let binary = match &args.binary {
             Some(binary) => binary.clone(),
             None => project_binary(&own, is_squall).unwrap_or_else(|| program_name().to_string()),
         };
-        let is_this_program = Path::new(&binary).file_name().is_some_and(|name| name == program_name());
+        let is_this_program = Path::new(&binary)
+            .file_name()
+            .is_some_and(|name| name == program_name());
         if let Some(project) = Project::building(&binary) {
             let artifact = binary.trim_start_matches("./").to_string();
             if CommandLine::quote(&artifact) != artifact {
-                return Err(Failure::Usage(format!("--binary {binary}: Cargo does not build a program with such a name")));
+                return Err(Failure::Usage(format!(
+                    "--binary {binary}: Cargo does not build a program with such a name"
+                )));
             }
             return Ok(Setup {
                 build: project.build.to_string(),
@@ -110,10 +125,21 @@ impl Setup {
             return Ok(Setup::existing(&binary, is_this_program));
         }
         if host == Host::Local {
-            let file = if own.file_name().is_some_and(|name| name == binary.as_str()) { Some(own) } else { find_on_path(&binary) };
+            let file = if own.file_name().is_some_and(|name| name == binary.as_str()) {
+                Some(own)
+            } else {
+                find_on_path(&binary)
+            };
             let dir = file.as_deref().and_then(Path::parent);
-            let dir = dir.ok_or_else(|| Failure::Usage(format!("`{binary}` is not on PATH: pass its path with --binary")))?;
-            return Ok(Setup { path: prepend_to_path(dir), ..Setup::existing(&binary, is_this_program) });
+            let dir = dir.ok_or_else(|| {
+                Failure::Usage(format!(
+                    "`{binary}` is not on PATH: pass its path with --binary"
+                ))
+            })?;
+            return Ok(Setup {
+                path: prepend_to_path(dir),
+                ..Setup::existing(&binary, is_this_program)
+            });
         }
         if binary == "squall" {
             return Setup::installed(args, host, is_squall);
@@ -123,30 +149,54 @@ impl Setup {
                 "the job cannot build `{binary}`: run this in its project, or pass --binary with its path"
             )));
         }
-        eprintln!("warning: the job does not install `{binary}`, so it must be on the runner's PATH");
+        eprintln!(
+            "warning: the job does not install `{binary}`, so it must be on the runner's PATH"
+        );
         Ok(Setup::existing(&binary, is_this_program))
     }
 
     fn existing(binary: &str, is_this_program: bool) -> Setup {
-        Setup { program: CommandLine::quote(binary), is_this_program, ..Setup::default() }
+        Setup {
+            program: CommandLine::quote(binary),
+            is_this_program,
+            ..Setup::default()
+        }
     }
 
     /// Installs Squall from git, pinned to a commit.
     fn installed(args: &Args, host: Host, is_squall: bool) -> Result<Setup, Failure> {
-        let known = |value: &'static str| Some(value).filter(|value| !value.is_empty() && *value != "unknown");
-        let missing =
-            |what: &str| Failure::Usage(format!("the job must install Squall, but this build does not know its origin: pass {what}"));
-        let url = args.git.as_deref().or(known(env!("SQUALL_ORIGIN_URL"))).ok_or_else(|| missing("--git URL, or --binary PATH"))?;
-        let commit = args.rev.as_deref().or(known(env!("SQUALL_COMMIT"))).ok_or_else(|| missing("--rev COMMIT"))?;
-        let remote = Path::new(url).canonicalize().map_or(url.to_string(), |dir| dir.display().to_string());
+        let known = |value: &'static str| {
+            Some(value).filter(|value| !value.is_empty() && *value != "unknown")
+        };
+        let missing = |what: &str| {
+            Failure::Usage(format!(
+                "the job must install Squall, but this build does not know its origin: pass {what}"
+            ))
+        };
+        let url = args
+            .git
+            .as_deref()
+            .or(known(env!("SQUALL_ORIGIN_URL")))
+            .ok_or_else(|| missing("--git URL, or --binary PATH"))?;
+        let commit = args
+            .rev
+            .as_deref()
+            .or(known(env!("SQUALL_COMMIT")))
+            .ok_or_else(|| missing("--rev COMMIT"))?;
+        let remote = Path::new(url)
+            .canonicalize()
+            .map_or(url.to_string(), |dir| dir.display().to_string());
         // This also removes credentials, which do not belong in a committed file.
-        let url = squall_build::portable_url(&remote).ok_or_else(|| Failure::Usage(format!("--git: `{url}` is not a git URL")))?;
+        let url = squall_build::portable_url(&remote)
+            .ok_or_else(|| Failure::Usage(format!("--git: `{url}` is not a git URL")))?;
         if host == Host::Remote {
             warn_if_local(&url, "--git");
         }
         let (url, commit) = (CommandLine::quote(url), CommandLine::quote(commit));
         Ok(Setup {
-            build: format!("RUSTFLAGS=\"--cfg madsim\" cargo install --locked --root {INSTALL_ROOT} --git {url} --rev {commit} squall"),
+            build: format!(
+                "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --root {INSTALL_ROOT} --git {url} --rev {commit} squall"
+            ),
             artifact: format!("{INSTALL_ROOT}/bin/squall"),
             path: format!("export PATH=\"$PWD/{INSTALL_ROOT}/bin:$PATH\""),
             ..Setup::existing("squall", is_squall)
@@ -159,28 +209,55 @@ impl Setup {
             return String::new();
         }
         let default = "export PATH=\"${CARGO_HOME:-$HOME/.cargo}/bin:$PATH\"".to_string();
-        let path = find_on_path("cargo").and_then(|cargo| Some(prepend_to_path(cargo.parent()?))).unwrap_or(default);
-        ["CARGO_HOME", "RUSTUP_HOME"].into_iter().filter_map(exported).chain([path]).collect::<Vec<_>>().join("\n")
+        let path = find_on_path("cargo")
+            .and_then(|cargo| Some(prepend_to_path(cargo.parent()?)))
+            .unwrap_or(default);
+        ["CARGO_HOME", "RUSTUP_HOME"]
+            .into_iter()
+            .filter_map(exported)
+            .chain([path])
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 }
 
 /// Returns the release build of the project in the current directory, if that project provides the program to test.
 fn project_binary(own: &Path, is_squall: bool) -> Option<String> {
-    let is_built_here = env::current_dir().is_ok_and(|here| ["target", "harness/target"].iter().any(|dir| own.starts_with(here.join(dir))));
+    let is_built_here = env::current_dir().is_ok_and(|here| {
+        ["target", "harness/target"]
+            .iter()
+            .any(|dir| own.starts_with(here.join(dir)))
+    });
     let name = if Path::new(squall_init::HARNESS_CONFIG).exists() {
-        if is_built_here && !is_squall { program_name() } else { "harness" }
+        if is_built_here && !is_squall {
+            program_name()
+        } else {
+            "harness"
+        }
     } else if is_squall {
-        Path::new("sim/cli/Cargo.toml").exists().then_some("squall")?
+        Path::new("sim/cli/Cargo.toml")
+            .exists()
+            .then_some("squall")?
     } else {
-        (Path::new("Cargo.toml").exists() && own.components().any(|part| part.as_os_str() == "target")).then(program_name)?
+        (Path::new("Cargo.toml").exists()
+            && own.components().any(|part| part.as_os_str() == "target"))
+        .then(program_name)?
     };
     Some(format!("{}/{name}", Project::here().release_dir))
 }
 
 /// Returns commands that let a script find this machine's Slurm from a minimal environment such as cron's.
 pub(super) fn local_slurm() -> String {
-    let path = find_on_path("sbatch").and_then(|sbatch| Some(format!("export PATH=\"$PATH\":{}", CommandLine::quote(sbatch.parent()?))));
-    path.into_iter().chain(exported("SLURM_CONF")).collect::<Vec<_>>().join("\n")
+    let path = find_on_path("sbatch").and_then(|sbatch| {
+        Some(format!(
+            "export PATH=\"$PATH\":{}",
+            CommandLine::quote(sbatch.parent()?)
+        ))
+    });
+    path.into_iter()
+        .chain(exported("SLURM_CONF"))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn prepend_to_path(dir: &Path) -> String {
@@ -189,9 +266,14 @@ fn prepend_to_path(dir: &Path) -> String {
 
 /// Returns a command that gives an environment variable its current value, if it is set.
 fn exported(name: &str) -> Option<String> {
-    Some(format!("export {name}={}", CommandLine::quote(env::var_os(name)?)))
+    Some(format!(
+        "export {name}={}",
+        CommandLine::quote(env::var_os(name)?)
+    ))
 }
 
 fn find_on_path(name: &str) -> Option<PathBuf> {
-    env::split_paths(&env::var_os("PATH")?).map(|dir| dir.join(name)).find(|file| file.is_absolute() && file.is_file())
+    env::split_paths(&env::var_os("PATH")?)
+        .map(|dir| dir.join(name))
+        .find(|file| file.is_absolute() && file.is_file())
 }

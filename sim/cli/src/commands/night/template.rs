@@ -10,7 +10,13 @@ pub(super) type Values = Vec<(&'static str, String)>;
 /// # Panics
 /// Panics if the template names an unknown value.
 pub(super) fn render(template: &str, values: &Values) -> String {
-    let value = |name: &str| &values.iter().find(|(known, _)| *known == name).unwrap_or_else(|| panic!("no value for {name}")).1;
+    let value = |name: &str| {
+        &values
+            .iter()
+            .find(|(known, _)| *known == name)
+            .unwrap_or_else(|| panic!("no value for {name}"))
+            .1
+    };
     let (mut out, mut conditions) = (String::new(), Vec::new());
     for line in template.lines() {
         if let Some(name) = line.strip_prefix("%if ") {
@@ -26,10 +32,9 @@ pub(super) fn render(template: &str, values: &Values) -> String {
             // Values are not searched for placeholders.
             while let Some((before, after)) = rest.split_once('@') {
                 filled.push_str(before);
-                match after
-                    .split_once('@')
-                    .filter(|(name, _)| !name.is_empty() && name.bytes().all(|b| b.is_ascii_uppercase() || b == b'_'))
-                {
+                match after.split_once('@').filter(|(name, _)| {
+                    !name.is_empty() && name.bytes().all(|b| b.is_ascii_uppercase() || b == b'_')
+                }) {
                     Some((name, tail)) => {
                         filled.push_str(&value(name).replace('\n', &newline));
                         rest = tail;
@@ -56,6 +61,9 @@ mod tests {
     fn values_are_indented_and_never_expanded() {
         let values = vec![("A", "@B@\nsecond".to_string()), ("B", String::new())];
         let template = "x@1 @A@\n  @A@\n  @B@\n\n%if B\nno\n%else\n%if A\nyes\n%end\n%end\n";
-        assert_eq!(super::render(template, &values), "x@1 @B@\nsecond\n  @B@\n  second\n\nyes\n");
+        assert_eq!(
+            super::render(template, &values),
+            "x@1 @B@\nsecond\n  @B@\n  second\n\nyes\n"
+        );
     }
 }

@@ -50,7 +50,8 @@ impl Job for Seed {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<SeedResult, Failure> {
         let reports = Path::new(&self.reports);
-        let judged = run_until(plan, self.fail_fast.then(|| decisive(plan)), systems).map_err(|e| with_saved_plan(e, plan, reports))?;
+        let judged = run_until(plan, self.fail_fast.then(|| decisive(plan)), systems)
+            .map_err(|e| with_saved_plan(e, plan, reports))?;
         if self.recheck {
             recheck(plan, &judged, self.fail_fast, systems)?;
         }
@@ -94,22 +95,48 @@ pub(crate) fn encode(history: &[Entry]) -> String {
 }
 
 pub(crate) fn decode(lines: &str, plan: &Plan, systems: &Systems) -> Result<History, Failure> {
-    read_jsonl(lines.as_bytes(), systems.get(&plan.system)?.dialect())
-        .map_err(|e| Failure::Run(RunError::Harness(format!("the history cannot be read back from its JSON form: {e}"))))
+    read_jsonl(lines.as_bytes(), systems.get(&plan.system)?.dialect()).map_err(|e| {
+        Failure::Run(RunError::Harness(format!(
+            "the history cannot be read back from its JSON form: {e}"
+        )))
+    })
 }
 
 /// Runs a plan in a fresh process, and returns its history.
 pub(crate) fn history_of(plan: &Plan, systems: &Systems) -> Result<History, Failure> {
-    let (_, lines) = Rerun { fail_fast: false, unless: None }.run(plan, systems)?.unwrap_or_default();
+    let (_, lines) = Rerun {
+        fail_fast: false,
+        unless: None,
+    }
+    .run(plan, systems)?
+    .unwrap_or_default();
     decode(&lines, plan, systems)
 }
 
 /// Runs the plan again, and fails unless that gives the same run.
-pub(super) fn recheck(plan: &Plan, first: &Judged, fail_fast: bool, systems: &Systems) -> Result<(), Failure> {
-    let Some((digest, lines)) = Rerun { fail_fast, unless: Some(first.run.digest.clone()) }.run(plan, systems)? else { return Ok(()) };
-    let parting = decode(&lines, plan, systems).ok().and_then(|again| parting(&first.run.history, &again)).unwrap_or_default();
+pub(super) fn recheck(
+    plan: &Plan,
+    first: &Judged,
+    fail_fast: bool,
+    systems: &Systems,
+) -> Result<(), Failure> {
+    let Some((digest, lines)) = Rerun {
+        fail_fast,
+        unless: Some(first.run.digest.clone()),
+    }
+    .run(plan, systems)?
+    else {
+        return Ok(());
+    };
+    let parting = decode(&lines, plan, systems)
+        .ok()
+        .and_then(|again| parting(&first.run.history, &again))
+        .unwrap_or_default();
     let seed = plan.seed.as_deref().unwrap_or_default();
-    Err(Failure::NonDeterminism(format!("seed {seed}: the same plan gave two runs, {} and {digest}; {parting}", first.run.digest)))
+    Err(Failure::NonDeterminism(format!(
+        "seed {seed}: the same plan gave two runs, {} and {digest}; {parting}",
+        first.run.digest
+    )))
 }
 
 /// How many common entries are shown before the first difference.
@@ -120,42 +147,72 @@ pub(crate) fn parting(a: &[Entry], b: &[Entry]) -> Option<String> {
     if a == b {
         return None;
     }
-    let at = a.iter().zip(b).position(|(a, b)| a != b).unwrap_or_else(|| a.len().min(b.len()));
-    let common: String = a[at.saturating_sub(IN_COMMON)..at].iter().map(|entry| format!("    {}\n", to_line(entry))).collect();
+    let at = a
+        .iter()
+        .zip(b)
+        .position(|(a, b)| a != b)
+        .unwrap_or_else(|| a.len().min(b.len()));
+    let common: String = a[at.saturating_sub(IN_COMMON)..at]
+        .iter()
+        .map(|entry| format!("    {}\n", to_line(entry)))
+        .collect();
     let line = |history: &[Entry]| history.get(at).map_or("nothing more".to_string(), to_line);
-    Some(format!("they part at entry {}:\n{common}  - {}\n  + {}", at + 1, line(a), line(b)))
+    Some(format!(
+        "they part at entry {}:\n{common}  - {}\n  + {}",
+        at + 1,
+        line(a),
+        line(b)
+    ))
 }
 
 /// Saves a run in a new directory below `reports`.
-pub(super) fn save(plan: &Plan, source: Option<&str>, judged: &Judged, reports: &Path) -> Result<PathBuf, Failure> {
+pub(super) fn save(
+    plan: &Plan,
+    source: Option<&str>,
+    judged: &Judged,
+    reports: &Path,
+) -> Result<PathBuf, Failure> {
     let dir = place(&new_directory(reports)?, plan);
     keep(plan, source, judged, &dir).map(|()| dir)
 }
 
 /// Saves only the plan in `dir`, for a run that has no history.
 pub(crate) fn save_plan(plan: &Plan, dir: PathBuf) -> Result<PathBuf, Failure> {
-    fs::create_dir_all(&dir).and_then(|()| fs::write(dir.join("plan.yaml"), plan.to_yaml_text())).map_err(Failure::io(&dir))?;
+    fs::create_dir_all(&dir)
+        .and_then(|()| fs::write(dir.join("plan.yaml"), plan.to_yaml_text()))
+        .map_err(Failure::io(&dir))?;
     Ok(dir)
 }
 
 /// If the run was aborted, saves its plan and adds the replay command to the failure.
 pub(super) fn with_saved_plan(mut failure: Failure, plan: &Plan, reports: &Path) -> Failure {
     if let Failure::Aborted(aborted) = &mut failure {
-        aborted.replay = Some(replay_line(new_directory(reports).and_then(|dir| save_plan(plan, place(&dir, plan)))));
+        aborted.replay = Some(replay_line(
+            new_directory(reports).and_then(|dir| save_plan(plan, place(&dir, plan))),
+        ));
     }
     failure
 }
 
 /// Returns the command that replays a saved run, or why it was not saved.
 pub(super) fn replay_line(saved: Result<PathBuf, Failure>) -> String {
-    saved.map_or_else(|failure| format!("not kept: {}", failure.to_string().trim()), |dir| replay_command(&dir))
+    saved.map_or_else(
+        |failure| format!("not kept: {}", failure.to_string().trim()),
+        |dir| replay_command(&dir),
+    )
 }
 
 /// Returns the exit code of a single run.
 pub(super) fn exit_of(report: &RunReport) -> Exit {
     let ending = Ending::of(report);
     let canary = report.canary.as_deref();
-    match (Meaning::of(ending, canary.map(|checker| report.violated().contains(&checker))), ending) {
+    match (
+        Meaning::of(
+            ending,
+            canary.map(|checker| report.violated().contains(&checker)),
+        ),
+        ending,
+    ) {
         // One run cannot show that another seed would have caught the canary.
         (Meaning::Met, _) if canary.is_some() => Exit::Violation,
         (Meaning::Met | Meaning::Caught, _) => Exit::Ok,

@@ -14,23 +14,38 @@ pub(super) struct CandidateErrors(Mutex<BTreeMap<String, String>>);
 
 impl CandidateErrors {
     /// Runs a candidate. If that fails, records the error and returns `None`.
-    pub(super) fn attempt<T>(&self, plan: &Plan, run: impl FnOnce(&Plan) -> Result<T, Failure>) -> Option<T> {
+    pub(super) fn attempt<T>(
+        &self,
+        plan: &Plan,
+        run: impl FnOnce(&Plan) -> Result<T, Failure>,
+    ) -> Option<T> {
         let error = match run(plan) {
             Ok(result) => return Some(result),
             Err(Failure::Run(RunError::Harness(why))) => why,
-            Err(other) => other.to_string().trim().trim_start_matches("error: ").to_string(),
+            Err(other) => other
+                .to_string()
+                .trim()
+                .trim_start_matches("error: ")
+                .to_string(),
         };
-        self.0.lock().expect("this mutex is never poisoned").insert(plan.to_yaml_text(), error);
+        self.0
+            .lock()
+            .expect("this mutex is never poisoned")
+            .insert(plan.to_yaml_text(), error);
         None
     }
 
     /// Fails if any candidate did, after saving the shortest such plan at `path`.
     pub(super) fn report(&self, path: &Path) -> Result<(), Failure> {
         let errors = self.0.lock().expect("this mutex is never poisoned");
-        let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else { return Ok(()) };
+        let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else {
+            return Ok(());
+        };
         fs::write(path, plan).map_err(Failure::io(path))?;
         let (count, path) = (errors.len(), path.display());
-        let text = format!("{error}. {count} of the candidates got no verdict, so the result may not be minimal. One is saved as {path}");
+        let text = format!(
+            "{error}. {count} of the candidates got no verdict, so the result may not be minimal. One is saved as {path}"
+        );
         Err(Failure::Run(RunError::Harness(text)))
     }
 }
@@ -43,14 +58,34 @@ mod tests {
 
     #[test]
     fn a_candidate_without_a_verdict_is_saved_and_fails_the_command() {
-        let plan = plan(&parse("x", "format: 1\nname: x\nworkloads: [ notes: {} ]\nduration: 1s\n").unwrap(), 1);
+        let plan = plan(
+            &parse(
+                "x",
+                "format: 1\nname: x\nworkloads: [ notes: {} ]\nduration: 1s\n",
+            )
+            .unwrap(),
+            1,
+        );
         let dir = tempfile::tempdir().unwrap();
-        let (errors, path) = (CandidateErrors::default(), dir.path().join("plan.error.yaml"));
+        let (errors, path) = (
+            CandidateErrors::default(),
+            dir.path().join("plan.error.yaml"),
+        );
         assert_eq!(errors.attempt(&plan, |_| Ok(false)), Some(false));
         assert!(errors.report(&path).is_ok() && !path.exists());
-        assert_eq!(errors.attempt::<bool>(&plan, |_| Err(RunError::Harness("a checker panicked".to_string()).into())), None);
+        assert_eq!(
+            errors.attempt::<bool>(&plan, |_| Err(RunError::Harness(
+                "a checker panicked".to_string()
+            )
+            .into())),
+            None
+        );
         let failure = errors.report(&path).unwrap_err();
-        assert!(matches!(failure.exit(), Exit::Harness) && failure.to_string().contains("a checker panicked"), "{failure}");
+        assert!(
+            matches!(failure.exit(), Exit::Harness)
+                && failure.to_string().contains("a checker panicked"),
+            "{failure}"
+        );
         assert_eq!(fs::read_to_string(&path).unwrap(), plan.to_yaml_text());
     }
 }

@@ -60,7 +60,12 @@ type Candidate<'p> = (String, &'p Plan);
 
 impl<'s> Runner<'s> {
     /// With these worlds, of which the plan is known to fail in the first.
-    pub(super) fn new(trial: &'s Trial<'s>, worlds: Vec<u64>, (budget, jobs): (f64, usize), interrupted: &'s AtomicBool) -> Runner<'s> {
+    pub(super) fn new(
+        trial: &'s Trial<'s>,
+        worlds: Vec<u64>,
+        (budget, jobs): (f64, usize),
+        interrupted: &'s AtomicBool,
+    ) -> Runner<'s> {
         Runner {
             trial,
             replay: None,
@@ -82,7 +87,11 @@ impl<'s> Runner<'s> {
     /// A world in which this plan fails, the best one that was taken.
     pub(super) fn home(&mut self, plan: &Plan) -> u64 {
         let candidate = [(plan.to_yaml_text(), plan)];
-        let order = if self.need == 1 { vec![self.home] } else { self.all() };
+        let order = if self.need == 1 {
+            vec![self.home]
+        } else {
+            self.all()
+        };
         for world in order {
             if self.knows(&candidate[0].0, world).is_none() {
                 self.run(&candidate, &[(0, world)]);
@@ -105,17 +114,34 @@ impl<'s> Runner<'s> {
     /// Runs these side by side: candidates by their places, each in a world.
     fn run(&mut self, candidates: &[Candidate<'_>], wave: &[(usize, usize)]) {
         let me = &*self;
-        let done = in_parallel(wave, me.jobs, |(at, world)| (me.trial)(candidates[*at].1, me.worlds[*world]));
+        let done = in_parallel(wave, me.jobs, |(at, world)| {
+            (me.trial)(candidates[*at].1, me.worlds[*world])
+        });
         for ((at, world), (fails, cost)) in wave.iter().zip(done) {
-            let known = self.known.entry(candidates[*at].0.clone()).or_insert_with(|| vec![None; self.worlds.len()]);
+            let known = self
+                .known
+                .entry(candidates[*at].0.clone())
+                .or_insert_with(|| vec![None; self.worlds.len()]);
             known[*world] = Some(fails);
             self.refused[*world] += u32::from(!fails);
             self.runs += 1;
             self.spent += cost;
         }
-        let worlds =
-            if self.need == 1 { String::new() } else { format!(", candidates must fail in {} of {} worlds", self.need, self.worlds.len()) };
-        self.progress.say(|| format!("{} runs, {:.0} of {:.0} CPU-seconds{worlds}", self.runs, self.spent, self.budget));
+        let worlds = if self.need == 1 {
+            String::new()
+        } else {
+            format!(
+                ", candidates must fail in {} of {} worlds",
+                self.need,
+                self.worlds.len()
+            )
+        };
+        self.progress.say(|| {
+            format!(
+                "{} runs, {:.0} of {:.0} CPU-seconds{worlds}",
+                self.runs, self.spent, self.budget
+            )
+        });
     }
 
     /// The worlds, those first that refused the most candidates.
@@ -130,18 +156,32 @@ impl<'s> Runner<'s> {
     fn next(&self, text: &str, order: &[usize], need: usize) -> Result<bool, Vec<usize>> {
         // Where one is enough it is to be the first of them, whatever was learned besides.
         let known: Vec<Option<bool>> = order.iter().map(|world| self.knows(text, *world)).collect();
-        let known = if need == 1 { &known[..known.iter().take_while(|fails| fails.is_some()).count()] } else { &known[..] };
+        let known = if need == 1 {
+            &known[..known.iter().take_while(|fails| fails.is_some()).count()]
+        } else {
+            &known[..]
+        };
         let count = |fails: bool| known.iter().filter(|known| **known == Some(fails)).count();
         let (failed, passed) = (count(true), count(false));
         if failed >= need || passed + need > order.len() {
             return Ok(failed >= need);
         }
         let lacking = (need - failed).min(order.len() + 1 - need - passed);
-        Err(order.iter().copied().filter(|world| self.knows(text, *world).is_none()).take(lacking).collect())
+        Err(order
+            .iter()
+            .copied()
+            .filter(|world| self.knows(text, *world).is_none())
+            .take(lacking)
+            .collect())
     }
 
     /// The first that fails in `need` of these worlds.
-    fn first_of(&mut self, candidates: &[Candidate<'_>], order: &[usize], need: usize) -> Option<usize> {
+    fn first_of(
+        &mut self,
+        candidates: &[Candidate<'_>],
+        order: &[usize],
+        need: usize,
+    ) -> Option<usize> {
         loop {
             let mut wave = Vec::new();
             for (at, (text, _)) in candidates.iter().enumerate() {
@@ -166,8 +206,12 @@ impl<'s> Runner<'s> {
 
     /// Runs each of these in each of these worlds, as long as it may.
     fn look(&mut self, candidates: &[Candidate<'_>], which: &[usize], worlds: &[usize]) {
-        let pairs = which.iter().flat_map(|at| worlds.iter().map(move |world| (*at, *world)));
-        let lacking: Vec<(usize, usize)> = pairs.filter(|(at, world)| self.knows(&candidates[*at].0, *world).is_none()).collect();
+        let pairs = which
+            .iter()
+            .flat_map(|at| worlds.iter().map(move |world| (*at, *world)));
+        let lacking: Vec<(usize, usize)> = pairs
+            .filter(|(at, world)| self.knows(&candidates[*at].0, *world).is_none())
+            .collect();
         for wave in lacking.chunks(self.jobs) {
             if self.is_spent() {
                 return;
@@ -178,12 +222,18 @@ impl<'s> Runner<'s> {
 
     /// In how many of these worlds it fails, as far as it was tried.
     fn failures(&self, text: &str, worlds: &[usize]) -> usize {
-        worlds.iter().filter(|world| self.knows(text, **world) == Some(true)).count()
+        worlds
+            .iter()
+            .filter(|world| self.knows(text, **world) == Some(true))
+            .count()
     }
 }
 
 fn texts(candidates: &[Plan]) -> Vec<Candidate<'_>> {
-    candidates.iter().map(|candidate| (candidate.to_yaml_text(), candidate)).collect()
+    candidates
+        .iter()
+        .map(|candidate| (candidate.to_yaml_text(), candidate))
+        .collect()
 }
 
 impl Oracle for Runner<'_> {
@@ -192,10 +242,14 @@ impl Oracle for Runner<'_> {
         if self.need > 1 {
             return self.first_of(&candidates, &self.by_refusals(), self.need);
         }
-        let others = (0..self.worlds.len()).filter(|world| *world != self.home).take(self.lucky - 1);
+        let others = (0..self.worlds.len())
+            .filter(|world| *world != self.home)
+            .take(self.lucky - 1);
         let order: Vec<usize> = std::iter::once(self.home).chain(others).collect();
         let found = self.first_of(&candidates, &order, 1)?;
-        self.home = order.into_iter().find(|world| self.knows(&candidates[found].0, *world) == Some(true))?;
+        self.home = order
+            .into_iter()
+            .find(|world| self.knows(&candidates[found].0, *world) == Some(true))?;
         Some(found)
     }
 
@@ -225,7 +279,10 @@ impl Oracle for Runner<'_> {
     fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)> {
         let (glances, than, candidates) = (glances(than), than.to_yaml_text(), texts(candidates));
         // Whoever fails more often does so where this one does not.
-        let (hard, easy): (Vec<usize>, Vec<usize>) = self.all().into_iter().partition(|world| self.knows(&than, *world) != Some(true));
+        let (hard, easy): (Vec<usize>, Vec<usize>) = self
+            .all()
+            .into_iter()
+            .partition(|world| self.knows(&than, *world) != Some(true));
         let mut best = (None, easy.len());
         let order: Vec<usize> = hard.iter().chain(&easy).copied().collect();
         let mut left: Vec<usize> = (0..candidates.len()).collect();
@@ -233,7 +290,12 @@ impl Oracle for Runner<'_> {
             self.look(&candidates, &left, &order[..seen]);
             left.retain(|at| self.failures(&candidates[*at].0, &order[..seen]) > 0);
             // Those that come first change the least.
-            left.sort_by_key(|at| (std::cmp::Reverse(self.failures(&candidates[*at].0, &order[..seen])), *at));
+            left.sort_by_key(|at| {
+                (
+                    std::cmp::Reverse(self.failures(&candidates[*at].0, &order[..seen])),
+                    *at,
+                )
+            });
             if left.len() <= CLOSELY {
                 break;
             }
@@ -243,7 +305,10 @@ impl Oracle for Runner<'_> {
             if best.1 + 1 >= self.worlds.len() || self.is_spent() {
                 break;
             }
-            if self.first_of(&candidates[at..=at], &order, best.1 + 1).is_some() {
+            if self
+                .first_of(&candidates[at..=at], &order, best.1 + 1)
+                .is_some()
+            {
                 self.look(&candidates, &[at], &order);
                 best = (Some(at), self.failures(&candidates[at].0, &order));
             }
@@ -260,12 +325,25 @@ impl Oracle for Runner<'_> {
     }
 }
 
-pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], jobs: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub(crate) fn in_parallel<T: Sync, R: Send>(
+    items: &[T],
+    jobs: usize,
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
     let mut results = Vec::new();
     for chunk in items.chunks(jobs.max(1)) {
         let done: Vec<R> = std::thread::scope(|scope| {
-            let running: Vec<_> = chunk.iter().map(|item| scope.spawn(|| work(item))).collect();
-            running.into_iter().map(|r| r.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+            let running: Vec<_> = chunk
+                .iter()
+                .map(|item| scope.spawn(|| work(item)))
+                .collect();
+            running
+                .into_iter()
+                .map(|r| {
+                    r.join()
+                        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+                })
+                .collect()
         });
         results.extend(done);
     }
@@ -311,8 +389,17 @@ faults:
             let luck = !stream(world, &text).bits().is_multiple_of(3);
             (text == own || (luck && !plan.faults.is_empty()), 0.001)
         };
-        let ask = |i: u64| EntryKind::Invoke { client: ClientId(i as u32 % 3 + 1), op: OpId(i), ask: Op::new(Note::Put(format!("v{i}"))) };
-        let history: Vec<Entry> = (0..60).map(|i| Entry { t: SimTime(i * 100_000_000), what: ask(i) }).collect();
+        let ask = |i: u64| EntryKind::Invoke {
+            client: ClientId(i as u32 % 3 + 1),
+            op: OpId(i),
+            ask: Op::new(Note::Put(format!("v{i}"))),
+        };
+        let history: Vec<Entry> = (0..60)
+            .map(|i| Entry {
+                t: SimTime(i * 100_000_000),
+                what: ask(i),
+            })
+            .collect();
         let shrunk = |jobs: usize| {
             let never = AtomicBool::new(false);
             let mut runner = Runner::new(&trial, worlds(), (60.0, jobs), &never);
@@ -335,8 +422,16 @@ faults:
         assert_eq!((runner.score(&whole), runner.runs), (10, 12));
         runner.demand(11);
         let other = whole.with_world_seed(7);
-        assert_eq!((runner.first(std::slice::from_ref(&other)), runner.runs), (None, 14), "the two worlds that refuse come first");
-        assert_eq!((runner.first(&[other]), runner.runs), (None, 14), "what was tried is known");
+        assert_eq!(
+            (runner.first(std::slice::from_ref(&other)), runner.runs),
+            (None, 14),
+            "the two worlds that refuse come first"
+        );
+        assert_eq!(
+            (runner.first(&[other]), runner.runs),
+            (None, 14),
+            "what was tried is known"
+        );
         runner.demand(10);
         assert_eq!((runner.first(&[whole]), runner.runs), (Some(0), 14));
     }

@@ -69,10 +69,15 @@ pub(crate) struct Args {
 }
 
 fn percent(text: &str) -> Result<u64, String> {
-    let number = text.strip_suffix('%').and_then(|n| n.trim().parse().ok()).filter(|n| *n <= 100);
+    let number = text
+        .strip_suffix('%')
+        .and_then(|n| n.trim().parse().ok())
+        .filter(|n| *n <= 100);
     number.ok_or_else(|| format!("`{text}` is not a whole percentage from 0% to 100%, such as 5%"))
 }
 
 fn memory(text: &str) -> Result<u64, String> {
-    Some(units::size(text)?).filter(|bytes| *bytes >= 16 << 20).ok_or_else(|| "the limit must be at least 16MiB".to_string())
+    Some(units::size(text)?)
+        .filter(|bytes| *bytes >= 16 << 20)
+        .ok_or_else(|| "the limit must be at least 16MiB".to_string())
 }

@@ -61,16 +61,35 @@ pub(super) struct Usage {
 
 impl Usage {
     pub(super) fn add(&mut self, record: &Record) {
-        self.intervals.extend(record.made.as_ref().map(|made| (made.at, made.at.saturating_add((made.took_s * 1e3).ceil() as u64))));
+        self.intervals.extend(record.made.as_ref().map(|made| {
+            (
+                made.at,
+                made.at.saturating_add((made.took_s * 1e3).ceil() as u64),
+            )
+        }));
         // A canary repeats itself until it is caught, which is no reason to stop.
         if record.canary.is_some() {
             return;
         }
         self.quiet_runs += 1;
-        let events = record.events.iter().filter(|(_, n)| **n > 0).map(|(event, _)| format!("the event {event}"));
-        let faults = record.faults.keys().map(|fault| format!("the fault {fault}"));
-        let failure = record.fingerprint.iter().map(|kind| format!("the failure {kind}"));
-        for what in std::iter::once("the first run".to_string()).chain(events).chain(faults).chain(failure) {
+        let events = record
+            .events
+            .iter()
+            .filter(|(_, n)| **n > 0)
+            .map(|(event, _)| format!("the event {event}"));
+        let faults = record
+            .faults
+            .keys()
+            .map(|fault| format!("the fault {fault}"));
+        let failure = record
+            .fingerprint
+            .iter()
+            .map(|kind| format!("the failure {kind}"));
+        for what in std::iter::once("the first run".to_string())
+            .chain(events)
+            .chain(faults)
+            .chain(failure)
+        {
             let what = format!("{what} in {}", record.scenario);
             if !self.seen.contains(&what) {
                 self.last_new = format!("{what}, seed {}", record.seed);
@@ -98,7 +117,10 @@ mod tests {
 
     #[test]
     fn parallel_runs_are_charged_once_and_pauses_not_at_all() {
-        let mut usage = Usage { intervals: vec![(5_000, 5_100), (100, 200), (150, 300), (160, 170)], ..Usage::default() };
+        let mut usage = Usage {
+            intervals: vec![(5_000, 5_100), (100, 200), (150, 300), (160, 170)],
+            ..Usage::default()
+        };
         assert_eq!((usage.busy_ms(0), usage.busy_ms(1_000)), (300, 100));
     }
 }

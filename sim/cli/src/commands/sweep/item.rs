@@ -42,7 +42,10 @@ impl<'c> Item<'c> {
     }
 
     pub(crate) fn seed_text(&self) -> String {
-        self.seed.map_or_else(|| self.of.plan.clone().unwrap_or_default(), |seed| seed.to_string())
+        self.seed.map_or_else(
+            || self.of.plan.clone().unwrap_or_default(),
+            |seed| seed.to_string(),
+        )
     }
 
     /// Whether this part has it.
@@ -54,23 +57,50 @@ impl<'c> Item<'c> {
 /// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries, then all other scenarios seed by seed.
 ///
 /// Canaries come early so that a sweep that stops on a budget has still decided them.
-pub(crate) fn items(chosen: &[Chosen], seeds: Range<u64>, part: Option<(u64, u64)>) -> impl Iterator<Item = Item<'_>> {
+pub(crate) fn items(
+    chosen: &[Chosen],
+    seeds: Range<u64>,
+    part: Option<(u64, u64)>,
+) -> impl Iterator<Item = Item<'_>> {
     let (plans, scenarios): (Vec<_>, Vec<_>) = chosen.iter().partition(|one| one.plan.is_some());
-    let (canaries, others): (Vec<_>, Vec<_>) = scenarios.into_iter().partition(|one| one.within_seeds.is_some());
+    let (canaries, others): (Vec<_>, Vec<_>) = scenarios
+        .into_iter()
+        .partition(|one| one.within_seeds.is_some());
     let (first, after_plans, width) = (seeds.start, plans.len() as u64, others.len() as u64);
-    let plans = plans.into_iter().zip(0..).map(|(of, place)| Item { of, seed: None, place });
+    let plans = plans.into_iter().zip(0..).map(|(of, place)| Item {
+        of,
+        seed: None,
+        place,
+    });
     // A canary has its own number of seeds. They all belong to one shard, because the first violation makes the rest unnecessary.
-    let longest = canaries.iter().filter_map(|of| of.within_seeds).max().unwrap_or(0);
+    let longest = canaries
+        .iter()
+        .filter_map(|of| of.within_seeds)
+        .max()
+        .unwrap_or(0);
     let rounds = (0..longest).flat_map(move |k| {
-        let active = canaries.iter().copied().zip(0..).filter(|(of, _)| of.within_seeds > Some(k));
-        active.map(|(of, place)| Item { of, seed: Some(first.saturating_add(k)), place }).collect::<Vec<_>>()
+        let active = canaries
+            .iter()
+            .copied()
+            .zip(0..)
+            .filter(|(of, _)| of.within_seeds > Some(k));
+        active
+            .map(|(of, place)| Item {
+                of,
+                seed: Some(first.saturating_add(k)),
+                place,
+            })
+            .collect::<Vec<_>>()
     });
     let seeded = (0..seeds.end.saturating_sub(first).saturating_mul(width)).map(move |n| Item {
         of: others[(n % width) as usize],
         seed: Some(first + n / width),
         place: after_plans + n,
     });
-    plans.chain(rounds).chain(seeded).filter(move |item| item.is_in(part))
+    plans
+        .chain(rounds)
+        .chain(seeded)
+        .filter(move |item| item.is_in(part))
 }
 
 /// What is expected of those that have a run among these.
@@ -84,6 +114,7 @@ pub(crate) fn expected<'c>(items: impl Iterator<Item = Item<'c>>) -> Vec<Selecte
             all.push(item.of.expected.clone());
         }
     }
-    all.iter_mut().for_each(|selected| selected.seeds = counts[selected.scenario.as_str()]);
+    all.iter_mut()
+        .for_each(|selected| selected.seeds = counts[selected.scenario.as_str()]);
     all
 }

@@ -31,10 +31,17 @@ impl Observed {
         // In format 1, `met` means "caught" for a canary and "valid" for any other scenario.
         match (record.verdict, record.met) {
             (Ending::Invalid, true) => {
-                let checker = record.fingerprint.as_deref().and_then(|fingerprint| fingerprint.split('/').next());
+                let checker = record
+                    .fingerprint
+                    .as_deref()
+                    .and_then(|fingerprint| fingerprint.split('/').next());
                 self.canary = Some(checker.unwrap_or(UNKNOWN_CHECKER).to_string());
             }
-            (Ending::Valid, false) => _ = self.canary.get_or_insert_with(|| UNKNOWN_CHECKER.to_string()),
+            (Ending::Valid, false) => {
+                _ = self
+                    .canary
+                    .get_or_insert_with(|| UNKNOWN_CHECKER.to_string())
+            }
             _ => {}
         }
         self.seeds.insert(record.seed);
@@ -43,21 +50,47 @@ impl Observed {
 }
 
 /// Infers the scenarios of an old sweep from its scenario files, its range of seeds and the record files of all its parts.
-pub(crate) fn infer_scenarios(files: &[(PathBuf, String)], seeds: (u64, u64), record_files: &[PathBuf]) -> Result<Vec<Chosen>, Failure> {
+pub(crate) fn infer_scenarios(
+    files: &[(PathBuf, String)],
+    seeds: (u64, u64),
+    record_files: &[PathBuf],
+) -> Result<Vec<Chosen>, Failure> {
     let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
     for path in record_files {
         let text = fs::read(path).map_err(Failure::io(path))?;
-        for record in text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice::<Record>(line).ok()) {
-            observed.entry(record.scenario.clone()).or_default().add(record);
+        for record in text
+            .split(|byte| *byte == b'\n')
+            .filter_map(|line| serde_json::from_slice::<Record>(line).ok())
+        {
+            observed
+                .entry(record.scenario.clone())
+                .or_default()
+                .add(record);
         }
     }
-    Ok(match_files(files.iter().map(|(path, _)| path.as_path()).collect(), seeds, observed))
+    Ok(match_files(
+        files.iter().map(|(path, _)| path.as_path()).collect(),
+        seeds,
+        observed,
+    ))
 }
 
 /// Pairs scenarios with files: by name where the file is named after its scenario, otherwise in order.
-fn match_files(files: Vec<&Path>, (first, end): (u64, u64), observed: BTreeMap<String, Observed>) -> Vec<Chosen> {
-    let stem = |path: &Path| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let is_regression = |path: &Path| path.parent().is_some_and(|dir| dir.ends_with("regressions"));
+fn match_files(
+    files: Vec<&Path>,
+    (first, end): (u64, u64),
+    observed: BTreeMap<String, Observed>,
+) -> Vec<Chosen> {
+    let stem = |path: &Path| {
+        path.file_stem()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned()
+    };
+    let is_regression = |path: &Path| {
+        path.parent()
+            .is_some_and(|dir| dir.ends_with("regressions"))
+    };
     let chosen = |path: &Path, scenario: &str, seen: &Observed, plan: Option<String>| Chosen {
         path: path.to_path_buf(),
         within_seeds: seen.canary.as_ref().map(|_| seen.seeds.len() as u64),
@@ -73,17 +106,34 @@ fn match_files(files: Vec<&Path>, (first, end): (u64, u64), observed: BTreeMap<S
         plan,
         may_share_process: false,
     };
-    let mut unnamed = files.iter().copied().filter(|path| !observed.contains_key(&stem(path)));
+    let mut unnamed = files
+        .iter()
+        .copied()
+        .filter(|path| !observed.contains_key(&stem(path)));
     let mut all = vec![];
     for (name, seen) in &observed {
-        let path = files.iter().copied().find(|path| stem(path) == *name).or_else(|| unnamed.next()).unwrap_or(Path::new(""));
+        let path = files
+            .iter()
+            .copied()
+            .find(|path| stem(path) == *name)
+            .or_else(|| unnamed.next())
+            .unwrap_or(Path::new(""));
         // A canary runs its own number of seeds, counted from the sweep's first one.
-        let end = if seen.canary.is_some() { first.saturating_add(seen.seeds.len() as u64) } else { end };
-        let is_foreign = |seed: &String| !seed.parse().is_ok_and(|seed| (first..end).contains(&seed));
+        let end = if seen.canary.is_some() {
+            first.saturating_add(seen.seeds.len() as u64)
+        } else {
+            end
+        };
+        let is_foreign =
+            |seed: &String| !seed.parse().is_ok_and(|seed| (first..end).contains(&seed));
         if is_regression(path) || seen.seeds.iter().all(is_foreign) {
             // Several plans may share a name; each has its own file.
             for (i, seed) in seen.seeds.iter().enumerate() {
-                let path = if i == 0 { path } else { unnamed.next().unwrap_or(path) };
+                let path = if i == 0 {
+                    path
+                } else {
+                    unnamed.next().unwrap_or(path)
+                };
                 all.push(chosen(path, name, seen, Some(seed.clone())));
             }
         } else {
@@ -91,7 +141,14 @@ fn match_files(files: Vec<&Path>, (first, end): (u64, u64), observed: BTreeMap<S
         }
     }
     // A file without any record still counts, so that `merge` reports its runs as missing.
-    all.extend(unnamed.map(|path| chosen(path, &stem(path), &Observed::default(), is_regression(path).then(String::new))));
+    all.extend(unnamed.map(|path| {
+        chosen(
+            path,
+            &stem(path),
+            &Observed::default(),
+            is_regression(path).then(String::new),
+        )
+    }));
     all.sort_by_key(|one| files.iter().position(|path| *path == one.path));
     all
 }
@@ -101,9 +158,19 @@ pub(crate) fn upgrade(record: &mut Record, scenarios: &[Chosen]) -> bool {
     if record.format > OLD_FORMAT || record.canary.is_some() {
         return false;
     }
-    let scenario = scenarios.iter().find(|one| one.expected.scenario == record.scenario);
-    let Some(checker) = scenario.and_then(|one| one.expected.canary.clone()) else { return false };
-    record.canary = Some(Canary { checker, caught: record.met });
-    (record.format, record.met) = (squall_report::RECORD_FORMAT, record.meaning() != Meaning::Failed);
+    let scenario = scenarios
+        .iter()
+        .find(|one| one.expected.scenario == record.scenario);
+    let Some(checker) = scenario.and_then(|one| one.expected.canary.clone()) else {
+        return false;
+    };
+    record.canary = Some(Canary {
+        checker,
+        caught: record.met,
+    });
+    (record.format, record.met) = (
+        squall_report::RECORD_FORMAT,
+        record.meaning() != Meaning::Failed,
+    );
     true
 }

@@ -51,9 +51,13 @@ pub(crate) struct Output {
 /// Returns the sweep with the summaries of its example failures and their shrunk runs. Older saved runs have none.
 fn with_summaries(sweep: &Sweep) -> Cow<'_, Sweep> {
     let mut loaded = Cow::Borrowed(sweep);
-    let examples = sweep.groups().into_iter().filter_map(|group| group.cheapest.kept.clone());
-    for dir in
-        examples.flat_map(|kept| [format!("{kept}/{}", shrink::SMALL), kept]).filter(|dir| !sweep.failure_summaries.contains_key(dir))
+    let examples = sweep
+        .groups()
+        .into_iter()
+        .filter_map(|group| group.cheapest.kept.clone());
+    for dir in examples
+        .flat_map(|kept| [format!("{kept}/{}", shrink::SMALL), kept])
+        .filter(|dir| !sweep.failure_summaries.contains_key(dir))
     {
         let path = Path::new(&dir).join(SUMMARY);
         match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
@@ -86,8 +90,14 @@ pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Fai
     let text = format.sweep(sweep)?;
     if format.for_people {
         // The result stays in the last line.
-        let (body, result) = text.trim_end().rsplit_once('\n').unwrap_or(("", text.trim_end()));
-        let dir = dir.display().to_string().replace(char::is_control, "\u{fffd}");
+        let (body, result) = text
+            .trim_end()
+            .rsplit_once('\n')
+            .unwrap_or(("", text.trim_end()));
+        let dir = dir
+            .display()
+            .to_string()
+            .replace(char::is_control, "\u{fffd}");
         show(&format!("{body}\n"));
         println!("page: {dir}/report.html\nrecords: {dir}");
         show(&format!("{result}\n"));
@@ -129,7 +139,11 @@ pub(crate) fn small(sweep: &Sweep) -> BTreeMap<String, Small> {
         let story = fs::read_to_string(dir.join(shrink::SMALL).join(STORY)).ok()?;
         Some((kept.clone(), Small { plan, story }))
     };
-    sweep.groups().iter().filter_map(|group| read(group.cheapest.kept.as_ref()?)).collect()
+    sweep
+        .groups()
+        .iter()
+        .filter_map(|group| read(group.cheapest.kept.as_ref()?))
+        .collect()
 }
 
 /// Shrinks the cheapest failure of each kind, where there is one to shrink.
@@ -138,7 +152,14 @@ pub(super) fn shrink_each(sweep: &Sweep, systems: &Systems, interrupted: &Arc<At
         if interrupted.load(Ordering::Relaxed) {
             return;
         }
-        let Some(kept) = group.cheapest.kept.as_ref().filter(|_| group.cheapest.verdict == Ending::Invalid) else { continue };
+        let Some(kept) = group
+            .cheapest
+            .kept
+            .as_ref()
+            .filter(|_| group.cheapest.verdict == Ending::Invalid)
+        else {
+            continue;
+        };
         eprintln!("shrinking {kept}");
         let args = shrink::Args::of(PathBuf::from(kept));
         if let Err(failure) = shrink::shrink_until(&args, systems, interrupted) {

@@ -26,7 +26,11 @@ pub(super) fn regressions() -> Vec<PathBuf> {
 pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut files = Vec::new();
     for path in paths {
-        if path.is_dir() { search(path, &mut BTreeSet::new(), &mut files)? } else { files.push(path.clone()) }
+        if path.is_dir() {
+            search(path, &mut BTreeSet::new(), &mut files)?
+        } else {
+            files.push(path.clone())
+        }
     }
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())));
@@ -35,17 +39,30 @@ pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
 
 /// Returns whether a name ends in `.yaml` or `.yml`, in any letter case and optionally followed by `.gz`.
 fn is_scenario_file(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let name = path
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .to_ascii_lowercase();
     let name = Path::new(name.strip_suffix(".gz").unwrap_or(&name));
-    name.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
+    name.extension()
+        .is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
 /// Searches `dir` in sorted order. `visited` prevents a loop of symbolic links from being followed again.
-fn search(dir: &Path, visited: &mut BTreeSet<PathBuf>, into: &mut Vec<PathBuf>) -> Result<(), Failure> {
+fn search(
+    dir: &Path,
+    visited: &mut BTreeSet<PathBuf>,
+    into: &mut Vec<PathBuf>,
+) -> Result<(), Failure> {
     if !visited.insert(fs::canonicalize(dir).map_err(Failure::io(dir))?) {
         return Ok(());
     }
-    let entries = fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>());
+    let entries = fs::read_dir(dir).and_then(|entries| {
+        entries
+            .map(|entry| Ok(entry?.path()))
+            .collect::<io::Result<Vec<_>>>()
+    });
     let mut entries = entries.map_err(Failure::io(dir))?;
     entries.sort();
     for path in entries {
@@ -84,7 +101,9 @@ impl Selection {
                     && scenario.expect == Expect::Valid
                     && other.sometimes == scenario.sometimes
             };
-            let twin = scenarios.iter().find(|(_, other)| other.name == scenario.name && !alike(other));
+            let twin = scenarios
+                .iter()
+                .find(|(_, other)| other.name == scenario.name && !alike(other));
             if let Some((other, _)) = twin {
                 let text = format!(
                     "{} and {} are both named `{}`: change the `name` of one, or sweep them separately",
@@ -104,9 +123,15 @@ impl Selection {
         let chosen = |(path, s): &(PathBuf, Scenario)| Chosen {
             path: path.clone(),
             plan: is_plan(s).then(|| s.seed.clone().unwrap_or_default()),
-            within_seeds: if let Expect::Violation { within_seeds, .. } = s.expect { Some(within_seeds) } else { None },
+            within_seeds: if let Expect::Violation { within_seeds, .. } = s.expect {
+                Some(within_seeds)
+            } else {
+                None
+            },
             expected: selected(s, path, 0),
-            may_share_process: systems.get(&s.system).is_ok_and(|pack| pack.may_share_process()),
+            may_share_process: systems
+                .get(&s.system)
+                .is_ok_and(|pack| pack.may_share_process()),
         };
         self.scenarios.iter().map(chosen).collect()
     }
@@ -116,11 +141,22 @@ impl Selection {
 pub(crate) fn selected(s: &Scenario, path: &Path, seeds: u64) -> Selected {
     let canary = s.expect.checker().map(str::to_string);
     let sometimes = s.sometimes.iter().map(|e| e.name().to_string()).collect();
-    let named = s.faults.iter().map(|f| f.id.clone().unwrap_or_else(|| f.fault.kind().to_string()));
+    let named = s
+        .faults
+        .iter()
+        .map(|f| f.id.clone().unwrap_or_else(|| f.fault.kind().to_string()));
     let drawn = s.applicable_swarm_kinds().into_iter().map(str::to_string);
     let mut faults: Vec<String> = named.chain(drawn).collect();
     faults.sort_unstable();
     faults.dedup();
     let file = (path.display().to_string(), is_plan(s));
-    Selected { scenario: s.name.clone(), file, canary, sometimes, checkers: s.checkers.clone(), faults, seeds }
+    Selected {
+        scenario: s.name.clone(),
+        file,
+        canary,
+        sometimes,
+        checkers: s.checkers.clone(),
+        faults,
+        seeds,
+    }
 }

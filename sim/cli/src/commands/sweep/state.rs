@@ -67,15 +67,29 @@ pub(crate) struct MergedShard {
 
 fn hash_of(path: &Path) -> Result<String, Failure> {
     let bytes = fs::read(path).map_err(Failure::io(path))?;
-    Ok(Sha256::digest(&bytes).iter().map(|b| format!("{b:02x}")).collect())
+    Ok(Sha256::digest(&bytes)
+        .iter()
+        .map(|b| format!("{b:02x}"))
+        .collect())
 }
 
 impl Asked {
-    pub(super) fn new(files: &[PathBuf], seeds: Range<u64>, shard: Option<(u64, u64)>, bugs: &[String]) -> Result<Asked, Failure> {
+    pub(super) fn new(
+        files: &[PathBuf],
+        seeds: Range<u64>,
+        shard: Option<(u64, u64)>,
+        bugs: &[String],
+    ) -> Result<Asked, Failure> {
         if let Some(strange) = files.iter().find(|path| path.to_str().is_none()) {
-            return Err(Failure::Usage(format!("{}: scenario paths must be UTF-8; rename the file", strange.display())));
+            return Err(Failure::Usage(format!(
+                "{}: scenario paths must be UTF-8; rename the file",
+                strange.display()
+            )));
         }
-        let files: Result<Vec<_>, Failure> = files.iter().map(|path| Ok((path.clone(), hash_of(path)?))).collect();
+        let files: Result<Vec<_>, Failure> = files
+            .iter()
+            .map(|path| Ok((path.clone(), hash_of(path)?)))
+            .collect();
         Ok(Asked {
             format: FORMAT,
             source_sha256: code().source.clone(),
@@ -97,7 +111,9 @@ impl Asked {
         let text = serde_json::to_string_pretty(self).expect("it has a JSON form");
         // Other processes, on this machine or another, may save the same sweep at the same time.
         let fresh = dir.join(format!(".sweep-{}-{}.json", machine(), std::process::id()));
-        fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, &path)).map_err(Failure::io(&path))
+        fs::write(&fresh, text)
+            .and_then(|()| fs::rename(&fresh, &path))
+            .map_err(Failure::io(&path))
     }
 
     /// Returns what reports need in order to print commands that reproduce this sweep's runs.
@@ -107,7 +123,12 @@ impl Asked {
         context.first_seed = self.seeds.0;
         context.timeout = self.options.as_ref().map(Options::timeout);
         context.memory_limit = self.options.as_ref().map(|options| options.memory_limit);
-        let plan = |one: &Chosen| Some(((one.expected.scenario.clone(), one.plan.clone()?), one.path.display().to_string()));
+        let plan = |one: &Chosen| {
+            Some((
+                (one.expected.scenario.clone(), one.plan.clone()?),
+                one.path.display().to_string(),
+            ))
+        };
         context.plan_files = self.scenarios.iter().filter_map(plan).collect();
         context
     }
@@ -116,13 +137,22 @@ impl Asked {
     pub(crate) fn read(dir: &Path) -> Result<Asked, Failure> {
         let path = dir.join("sweep.json");
         if !path.exists() {
-            return Err(Failure::Usage(format!("{} is not a sweep directory: it has no sweep.json", dir.display())));
+            return Err(Failure::Usage(format!(
+                "{} is not a sweep directory: it has no sweep.json",
+                dir.display()
+            )));
         }
         let text = fs::read_to_string(&path).map_err(Failure::io(&path))?;
         let bad = |e: serde_json::Error| Failure::Usage(format!("{}: {e}", path.display()));
         let value: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
-        if value["format"].as_u64().is_some_and(|format| format > u64::from(FORMAT)) {
-            return Err(Failure::Usage(format!("{} has a newer format: use a newer version of Squall", path.display())));
+        if value["format"]
+            .as_u64()
+            .is_some_and(|format| format > u64::from(FORMAT))
+        {
+            return Err(Failure::Usage(format!(
+                "{} has a newer format: use a newer version of Squall",
+                path.display()
+            )));
         }
         serde_json::from_value(value).map_err(bad)
     }
@@ -131,12 +161,18 @@ impl Asked {
     pub(super) fn load(dir: &Path) -> Result<Asked, Failure> {
         let asked = Asked::read(dir)?;
         if asked.source_sha256 != code().source {
-            let text = format!("{} was started by a different build, so it cannot be resumed: start a new sweep", dir.display());
+            let text = format!(
+                "{} was started by a different build, so it cannot be resumed: start a new sweep",
+                dir.display()
+            );
             return Err(Failure::Usage(text));
         }
         for (file, hash) in &asked.files {
             if hash_of(file)? != *hash {
-                let text = format!("{} has changed since the sweep began: start a new sweep", file.display());
+                let text = format!(
+                    "{} has changed since the sweep began: start a new sweep",
+                    file.display()
+                );
                 return Err(Failure::Usage(text));
             }
         }
@@ -162,7 +198,10 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
     let mut all = vec![];
     for entry in fs::read_dir(dir).map_err(Failure::io(dir))? {
         let path = entry.map_err(Failure::io(dir))?.path();
-        let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+        let name = path
+            .file_name()
+            .and_then(|name| name.to_str())
+            .unwrap_or_default();
         if name.starts_with("records") && name.ends_with(".jsonl") {
             all.push(path);
         }
@@ -174,9 +213,10 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
 /// Reads what of a line is a record, to be counted. A write that a kill or a full disk cut short is a run that was not done.
 pub(crate) fn record(line: &[u8], path: &Path) -> Result<Option<Record>, Failure> {
     match Record::to_count(line) {
-        Ok(record) if record.format > squall_report::RECORD_FORMAT => {
-            Err(Failure::Usage(format!("{} has a newer format: use a newer version of Squall", path.display())))
-        }
+        Ok(record) if record.format > squall_report::RECORD_FORMAT => Err(Failure::Usage(format!(
+            "{} has a newer format: use a newer version of Squall",
+            path.display()
+        ))),
         Ok(record) => Ok(Some(record)),
         Err(_) => Ok(None),
     }
@@ -193,13 +233,19 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
     for path in files {
         let text = fs::read(&path).map_err(Failure::io(&path))?;
         for line in text.split(|b| *b == b'\n').filter(|line| !line.is_empty()) {
-            let Some(mut record) = record(line, &path)? else { continue };
+            let Some(mut record) = record(line, &path)? else {
+                continue;
+            };
             legacy::upgrade(&mut record, &asked.scenarios);
             sweep.add(record);
         }
     }
     // Inferred scenarios do not show how the runs were dealt to shards, so every scenario with a record is selected.
-    let mut selected = expected(items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard.filter(|_| !is_legacy)));
+    let mut selected = expected(items(
+        &asked.scenarios,
+        asked.seeds.0..asked.seeds.1,
+        asked.shard.filter(|_| !is_legacy),
+    ));
     selected.retain(|one| !is_legacy || sweep.runs_of(&one.scenario) > 0);
     (sweep.selected, sweep.context) = (selected, asked.context());
     Ok((asked, sweep))
@@ -208,16 +254,38 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
 impl State {
     /// Begins a file of records that nobody else writes. What others have written is read.
     pub(super) fn open(dir: &Path) -> Result<State, Failure> {
-        let name = |n: u32| if n == 1 { "records.jsonl".to_string() } else { format!("records-{n}.jsonl") };
+        let name = |n: u32| {
+            if n == 1 {
+                "records.jsonl".to_string()
+            } else {
+                format!("records-{n}.jsonl")
+            }
+        };
         let mut created = (1..).map(|n| {
             let path = dir.join(name(n));
-            (fs::OpenOptions::new().create_new(true).append(true).open(&path), path, n)
+            (
+                fs::OpenOptions::new()
+                    .create_new(true)
+                    .append(true)
+                    .open(&path),
+                path,
+                n,
+            )
         });
         let taken = |e: &std::io::Error| e.kind() == std::io::ErrorKind::AlreadyExists;
-        let (file, path, number) = created.find(|(file, ..)| !file.as_ref().is_err_and(taken)).expect("there is always one more number");
+        let (file, path, number) = created
+            .find(|(file, ..)| !file.as_ref().is_err_and(taken))
+            .expect("there is always one more number");
         let file = file.map_err(Failure::io(&path))?;
-        let mut state =
-            State { file, path, others: BTreeMap::new(), sweep: Sweep::default(), rechecked: 0, usage: Usage::default(), number };
+        let mut state = State {
+            file,
+            path,
+            others: BTreeMap::new(),
+            sweep: Sweep::default(),
+            rechecked: 0,
+            usage: Usage::default(),
+            number,
+        };
         state.hear()?;
         Ok(state)
     }
@@ -235,14 +303,25 @@ impl State {
                 continue;
             }
             let mut more = vec![];
-            file.seek(SeekFrom::Start(*known)).and_then(|_| file.read_to_end(&mut more)).map_err(Failure::io(&path))?;
+            file.seek(SeekFrom::Start(*known))
+                .and_then(|_| file.read_to_end(&mut more))
+                .map_err(Failure::io(&path))?;
             // A line is there when its end is.
-            let whole = more.iter().rposition(|b| *b == b'\n').map_or(0, |at| at + 1);
+            let whole = more
+                .iter()
+                .rposition(|b| *b == b'\n')
+                .map_or(0, |at| at + 1);
             *known += whole as u64;
-            for line in more[..whole].split(|b| *b == b'\n').filter(|line| !line.is_empty()) {
+            for line in more[..whole]
+                .split(|b| *b == b'\n')
+                .filter(|line| !line.is_empty())
+            {
                 match record(line, &path)? {
                     Some(record) => self.count(record),
-                    None => eprintln!("warning: {}: skipped a damaged record; its seed will run again", path.display()),
+                    None => eprintln!(
+                        "warning: {}: skipped a damaged record; its seed will run again",
+                        path.display()
+                    ),
                 }
             }
         }

@@ -1,7 +1,10 @@
 //! Conformance with Linux. The code in `files.rs` and `sockets.rs` is compiled twice: against `squall_host`, and against std and tokio.
 //! It runs in a simulated node and on the real kernel, and both must observe the same.
 
-#![allow(clippy::duplicate_mod, reason = "the same test bodies are compiled against both implementations")]
+#![allow(
+    clippy::duplicate_mod,
+    reason = "the same test bodies are compiled against both implementations"
+)]
 
 mod simulated_only;
 
@@ -14,12 +17,22 @@ pub struct Transcript(Vec<String>);
 
 impl Transcript {
     fn note<T: Debug>(&mut self, call: impl AsRef<str>, result: io::Result<T>) {
-        self.0.push(format!("{}: {:?}", call.as_ref(), result.map_err(|error| error.kind())));
+        self.0.push(format!(
+            "{}: {:?}",
+            call.as_ref(),
+            result.map_err(|error| error.kind())
+        ));
     }
 
     fn assert_matches(&self, real: &Transcript) {
-        let differing = self.0.iter().zip(&real.0).filter(|(simulated, real)| simulated != real);
-        let differences: Vec<String> = differing.map(|(simulated, real)| format!("simulated {simulated}\n     real {real}")).collect();
+        let differing = self
+            .0
+            .iter()
+            .zip(&real.0)
+            .filter(|(simulated, real)| simulated != real);
+        let differences: Vec<String> = differing
+            .map(|(simulated, real)| format!("simulated {simulated}\n     real {real}"))
+            .collect();
         assert!(differences.is_empty(), "{}", differences.join("\n"));
         assert_eq!(self.0.len(), real.0.len());
     }
@@ -43,7 +56,10 @@ mod real {
     impl Host {
         /// An address of this host other than 127.0.0.1, with a socket that keeps the port closed.
         fn other_address(&self, port: u16) -> (SocketAddr, net::TcpSocket) {
-            let (addr, socket) = (SocketAddr::new(IpAddr::from([127, 0, 0, 2]), port), net::TcpSocket::new_v4().unwrap());
+            let (addr, socket) = (
+                SocketAddr::new(IpAddr::from([127, 0, 0, 2]), port),
+                net::TcpSocket::new_v4().unwrap(),
+            );
             socket.bind(addr).unwrap();
             (addr, socket)
         }
@@ -56,7 +72,11 @@ mod real {
         /// Starts a process that holds a connection to `addr` and never reads from it.
         fn start_peer(&self, addr: SocketAddr) -> Child {
             let socket = OwnedFd::from(std::net::TcpStream::connect(addr).unwrap());
-            Command::new("sleep").arg("60").stdin(socket).spawn().unwrap()
+            Command::new("sleep")
+                .arg("60")
+                .stdin(socket)
+                .spawn()
+                .unwrap()
         }
 
         fn kill(&self, mut peer: Child) {
@@ -104,8 +124,13 @@ mod simulated {
 }
 
 fn on_kernel<T>(body: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async { tokio::time::timeout(std::time::Duration::from_secs(120), body).await }).expect("the test hangs")
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
+    runtime
+        .block_on(async { tokio::time::timeout(std::time::Duration::from_secs(120), body).await })
+        .expect("the test hangs")
 }
 
 #[test]
@@ -120,8 +145,16 @@ fn sockets_behave_as_on_linux() {
     let real = on_kernel(real::sockets::observe(real::Host));
     let simulated = on_machine(7, |machine| async move {
         let host = simulated::Host(machine.clone());
-        let limited = || async { tokio::time::timeout(std::time::Duration::from_secs(120), simulated::sockets::observe(host)).await };
-        result_of(&machine, 1, limited).await.expect("the test hangs")
+        let limited = || async {
+            tokio::time::timeout(
+                std::time::Duration::from_secs(120),
+                simulated::sockets::observe(host),
+            )
+            .await
+        };
+        result_of(&machine, 1, limited)
+            .await
+            .expect("the test hangs")
     });
     simulated.assert_matches(&real);
 }

@@ -26,7 +26,11 @@ fn after_power_loss(write: fn() -> io::Result<()>, read: fn() -> String) -> Vec<
             result_of(&machine, 1, move || async move { read() }).await
         })
     };
-    (0..16).map(outcome).collect::<BTreeSet<_>>().into_iter().collect()
+    (0..16)
+        .map(outcome)
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect()
 }
 
 fn write_log() -> io::Result<()> {
@@ -37,54 +41,89 @@ fn write_log() -> io::Result<()> {
 }
 
 fn find_log() -> String {
-    let found = ["data/wal/log", "data/old/log"].into_iter().filter(|path| fs::read(path).is_ok_and(|data| data == b"kept"));
+    let found = ["data/wal/log", "data/old/log"]
+        .into_iter()
+        .filter(|path| fs::read(path).is_ok_and(|data| data == b"kept"));
     found.collect::<Vec<_>>().join(" and ")
 }
 
 #[test]
 fn a_new_directory_is_durable_once_its_parent_is_synced() {
     assert_eq!(after_power_loss(write_log, find_log), ["", "data/wal/log"]);
-    assert_eq!(after_power_loss(|| write_log().and(sync("data")), find_log), ["", "data/wal/log"]);
-    assert_eq!(after_power_loss(|| write_log().and(sync("data")).and(sync(".")), find_log), ["data/wal/log"]);
+    assert_eq!(
+        after_power_loss(|| write_log().and(sync("data")), find_log),
+        ["", "data/wal/log"]
+    );
+    assert_eq!(
+        after_power_loss(|| write_log().and(sync("data")).and(sync(".")), find_log),
+        ["data/wal/log"]
+    );
 }
 
 #[test]
 fn renaming_a_directory_is_atomic_and_durable_once_its_parent_is_synced() {
     fn rename() -> io::Result<()> {
-        write_log().and(sync("data")).and(sync(".")).and(fs::rename("data/wal", "data/old"))
+        write_log()
+            .and(sync("data"))
+            .and(sync("."))
+            .and(fs::rename("data/wal", "data/old"))
     }
-    assert_eq!(after_power_loss(rename, find_log), ["data/old/log", "data/wal/log"]);
-    assert_eq!(after_power_loss(|| rename().and(sync("data")), find_log), ["data/old/log"]);
+    assert_eq!(
+        after_power_loss(rename, find_log),
+        ["data/old/log", "data/wal/log"]
+    );
+    assert_eq!(
+        after_power_loss(|| rename().and(sync("data")), find_log),
+        ["data/old/log"]
+    );
 }
 
 /// On a request, node 1 replaces a file with blocking calls, acknowledges with a byte, appends to a log, and closes.
 /// Each of its three syncs takes 2 ms. It dies `micros` after the request.
 /// Returns the file, the log, and what the client received.
-async fn dies_while_replacing(machine: Arc<Machine>, micros: u64, fate: Option<PowerLoss>) -> (String, String, String) {
+async fn dies_while_replacing(
+    machine: Arc<Machine>,
+    micros: u64,
+    fate: Option<PowerLoss>,
+) -> (String, String, String) {
     let (started, start) = tokio::sync::oneshot::channel();
     boot(&machine, 1, || async {
         let listener = net::TcpListener::bind("n1:1").await.unwrap();
         let mut log = fs::File::create("log").unwrap();
-        fs::write("state", "old").and(sync("state")).and(sync(".")).unwrap();
+        fs::write("state", "old")
+            .and(sync("state"))
+            .and(sync("."))
+            .unwrap();
         let (mut stream, _) = listener.accept().await.unwrap();
         tokio::time::sleep(Duration::from_millis(50)).await;
         started.send(()).unwrap();
-        fs::write("next", "new").and(sync("next")).and(fs::rename("next", "state")).and(sync(".")).unwrap();
+        fs::write("next", "new")
+            .and(sync("next"))
+            .and(fs::rename("next", "state"))
+            .and(sync("."))
+            .unwrap();
         stream.write_all(b"ack").await.unwrap();
         log.write_all(b"done").and(log.sync_data()).unwrap();
     });
     let client = result_of(&machine, 2, || async {
         let (mut stream, mut received) = (net::TcpStream::connect("n1:1").await.unwrap(), [0; 3]);
-        let read = tokio::time::timeout(Duration::from_millis(200), stream.read_exact(&mut received)).await;
+        let read =
+            tokio::time::timeout(Duration::from_millis(200), stream.read_exact(&mut received))
+                .await;
         if matches!(read, Ok(Ok(_))) { "ack" } else { "" }.to_string()
     });
     let fault = async {
         start.await.unwrap();
-        machine.sleep_until(machine.now() + Duration::from_micros(micros)).await;
+        machine
+            .sleep_until(machine.now() + Duration::from_micros(micros))
+            .await;
         machine.end(n(&machine, 1), fate);
     };
     let (received, ()) = tokio::join!(client, fault);
-    let [state, log] = result_of(&machine, 1, || async { ["state", "log"].map(|path| fs::read_to_string(path).unwrap()) }).await;
+    let [state, log] = result_of(&machine, 1, || async {
+        ["state", "log"].map(|path| fs::read_to_string(path).unwrap())
+    })
+    .await;
     (state, log, received)
 }
 
@@ -100,13 +139,28 @@ fn a_node_can_die_inside_a_blocking_sync() {
         (3_000, kill, ["new", "", ""]),
         (5_000, kill, ["new", "done", "ack"]),
     ] {
-        let (state, log, received) = on_machine(1, move |machine| dies_while_replacing(machine, micros, fate));
-        assert_eq!([state, log, received], expected, "{fate:?} after {micros} µs");
+        let (state, log, received) = on_machine(1, move |machine| {
+            dies_while_replacing(machine, micros, fate)
+        });
+        assert_eq!(
+            [state, log, received],
+            expected,
+            "{fate:?} after {micros} µs"
+        );
     }
     // Whatever a power loss keeps by chance, a rename never overtakes the sync before it.
     let states = |micros| {
-        let state = |seed| on_machine(seed, move |machine| dies_while_replacing(machine, micros, Some(PowerLoss::Chance))).0;
-        (0..16).map(state).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>()
+        let state = |seed| {
+            on_machine(seed, move |machine| {
+                dies_while_replacing(machine, micros, Some(PowerLoss::Chance))
+            })
+            .0
+        };
+        (0..16)
+            .map(state)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect::<Vec<_>>()
     };
     assert_eq!(states(1_000), ["old"]);
     assert_eq!(states(3_000), ["new", "old"]);
@@ -115,8 +169,16 @@ fn a_node_can_die_inside_a_blocking_sync() {
 #[test]
 fn an_exit_after_a_blocking_sync_does_not_undo_it() {
     let found = on_machine(1, |machine| async move {
-        let main = || async { fs::write("a", "x").and(sync("a")).and(fs::rename("a", "b")).and(sync(".")).unwrap() };
-        machine.boot(n(&machine, 1), |_| squall_host::run(async move { main().await }));
+        let main = || async {
+            fs::write("a", "x")
+                .and(sync("a"))
+                .and(fs::rename("a", "b"))
+                .and(sync("."))
+                .unwrap()
+        };
+        machine.boot(n(&machine, 1), |_| {
+            squall_host::run(async move { main().await })
+        });
         sleep(&machine, 1).await;
         if machine.is_running(n(&machine, 1)) {
             sleep(&machine, 10).await;
@@ -132,12 +194,27 @@ fn a_loopback_listener_is_private_and_a_wildcard_listener_is_not() {
     on_machine(1, |machine| async move {
         boot(&machine, 1, || async {
             let mut listeners = Vec::new();
-            for addr in ["127.0.0.1:1", "localhost:2", "[::1]:3", "0.0.0.0:4", "[::]:5", "n1:6", "127.0.0.1:6"] {
+            for addr in [
+                "127.0.0.1:1",
+                "localhost:2",
+                "[::1]:3",
+                "0.0.0.0:4",
+                "[::]:5",
+                "n1:6",
+                "127.0.0.1:6",
+            ] {
                 listeners.push(net::TcpListener::bind(addr).await.unwrap());
             }
-            for (addr, kind) in [("0.0.0.0:1", ErrorKind::AddrInUse), ("n1:4", ErrorKind::AddrInUse), ("n2:7", ErrorKind::AddrNotAvailable)]
-            {
-                assert_eq!(net::TcpListener::bind(addr).await.unwrap_err().kind(), kind, "{addr}");
+            for (addr, kind) in [
+                ("0.0.0.0:1", ErrorKind::AddrInUse),
+                ("n1:4", ErrorKind::AddrInUse),
+                ("n2:7", ErrorKind::AddrNotAvailable),
+            ] {
+                assert_eq!(
+                    net::TcpListener::bind(addr).await.unwrap_err().kind(),
+                    kind,
+                    "{addr}"
+                );
             }
             std::future::pending::<()>().await;
         });
@@ -160,7 +237,9 @@ fn a_loopback_listener_is_private_and_a_wildcard_listener_is_not() {
 }
 
 /// Runs `client` on node 2. Node 1 listens on port 1, and loses power after a second.
-fn against_a_dying_host<T: Send + 'static, F: Future<Output = T> + Send + 'static>(client: fn() -> F) -> T {
+fn against_a_dying_host<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    client: fn() -> F,
+) -> T {
     on_machine(1, move |machine| async move {
         boot(&machine, 1, || async {
             let _listener = net::TcpListener::bind("n1:1").await.unwrap();
@@ -181,9 +260,21 @@ fn sockets_give_up_after_linuxs_defaults_unless_they_are_configured() {
         for _ in 0..3 {
             streams.push(net::TcpStream::connect("n1:1").await.unwrap());
         }
-        let keepalive = tcp::Keepalive { idle: Duration::from_secs(5), interval: Duration::from_secs(1), retries: 2 };
+        let keepalive = tcp::Keepalive {
+            idle: Duration::from_secs(5),
+            interval: Duration::from_secs(1),
+            retries: 2,
+        };
         assert_eq!(
-            tcp::set_keepalive(&streams[0], Some(tcp::Keepalive { retries: 0, ..keepalive })).unwrap_err().kind(),
+            tcp::set_keepalive(
+                &streams[0],
+                Some(tcp::Keepalive {
+                    retries: 0,
+                    ..keepalive
+                })
+            )
+            .unwrap_err()
+            .kind(),
             ErrorKind::InvalidInput
         );
         tcp::set_keepalive(&streams[0], Some(keepalive)).unwrap();
@@ -194,7 +285,10 @@ fn sockets_give_up_after_linuxs_defaults_unless_they_are_configured() {
         streams[2].write_u8(1).await.unwrap();
         let mut seconds = Vec::new();
         for stream in &mut streams {
-            assert_eq!(stream.read_u8().await.unwrap_err().kind(), ErrorKind::TimedOut);
+            assert_eq!(
+                stream.read_u8().await.unwrap_err().kind(),
+                ErrorKind::TimedOut
+            );
             seconds.push(began.elapsed().as_secs_f64().round() as u64);
         }
         seconds
@@ -206,12 +300,21 @@ fn sockets_give_up_after_linuxs_defaults_unless_they_are_configured() {
 fn the_keepalive_of_a_tonic_endpoint_is_applied() {
     let fails = against_a_dying_host(|| async {
         let call = |keepalive| async move {
-            let endpoint =
-                tonic::transport::Endpoint::from_static("http://n1:1").tcp_keepalive(keepalive).tcp_keepalive_retries(keepalive.map(|_| 1));
+            let endpoint = tonic::transport::Endpoint::from_static("http://n1:1")
+                .tcp_keepalive(keepalive)
+                .tcp_keepalive_retries(keepalive.map(|_| 1));
             let mut client = tonic::client::Grpc::new(rpc::connect_lazy(endpoint));
             client.ready().await.unwrap();
-            let (codec, path) = (tonic_prost::ProstCodec::<(), ()>::default(), http::uri::PathAndQuery::from_static("/any/Call"));
-            tokio::time::timeout(Duration::from_secs(100), client.unary(tonic::Request::new(()), path, codec)).await.is_ok()
+            let (codec, path) = (
+                tonic_prost::ProstCodec::<(), ()>::default(),
+                http::uri::PathAndQuery::from_static("/any/Call"),
+            );
+            tokio::time::timeout(
+                Duration::from_secs(100),
+                client.unary(tonic::Request::new(()), path, codec),
+            )
+            .await
+            .is_ok()
         };
         tokio::join!(call(Some(Duration::from_secs(5))), call(None))
     });
@@ -225,12 +328,21 @@ fn axum_serves_on_a_simulated_listener() {
         let port = listener.local_addr().unwrap().port();
         let app = axum::Router::new().route("/hello", axum::routing::get(|| async { "world" }));
         tokio::spawn(async move { axum::serve(listener, app).await });
-        let (mut stream, mut response) = (net::TcpStream::connect(("n1", port)).await.unwrap(), String::new());
-        stream.write_all(b"GET /hello HTTP/1.1\r\nhost: n1\r\nconnection: close\r\n\r\n").await.unwrap();
+        let (mut stream, mut response) = (
+            net::TcpStream::connect(("n1", port)).await.unwrap(),
+            String::new(),
+        );
+        stream
+            .write_all(b"GET /hello HTTP/1.1\r\nhost: n1\r\nconnection: close\r\n\r\n")
+            .await
+            .unwrap();
         stream.read_to_string(&mut response).await.unwrap();
         response
     });
-    assert!(response.starts_with("HTTP/1.1 200 OK") && response.ends_with("\r\n\r\nworld"), "{response}");
+    assert!(
+        response.starts_with("HTTP/1.1 200 OK") && response.ends_with("\r\n\r\nworld"),
+        "{response}"
+    );
 }
 
 /// A sync on another thread must not delay the acknowledgement, or it would hide this bug.
@@ -244,7 +356,9 @@ fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
                 let mut log = fs::File::create("log").unwrap();
                 sync(".").unwrap();
                 let (mut stream, _) = listener.accept().await.unwrap();
-                let job = squall_host::task::spawn_blocking(move || log.write_all(b"entry").and_then(|()| log.sync_data()));
+                let job = squall_host::task::spawn_blocking(move || {
+                    log.write_all(b"entry").and_then(|()| log.sync_data())
+                });
                 tokio::time::sleep(Duration::from_millis(5)).await;
                 if awaits_the_job {
                     job.await.unwrap().unwrap();
@@ -252,7 +366,15 @@ fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
                 stream.write_u8(1).await.unwrap();
                 std::future::pending::<()>().await;
             });
-            result_of(&machine, 2, || async { net::TcpStream::connect("n1:1").await.unwrap().read_u8().await.unwrap() }).await;
+            result_of(&machine, 2, || async {
+                net::TcpStream::connect("n1:1")
+                    .await
+                    .unwrap()
+                    .read_u8()
+                    .await
+                    .unwrap()
+            })
+            .await;
             machine.end(n(&machine, 1), Some(PowerLoss::Everything));
             result_of(&machine, 1, || async { fs::read_to_string("log").unwrap() }).await
         });

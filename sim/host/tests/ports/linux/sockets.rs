@@ -18,7 +18,10 @@ async fn pair() -> io::Result<(net::TcpStream, net::TcpStream)> {
     let client = net::TcpStream::connect(listener.local_addr()?).await?;
     let (server, peer) = listener.accept().await?;
     assert_eq!([peer, server.peer_addr()?], [client.local_addr()?; 2]);
-    assert_eq!([server.local_addr()?, client.peer_addr()?], [listener.local_addr()?; 2]);
+    assert_eq!(
+        [server.local_addr()?, client.peer_addr()?],
+        [listener.local_addr()?; 2]
+    );
     assert_eq!(peer.ip().to_string(), "127.0.0.1");
     Ok((client, server))
 }
@@ -28,34 +31,56 @@ async fn read(stream: &mut net::TcpStream) -> io::Result<usize> {
 }
 
 async fn binding(host: &Host) -> io::Result<()> {
-    let (first, second) = (net::TcpListener::bind("127.0.0.1:0").await?, net::TcpListener::bind("127.0.0.1:0").await?);
+    let (first, second) = (
+        net::TcpListener::bind("127.0.0.1:0").await?,
+        net::TcpListener::bind("127.0.0.1:0").await?,
+    );
     let (addr, port) = (first.local_addr()?, first.local_addr()?.port());
     assert!(port != 0 && port != second.local_addr()?.port());
     assert_eq!(addr.ip().to_string(), "127.0.0.1");
-    assert_eq!(net::TcpListener::bind(addr).await.unwrap_err().kind(), ErrorKind::AddrInUse);
+    assert_eq!(
+        net::TcpListener::bind(addr).await.unwrap_err().kind(),
+        ErrorKind::AddrInUse
+    );
     let (other, _reserved) = host.other_address(port);
-    assert_eq!(net::TcpStream::connect(other).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
-    assert_eq!(net::TcpListener::bind("127.0.0.1").await.unwrap_err().kind(), ErrorKind::InvalidInput);
+    assert_eq!(
+        net::TcpStream::connect(other).await.unwrap_err().kind(),
+        ErrorKind::ConnectionRefused
+    );
+    assert_eq!(
+        net::TcpListener::bind("127.0.0.1")
+            .await
+            .unwrap_err()
+            .kind(),
+        ErrorKind::InvalidInput
+    );
     Ok(())
 }
 
 async fn a_killed_peer(host: &Host) -> io::Result<()> {
     let listener = net::TcpListener::bind(host.public_address()).await?;
     for (unread, expected) in [("", Ok(0)), ("unread", Err(ErrorKind::ConnectionReset))] {
-        #[allow(clippy::zombie_processes, reason = "`kill` waits for it, unless the test fails first")]
+        #[allow(
+            clippy::zombie_processes,
+            reason = "`kill` waits for it, unless the test fails first"
+        )]
         let peer = host.start_peer(listener.local_addr()?);
         let (mut stream, _) = listener.accept().await?;
         stream.write_all(unread.as_bytes()).await?;
         settle().await;
         host.kill(peer);
-        assert_eq!(read(&mut stream).await.map_err(|error| error.kind()), expected);
+        assert_eq!(
+            read(&mut stream).await.map_err(|error| error.kind()),
+            expected
+        );
     }
     Ok(())
 }
 
 async fn dropped_halves() -> io::Result<()> {
     let (client, mut server) = pair().await?;
-    let (mut reader, mut writer): (net::tcp::OwnedReadHalf, net::tcp::OwnedWriteHalf) = client.into_split();
+    let (mut reader, mut writer): (net::tcp::OwnedReadHalf, net::tcp::OwnedWriteHalf) =
+        client.into_split();
     writer.write_all(b"ping").await?;
     drop(writer);
     assert_eq!((read(&mut server).await?, read(&mut server).await?), (4, 0));
@@ -76,7 +101,8 @@ async fn dropped_halves() -> io::Result<()> {
 
 async fn every_task_in_accept_is_served() -> io::Result<()> {
     let listener = Arc::new(net::TcpListener::bind("127.0.0.1:0").await?);
-    let accept = |listener: Arc<net::TcpListener>| tokio::spawn(async move { listener.accept().await });
+    let accept =
+        |listener: Arc<net::TcpListener>| tokio::spawn(async move { listener.accept().await });
     let tasks = [(); 3].map(|()| accept(listener.clone()));
     // The last task to wait gives up, which must not strand the others.
     let cancelled = accept(listener.clone());
@@ -105,7 +131,10 @@ async fn errors_after_the_peer_is_gone(transcript: &mut Transcript) -> io::Resul
         drop(server);
         settle().await;
         for step in 0..3 * usize::from(reads_first) {
-            transcript.note(format!("{case}: early read {step}"), read(&mut client).await);
+            transcript.note(
+                format!("{case}: early read {step}"),
+                read(&mut client).await,
+            );
         }
         for step in 0..3 {
             transcript.note(format!("{case}: write {step}"), client.write(b"x").await);
@@ -128,14 +157,20 @@ async fn shutdown_and_closed_listeners(transcript: &mut Transcript) -> io::Resul
     transcript.note("second shutdown", client.shutdown().await);
     transcript.note("write after shutdown", client.write(b"x").await);
     transcript.note("read after the peer's shutdown", read(&mut server).await);
-    transcript.note("peer_addr after the peer's shutdown", server.peer_addr().map(drop));
+    transcript.note(
+        "peer_addr after the peer's shutdown",
+        server.peer_addr().map(drop),
+    );
 
     let listener = net::TcpListener::bind("127.0.0.1:0").await?;
     let mut client = net::TcpStream::connect(listener.local_addr()?).await?;
     transcript.note("write before accept", client.write(b"x").await);
     settle().await;
     drop(listener);
-    transcript.note("read from a connection that was never accepted", read(&mut client).await);
+    transcript.note(
+        "read from a connection that was never accepted",
+        read(&mut client).await,
+    );
     Ok(())
 }
 
@@ -145,7 +180,11 @@ pub async fn observe(host: Host) -> Transcript {
     a_killed_peer(&host).await.unwrap();
     dropped_halves().await.unwrap();
     every_task_in_accept_is_served().await.unwrap();
-    errors_after_the_peer_is_gone(&mut transcript).await.unwrap();
-    shutdown_and_closed_listeners(&mut transcript).await.unwrap();
+    errors_after_the_peer_is_gone(&mut transcript)
+        .await
+        .unwrap();
+    shutdown_and_closed_listeners(&mut transcript)
+        .await
+        .unwrap();
     transcript
 }

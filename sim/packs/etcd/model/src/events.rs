@@ -44,13 +44,20 @@ fn watches(op: &Op) -> bool {
 }
 
 /// Why it cannot be, unless such an operation is asked.
-fn unless(asks: &[squall_history::Op], which: fn(&Op) -> bool, why: &'static str) -> Option<&'static str> {
+fn unless(
+    asks: &[squall_history::Op],
+    which: fn(&Op) -> bool,
+    why: &'static str,
+) -> Option<&'static str> {
     (!asks.iter().filter_map(|ask| ask.get()).any(which)).then_some(why)
 }
 
 /// The client that last came to hold a lock, or to lead an election.
-pub const HOLDER: Holder =
-    Holder { name: "lease-holder", about: "the client that holds a lock, or leads an election", comes: LOCK_ACQUIRED };
+pub const HOLDER: Holder = Holder {
+    name: "lease-holder",
+    about: "the client that holds a lock, or leads an election",
+    comes: LOCK_ACQUIRED,
+};
 
 /// What is derived from a line, as it is recorded.
 #[derive(Default)]
@@ -83,8 +90,12 @@ impl ServiceEvents {
             Plain::Heard { op, heard } => match heard.get()? {
                 StreamEvent::Created { .. } => self.resumed.remove(op).then_some(WATCH_RESUMED),
                 StreamEvent::Events { .. } => Some(WATCH_EVENT),
-                StreamEvent::Canceled { compacted, .. } => (*compacted > 0).then_some(WATCH_COMPACTED),
-                StreamEvent::Progress { .. } | StreamEvent::Observing | StreamEvent::Leader { .. } => None,
+                StreamEvent::Canceled { compacted, .. } => {
+                    (*compacted > 0).then_some(WATCH_COMPACTED)
+                }
+                StreamEvent::Progress { .. }
+                | StreamEvent::Observing
+                | StreamEvent::Leader { .. } => None,
             },
             Plain::Fail { code, .. } => (&**code == LEASE_NOT_FOUND).then_some(LEASE_EXPIRED),
             _ => None,
@@ -94,7 +105,8 @@ impl ServiceEvents {
     fn of_answer(&mut self, output: &Output, client: Option<ClientId>) -> Derived {
         match output {
             Output::Line(LineOutput::Held { .. }) => self.holder = client,
-            Output::Line(LineOutput::Released | LineOutput::Worked { yes: false }) | Output::Lease(LeaseOutput::Renewed { ttl: 0 })
+            Output::Line(LineOutput::Released | LineOutput::Worked { yes: false })
+            | Output::Lease(LeaseOutput::Renewed { ttl: 0 })
                 if self.holder == client =>
             {
                 self.holder = None;
@@ -102,7 +114,9 @@ impl ServiceEvents {
             _ => {}
         }
         match output {
-            Output::Lease(LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. }) => Some(LEASE_EXPIRED),
+            Output::Lease(LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. }) => {
+                Some(LEASE_EXPIRED)
+            }
             Output::Line(LineOutput::Held { .. }) => Some(LOCK_ACQUIRED),
             Output::Line(LineOutput::Worked { yes: false }) => Some(WORK_REFUSED),
             Output::Once { sent: 2.., .. } => Some(REQUEST_REPEATED),

@@ -3,96 +3,192 @@
 /// Returns the rule that a witness of this checker and kind violates, or `None` if the pair is unknown.
 pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
     Some(match (checker, kind) {
-        ("linearizable", "stale-read") => "A read must see every write that completed or was observed before the read began.",
+        ("linearizable", "stale-read") => {
+            "A read must see every write that completed or was observed before the read began."
+        }
         ("linearizable", "no-order") => {
             "Operations must appear to take effect one at a time, each between its request and its response (linearizability)."
         }
-        ("linearizable", "wrong-answer") => "A response must match what the store held at the revision that it reports.",
-        ("linearizable", "wrong-past") => "A read of a past revision must return what the store held at that revision.",
-        ("linearizable", "write-in-the-past") => "A write must get a higher revision than any that was observed before the write began.",
-        ("linearizable", "two-writes-of-one-revision") => "Two writes must not get the same revision.",
+        ("linearizable", "wrong-answer") => {
+            "A response must match what the store held at the revision that it reports."
+        }
+        ("linearizable", "wrong-past") => {
+            "A read of a past revision must return what the store held at that revision."
+        }
+        ("linearizable", "write-in-the-past") => {
+            "A write must get a higher revision than any that was observed before the write began."
+        }
+        ("linearizable", "two-writes-of-one-revision") => {
+            "Two writes must not get the same revision."
+        }
         ("linearizable", "written-twice") => "A write must take effect at most once.",
-        ("linearizable", "unexplained-revision") => "Every revision must result from a write that a client sent.",
+        ("linearizable", "unexplained-revision") => {
+            "Every revision must result from a write that a client sent."
+        }
         ("durable", "lost-write") => "An acknowledged write must never be lost.",
         ("durable", "invented-value") => "The store must hold only values that a client wrote.",
         ("revisions", "monotonic") => "A client must never see the revision go backwards.",
-        ("revisions", "compacted-too-much") => "A revision must remain readable until it is compacted.",
-        ("revisions", "disagreement") => "All clients must see the same metadata for the same revision of a key.",
-        ("revisions", "from-the-future") => "A response must not contain data that is newer than its own revision.",
-        ("revisions", "one-request-a-revision") => "Two requests must not create the same revision.",
-        ("revisions", "one-revision-a-request") => "All changes of a request must have the revision that its response reports.",
-        ("revisions", "version") => "A key's version and create revision must follow from its history of puts and deletes.",
-        ("sessions", "done-twice") => "A request that is retried within its session must be applied only once.",
-        ("sessions", "answered-otherwise") => "A request that is retried within its session must get the same response.",
+        ("revisions", "compacted-too-much") => {
+            "A revision must remain readable until it is compacted."
+        }
+        ("revisions", "disagreement") => {
+            "All clients must see the same metadata for the same revision of a key."
+        }
+        ("revisions", "from-the-future") => {
+            "A response must not contain data that is newer than its own revision."
+        }
+        ("revisions", "one-request-a-revision") => {
+            "Two requests must not create the same revision."
+        }
+        ("revisions", "one-revision-a-request") => {
+            "All changes of a request must have the revision that its response reports."
+        }
+        ("revisions", "version") => {
+            "A key's version and create revision must follow from its history of puts and deletes."
+        }
+        ("sessions", "done-twice") => {
+            "A request that is retried within its session must be applied only once."
+        }
+        ("sessions", "answered-otherwise") => {
+            "A request that is retried within its session must get the same response."
+        }
         ("greeting", "not-by-name") => "A greeting must name the client that requested it.",
         ("membership", "came-back") => "A removed member must not be listed again.",
         ("membership", "demoted") => "A voting member must not become a learner again.",
         ("membership", "lost") => "An added member must be listed until it is removed.",
-        ("raft", "election-safety") => "A term must have at most one leader (Raft's election safety).",
+        ("raft", "election-safety") => {
+            "A term must have at most one leader (Raft's election safety)."
+        }
         ("raft", "log-matching") => {
             "Log entries with the same index and term must be identical, and so must all before them (Raft's log matching)."
         }
         ("raft", "log-gap") => "A log must have no gaps.",
-        ("raft", "leader-completeness") => "A new leader must have every committed entry (Raft's leader completeness).",
-        ("raft", "state-machine-safety") => "All nodes must commit the same entry at each index (Raft's state machine safety).",
-        ("raft", "truncated-without-conflict") => "A node may remove log entries only if they conflict with the leader's log.",
+        ("raft", "leader-completeness") => {
+            "A new leader must have every committed entry (Raft's leader completeness)."
+        }
+        ("raft", "state-machine-safety") => {
+            "All nodes must commit the same entry at each index (Raft's state machine safety)."
+        }
+        ("raft", "truncated-without-conflict") => {
+            "A node may remove log entries only if they conflict with the leader's log."
+        }
         ("raft", "committed-truncated") => "A committed entry must never be removed from a log.",
         ("raft", "committed-overwritten") => "A committed entry must never be replaced by another.",
         ("raft", "committed-lost") => "A committed entry must survive a restart.",
-        ("raft", "committed-beyond-log") => "A node must not commit an index beyond the end of its log.",
-        ("raft", "commit-of-another-term") => "A leader may advance the commit index only to an entry of its own term.",
-        ("raft", "no-quorum") => "An entry may be committed only after a majority of the voters has it on disk.",
+        ("raft", "committed-beyond-log") => {
+            "A node must not commit an index beyond the end of its log."
+        }
+        ("raft", "commit-of-another-term") => {
+            "A leader may advance the commit index only to an entry of its own term."
+        }
+        ("raft", "no-quorum") => {
+            "An entry may be committed only after a majority of the voters has it on disk."
+        }
         ("raft", "durable-lost") => "Log entries that a node has synced must survive its restart.",
-        ("raft", "one-vote-a-term") => "A node must vote for at most one candidate in each term, even across restarts.",
+        ("raft", "one-vote-a-term") => {
+            "A node must vote for at most one candidate in each term, even across restarts."
+        }
         ("raft", "monotonic-term") => "A node's term must never decrease, even across restarts.",
         ("raft", "monotonic-commit") => "A running node's commit index must never decrease.",
         ("raft", "monotonic-applied") => "A node must apply entries in order, each once.",
         ("raft", "applied-uncommitted") => "A node must apply only committed entries.",
         ("raft", "snapshot-ahead") => "A snapshot must cover only applied entries.",
         ("raft", "purged-ahead") => "A node must purge only log entries that a snapshot covers.",
-        ("raft", "not-joint") => "A membership change must pass through a joint configuration of the old and the new voters.",
-        ("mutual-exclusion", "two-holders") => "A lock or an election must have at most one holder at a time.",
-        ("mutual-exclusion", "held-without-place") => "A client may hold a lock only while its key is in the lock's wait queue.",
-        ("mutual-exclusion", "held-too-late") => "A client must not be granted a lock after a later holder has acquired it.",
-        ("mutual-exclusion", "returns") => "A client that released or lost a lock must not hold it again with the same token.",
-        ("mutual-exclusion", "stale-work") => "A write with an outdated fencing token must be rejected.",
-        ("mutual-exclusion", "old-leader") => "A query must not return a leader that has already been replaced.",
-        ("mutual-exclusion", "lost-work") => "A write that the holder of a lock completed must not be lost.",
+        ("raft", "not-joint") => {
+            "A membership change must pass through a joint configuration of the old and the new voters."
+        }
+        ("mutual-exclusion", "two-holders") => {
+            "A lock or an election must have at most one holder at a time."
+        }
+        ("mutual-exclusion", "held-without-place") => {
+            "A client may hold a lock only while its key is in the lock's wait queue."
+        }
+        ("mutual-exclusion", "held-too-late") => {
+            "A client must not be granted a lock after a later holder has acquired it."
+        }
+        ("mutual-exclusion", "returns") => {
+            "A client that released or lost a lock must not hold it again with the same token."
+        }
+        ("mutual-exclusion", "stale-work") => {
+            "A write with an outdated fencing token must be rejected."
+        }
+        ("mutual-exclusion", "old-leader") => {
+            "A query must not return a leader that has already been replaced."
+        }
+        ("mutual-exclusion", "lost-work") => {
+            "A write that the holder of a lock completed must not be lost."
+        }
         ("mutual-exclusion", "lost-place") => {
             "A client must keep its lock or its position in the wait queue until it releases it or its lease ends."
         }
-        ("mutual-exclusion", "observed-backwards") => "An observer of an election must see the leaders in order.",
-        ("mutual-exclusion", "invented-leader") => "An observer of an election must see only values that a candidate proclaimed.",
-        ("mutual-exclusion", "skipped-leader") => "An observer of an election must see every leader.",
-        ("lease", "early") => "A lease must not expire before its TTL has passed since its last renewal.",
+        ("mutual-exclusion", "observed-backwards") => {
+            "An observer of an election must see the leaders in order."
+        }
+        ("mutual-exclusion", "invented-leader") => {
+            "An observer of an election must see only values that a candidate proclaimed."
+        }
+        ("mutual-exclusion", "skipped-leader") => {
+            "An observer of an election must see every leader."
+        }
+        ("lease", "early") => {
+            "A lease must not expire before its TTL has passed since its last renewal."
+        }
         ("lease", "never-ends") => "A lease that is not renewed must expire.",
         ("lease", "revived") => "An expired or revoked lease must not exist again.",
         ("lease", "not-at-once") => "All keys of a lease must be deleted in the same revision.",
         ("lease", "wrong-keys") => "A lease must list exactly the keys that are attached to it.",
-        ("lease", "left-too-little") => "A lease must not report less remaining time than its last renewal guarantees.",
-        ("lease", "left-too-much") => "A lease must not report more remaining time than its TTL and its last renewal allow.",
+        ("lease", "left-too-little") => {
+            "A lease must not report less remaining time than its last renewal guarantees."
+        }
+        ("lease", "left-too-much") => {
+            "A lease must not report more remaining time than its TTL and its last renewal allow."
+        }
         ("watch", "left-out") => "A watch must deliver every change in its range, without gaps.",
         ("watch", "unique") => "A watch must deliver each change only once.",
         ("watch", "ordered") => "A watch must deliver changes in order of revision.",
         ("watch", "atomic") => "A watch must deliver all changes of one revision in one response.",
-        ("watch", "filter") => "A watch must deliver only the keys, revisions and event types that were requested.",
-        ("watch", "overtaken") => "A watch must report progress only up to the changes that it has delivered.",
+        ("watch", "filter") => {
+            "A watch must deliver only the keys, revisions and event types that were requested."
+        }
+        ("watch", "overtaken") => {
+            "A watch must report progress only up to the changes that it has delivered."
+        }
         ("watch", "progress-goes-back") => "The progress that a watch reports must never decrease.",
-        ("watch", "ahead-of-itself") => "A watch response must not contain changes that are newer than its own revision.",
-        ("watch", "ended-for-nothing") => "A watch may be cancelled only if the revisions that it needs were compacted.",
+        ("watch", "ahead-of-itself") => {
+            "A watch response must not contain changes that are newer than its own revision."
+        }
+        ("watch", "ended-for-nothing") => {
+            "A watch may be cancelled only if the revisions that it needs were compacted."
+        }
         ("watch", "created-twice") => "A watch must be confirmed only once.",
         ("watch", "told-before-created") => "A watch must deliver nothing before it is confirmed.",
         ("watch", "told-after-the-end") => "A watch must deliver nothing after it is cancelled.",
-        ("watch", "disagreement") => "All watches must deliver the same change for the same key and revision.",
+        ("watch", "disagreement") => {
+            "All watches must deliver the same change for the same key and revision."
+        }
         ("watch", "invented") => "A watch must deliver only values that a client wrote.",
-        ("watch", "wrong-value") => "A watch must deliver the value that was written at that revision.",
-        ("watch", "without-before") => "A watch must include the previous value if it was requested.",
-        ("watch", "wrong-before") => "The previous value in a watch event must be the key's actual previous value.",
-        ("watch", "versions") => "The version and the create revision in a watch event must be consistent.",
-        ("watch", "is-create") => "A key that is written after its deletion must get a new create revision.",
+        ("watch", "wrong-value") => {
+            "A watch must deliver the value that was written at that revision."
+        }
+        ("watch", "without-before") => {
+            "A watch must include the previous value if it was requested."
+        }
+        ("watch", "wrong-before") => {
+            "The previous value in a watch event must be the key's actual previous value."
+        }
+        ("watch", "versions") => {
+            "The version and the create revision in a watch event must be consistent."
+        }
+        ("watch", "is-create") => {
+            "A key that is written after its deletion must get a new create revision."
+        }
         ("shards", "two-owners") => "A shard must belong to one group at a time.",
-        ("shards", "disagreement") => "All replicas must agree on the content of a shard that moves.",
-        ("shards", "not-whole") => "A shard must arrive with exactly the data that it had when it left.",
+        ("shards", "disagreement") => {
+            "All replicas must agree on the content of a shard that moves."
+        }
+        ("shards", "not-whole") => {
+            "A shard must arrive with exactly the data that it had when it left."
+        }
         ("shards", "nowhere") => "A shard that leaves one group must arrive at another.",
         ("shards", "not-refused") => "An operation that spans several shards must be rejected.",
         _ => return None,

@@ -8,7 +8,8 @@ use squall_cluster::{
     pb::{
         KeyValue as PbKeyValue,
         etcdserverpb::{
-            CompactionRequest, Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, ResponseOp, TxnRequest,
+            CompactionRequest, Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp,
+            ResponseOp, TxnRequest,
             compare::{CompareResult, CompareTarget, TargetUnion},
             kv_client::KvClient,
             request_op::Request as OpRequest,
@@ -41,7 +42,11 @@ pub(super) struct Sending {
 impl Sending {
     /// In no session.
     pub(super) fn within(left: Duration) -> Sending {
-        Sending { left, session: None, epoch: AtomicU64::new(0) }
+        Sending {
+            left,
+            session: None,
+            epoch: AtomicU64::new(0),
+        }
     }
 
     fn asks<T>(&self, message: T) -> Request<T> {
@@ -59,26 +64,42 @@ impl Sending {
 
     /// What was answered; its epoch is noted.
     fn read<T>(&self, reply: Response<T>) -> T {
-        self.epoch.store(epoch_of(reply.metadata()).unwrap_or(0), Ordering::Relaxed);
+        self.epoch
+            .store(epoch_of(reply.metadata()).unwrap_or(0), Ordering::Relaxed);
         reply.into_inner()
     }
 }
 
 fn put(key: &str, value: &str) -> PutRequest {
-    PutRequest { key: bytes(key), value: bytes(value), ..Default::default() }
+    PutRequest {
+        key: bytes(key),
+        value: bytes(value),
+        ..Default::default()
+    }
 }
 
 fn delete(key: &str) -> DeleteRangeRequest {
-    DeleteRangeRequest { key: bytes(key), ..Default::default() }
+    DeleteRangeRequest {
+        key: bytes(key),
+        ..Default::default()
+    }
 }
 
 fn get(key: &str) -> RangeRequest {
-    RangeRequest { key: bytes(key), ..Default::default() }
+    RangeRequest {
+        key: bytes(key),
+        ..Default::default()
+    }
 }
 
 fn range(prefix: &str, at: Option<u64>) -> RangeRequest {
     let (key, range_end) = prefixed(prefix);
-    RangeRequest { key, range_end, revision: at.map_or(0, |at| at as i64), ..Default::default() }
+    RangeRequest {
+        key,
+        range_end,
+        revision: at.map_or(0, |at| at as i64),
+        ..Default::default()
+    }
 }
 
 fn seen(kv: &PbKeyValue) -> KeyValue {
@@ -86,7 +107,10 @@ fn seen(kv: &PbKeyValue) -> KeyValue {
         key: text(&kv.key),
         value: text(&kv.value),
         revision: Some(counted(kv.mod_revision)),
-        made: Some(Made { created: counted(kv.create_revision), version: counted(kv.version) }),
+        made: Some(Made {
+            created: counted(kv.create_revision),
+            version: counted(kv.version),
+        }),
     }
 }
 
@@ -96,11 +120,15 @@ fn step(act: &Act) -> RequestOp {
         Act::Put { key, value } => OpRequest::RequestPut(put(key, value)),
         Act::Delete { key } => OpRequest::RequestDeleteRange(delete(key)),
     };
-    RequestOp { request: Some(request) }
+    RequestOp {
+        request: Some(request),
+    }
 }
 
 fn got(kvs: &[PbKeyValue]) -> Output {
-    Output::Got { value: kvs.first().map(|kv| text(&kv.value)) }
+    Output::Got {
+        value: kvs.first().map(|kv| text(&kv.value)),
+    }
 }
 
 /// What a step answered. `None`: an answer of another kind than the question.
@@ -108,7 +136,9 @@ fn stepped(act: &Act, response: &ResponseOp) -> Option<Output> {
     match (act, response.response.as_ref()?) {
         (Act::Get { .. }, OpResponse::ResponseRange(range)) => Some(got(&range.kvs)),
         (Act::Put { .. }, OpResponse::ResponsePut(_)) => Some(Output::Done),
-        (Act::Delete { .. }, OpResponse::ResponseDeleteRange(delete)) => Some(Output::Deleted { count: delete.deleted as u64 }),
+        (Act::Delete { .. }, OpResponse::ResponseDeleteRange(delete)) => Some(Output::Deleted {
+            count: delete.deleted as u64,
+        }),
         _ => None,
     }
 }
@@ -129,7 +159,11 @@ fn holds(key: &str, expect: Option<&str>) -> Compare {
 }
 
 /// Asks one node.
-pub(super) async fn attempt<E: Env>(node: Channel<E>, op: &Op, how: &Sending) -> Result<Answer, Status> {
+pub(super) async fn attempt<E: Env>(
+    node: Channel<E>,
+    op: &Op,
+    how: &Sending,
+) -> Result<Answer, Status> {
     let mut kv = KvClient::new(node);
     match op {
         Op::Get { key } => {
@@ -141,63 +175,178 @@ pub(super) async fn attempt<E: Env>(node: Channel<E>, op: &Op, how: &Sending) ->
             Ok(answer(Output::Done, reply.header))
         }
         Op::Cas { key, expect, value } => {
-            let success = vec![RequestOp { request: Some(OpRequest::RequestPut(put(key, value))) }];
-            let txn = TxnRequest { compare: vec![holds(key, expect.as_deref())], success, failure: vec![] };
+            let success = vec![RequestOp {
+                request: Some(OpRequest::RequestPut(put(key, value))),
+            }];
+            let txn = TxnRequest {
+                compare: vec![holds(key, expect.as_deref())],
+                success,
+                failure: vec![],
+            };
             let reply = how.read(kv.txn(how.asks(txn)).await?);
-            Ok(answer(Output::Swapped { yes: reply.succeeded }, reply.header))
+            Ok(answer(
+                Output::Swapped {
+                    yes: reply.succeeded,
+                },
+                reply.header,
+            ))
         }
         Op::Delete { key } => {
             let reply = how.read(kv.delete_range(how.asks(delete(key))).await?);
-            Ok(answer(Output::Deleted { count: reply.deleted as u64 }, reply.header))
+            Ok(answer(
+                Output::Deleted {
+                    count: reply.deleted as u64,
+                },
+                reply.header,
+            ))
         }
         Op::Range { prefix, at } => {
             let reply = how.read(kv.range(how.asks(range(prefix, *at))).await?);
-            Ok(answer(Output::Ranged { kvs: reply.kvs.iter().map(seen).collect() }, reply.header))
+            Ok(answer(
+                Output::Ranged {
+                    kvs: reply.kvs.iter().map(seen).collect(),
+                },
+                reply.header,
+            ))
         }
-        Op::Txn { compare, then, otherwise } => {
-            let compare = compare.iter().map(|c| holds(&c.key, c.holds.as_deref())).collect();
+        Op::Txn {
+            compare,
+            then,
+            otherwise,
+        } => {
+            let compare = compare
+                .iter()
+                .map(|c| holds(&c.key, c.holds.as_deref()))
+                .collect();
             let branch = |acts: &[Act]| acts.iter().map(step).collect();
-            let txn = TxnRequest { compare, success: branch(then), failure: branch(otherwise) };
+            let txn = TxnRequest {
+                compare,
+                success: branch(then),
+                failure: branch(otherwise),
+            };
             let reply = how.read(kv.txn(how.asks(txn)).await?);
             let acts = if reply.succeeded { then } else { otherwise };
-            let results: Option<Vec<Output>> = acts.iter().zip(&reply.responses).map(|(act, r)| stepped(act, r)).collect();
+            let results: Option<Vec<Output>> = acts
+                .iter()
+                .zip(&reply.responses)
+                .map(|(act, r)| stepped(act, r))
+                .collect();
             match results {
-                Some(results) if results.len() == acts.len() => {
-                    Ok(answer(Output::Txn { succeeded: reply.succeeded, results }, reply.header))
-                }
+                Some(results) if results.len() == acts.len() => Ok(answer(
+                    Output::Txn {
+                        succeeded: reply.succeeded,
+                        results,
+                    },
+                    reply.header,
+                )),
                 // It happened, and what it answered makes no sense: the checkers are to see that.
-                _ => Ok(answer(Output::Txn { succeeded: reply.succeeded, results: vec![] }, reply.header)),
+                _ => Ok(answer(
+                    Output::Txn {
+                        succeeded: reply.succeeded,
+                        results: vec![],
+                    },
+                    reply.header,
+                )),
             }
         }
         Op::DeleteRange { from, to } => {
-            let ask = DeleteRangeRequest { key: bytes(from), range_end: bytes(to), prev_kv: true };
+            let ask = DeleteRangeRequest {
+                key: bytes(from),
+                range_end: bytes(to),
+                prev_kv: true,
+            };
             let reply = how.read(kv.delete_range(how.asks(ask)).await?);
             let kvs = reply.prev_kvs.iter().map(seen).collect();
-            Ok(answer(Output::Removed { kvs, count: counted(reply.deleted) }, reply.header))
+            Ok(answer(
+                Output::Removed {
+                    kvs,
+                    count: counted(reply.deleted),
+                },
+                reply.header,
+            ))
         }
         // Without a transaction where one range is all that is asked for.
-        Op::Reads { reads, put: None, serializable } if reads.len() == 1 => {
-            let ask = RangeRequest { serializable: *serializable, ..range(&reads[0].prefix, reads[0].at) };
+        Op::Reads {
+            reads,
+            put: None,
+            serializable,
+        } if reads.len() == 1 => {
+            let ask = RangeRequest {
+                serializable: *serializable,
+                ..range(&reads[0].prefix, reads[0].at)
+            };
             let reply = how.read(kv.range(how.asks(ask)).await?);
-            Ok(answer(Output::ReadAll { ranges: vec![reply.kvs.iter().map(seen).collect()] }, reply.header))
+            Ok(answer(
+                Output::ReadAll {
+                    ranges: vec![reply.kvs.iter().map(seen).collect()],
+                },
+                reply.header,
+            ))
         }
-        Op::Reads { reads, put: write, serializable } => {
-            let look =
-                |Read { prefix, at }: &Read| OpRequest::RequestRange(RangeRequest { serializable: *serializable, ..range(prefix, *at) });
-            let puts = write.iter().map(|write| OpRequest::RequestPut(put(&write.key, &write.value)));
-            let success = reads.iter().map(look).chain(puts).map(|step| RequestOp { request: Some(step) }).collect();
-            let reply = how.read(kv.txn(how.asks(TxnRequest { compare: vec![], success, failure: vec![] })).await?);
-            let ranges = reply.responses.iter().take(reads.len()).map_while(|r| match &r.response {
-                Some(OpResponse::ResponseRange(range)) => Some(range.kvs.iter().map(seen).collect()),
-                _ => None,
-            });
-            Ok(answer(Output::ReadAll { ranges: ranges.collect() }, reply.header))
+        Op::Reads {
+            reads,
+            put: write,
+            serializable,
+        } => {
+            let look = |Read { prefix, at }: &Read| {
+                OpRequest::RequestRange(RangeRequest {
+                    serializable: *serializable,
+                    ..range(prefix, *at)
+                })
+            };
+            let puts = write
+                .iter()
+                .map(|write| OpRequest::RequestPut(put(&write.key, &write.value)));
+            let success = reads
+                .iter()
+                .map(look)
+                .chain(puts)
+                .map(|step| RequestOp {
+                    request: Some(step),
+                })
+                .collect();
+            let reply = how.read(
+                kv.txn(how.asks(TxnRequest {
+                    compare: vec![],
+                    success,
+                    failure: vec![],
+                }))
+                .await?,
+            );
+            let ranges =
+                reply
+                    .responses
+                    .iter()
+                    .take(reads.len())
+                    .map_while(|r| match &r.response {
+                        Some(OpResponse::ResponseRange(range)) => {
+                            Some(range.kvs.iter().map(seen).collect())
+                        }
+                        _ => None,
+                    });
+            Ok(answer(
+                Output::ReadAll {
+                    ranges: ranges.collect(),
+                },
+                reply.header,
+            ))
         }
         Op::Compact { revision } => {
-            let reply = how.read(kv.compact(how.asks(CompactionRequest { revision: *revision as i64, physical: false })).await?);
+            let reply = how.read(
+                kv.compact(how.asks(CompactionRequest {
+                    revision: *revision as i64,
+                    physical: false,
+                }))
+                .await?,
+            );
             Ok(answer(Output::Compacted, reply.header))
         }
-        Op::Once { .. } | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+        Op::Once { .. }
+        | Op::Watch { .. }
+        | Op::Lease(_)
+        | Op::Line(_)
+        | Op::Member(_)
+        | Op::Hello { .. } => {
             unreachable!("{op} is not asked of the KV service")
         }
     }

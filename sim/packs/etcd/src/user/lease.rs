@@ -3,8 +3,8 @@
 use super::{User, answer, bytes, counted, text};
 use squall_client::{Nodes, within};
 use squall_cluster::pb::etcdserverpb::{
-    LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest, kv_client::KvClient,
-    lease_client::LeaseClient,
+    LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest,
+    PutRequest, kv_client::KvClient, lease_client::LeaseClient,
 };
 use squall_env::{Env, timeout};
 use squall_etcd_model::ops::{Answer, LeaseId, LeaseOp, LeaseOutput, Output};
@@ -19,17 +19,28 @@ use std::{
 use tonic::Status;
 
 impl User {
-    pub(super) async fn lease<E: Env>(&mut self, nodes: &Nodes<E>, ask: &LeaseOp, left: Duration) -> Result<Answer, Status> {
+    pub(super) async fn lease<E: Env>(
+        &mut self,
+        nodes: &Nodes<E>,
+        ask: &LeaseOp,
+        left: Duration,
+    ) -> Result<Answer, Status> {
         let mut leases = LeaseClient::new(nodes.current());
         match ask {
             LeaseOp::Grant { ttl, keep } => {
-                let grant = LeaseGrantRequest { ttl: *ttl as i64, id: 0 };
+                let grant = LeaseGrantRequest {
+                    ttl: *ttl as i64,
+                    id: 0,
+                };
                 let reply = leases.lease_grant(within(left, grant)).await?.into_inner();
                 let (lease, ttl) = (LeaseId(reply.id), counted(reply.ttl));
                 if *keep {
                     self.keep(nodes.clone(), lease, ttl);
                 }
-                Ok(answer(Output::Lease(LeaseOutput::Granted { lease, ttl }), reply.header))
+                Ok(answer(
+                    Output::Lease(LeaseOutput::Granted { lease, ttl }),
+                    reply.header,
+                ))
             }
             LeaseOp::KeepAlive { lease } => {
                 let ttl = renew(nodes.current(), *lease, left).await?;
@@ -39,18 +50,41 @@ impl User {
                 if let Some(stop) = self.kept.remove(lease) {
                     stop.store(true, Ordering::Relaxed);
                 }
-                let reply = leases.lease_revoke(within(left, LeaseRevokeRequest { id: lease.0 })).await?.into_inner();
+                let reply = leases
+                    .lease_revoke(within(left, LeaseRevokeRequest { id: lease.0 }))
+                    .await?
+                    .into_inner();
                 Ok(answer(Output::Lease(LeaseOutput::Revoked), reply.header))
             }
             LeaseOp::TimeLeft { lease } => {
-                let look = LeaseTimeToLiveRequest { id: lease.0, keys: true };
-                let reply = leases.lease_time_to_live(within(left, look)).await?.into_inner();
+                let look = LeaseTimeToLiveRequest {
+                    id: lease.0,
+                    keys: true,
+                };
+                let reply = leases
+                    .lease_time_to_live(within(left, look))
+                    .await?
+                    .into_inner();
                 let keys = reply.keys.iter().map(|key| text(key)).collect();
-                Ok(answer(Output::Lease(LeaseOutput::Left { ttl: reply.ttl, keys }), reply.header))
+                Ok(answer(
+                    Output::Lease(LeaseOutput::Left {
+                        ttl: reply.ttl,
+                        keys,
+                    }),
+                    reply.header,
+                ))
             }
             LeaseOp::Attach { lease, key, value } => {
-                let put = PutRequest { key: bytes(key), value: bytes(value), lease: lease.0, ..Default::default() };
-                let reply = KvClient::new(nodes.current()).put(within(left, put)).await?.into_inner();
+                let put = PutRequest {
+                    key: bytes(key),
+                    value: bytes(value),
+                    lease: lease.0,
+                    ..Default::default()
+                };
+                let reply = KvClient::new(nodes.current())
+                    .put(within(left, put))
+                    .await?
+                    .into_inner();
                 Ok(answer(Output::Lease(LeaseOutput::Attached), reply.header))
             }
         }
@@ -83,7 +117,13 @@ impl User {
 /// Asks one node, on a stream of one question.
 async fn renew<E: Env>(node: Channel<E>, lease: LeaseId, left: Duration) -> Result<u64, Status> {
     let ask = futures_util::stream::iter([LeaseKeepAliveRequest { id: lease.0 }]);
-    let mut answers = LeaseClient::new(node).lease_keep_alive(within(left, ask)).await?.into_inner();
-    let reply = answers.message().await?.ok_or_else(|| Status::unknown("the stream ended without an answer"))?;
+    let mut answers = LeaseClient::new(node)
+        .lease_keep_alive(within(left, ask))
+        .await?
+        .into_inner();
+    let reply = answers
+        .message()
+        .await?
+        .ok_or_else(|| Status::unknown("the stream ended without an answer"))?;
     Ok(counted(reply.ttl))
 }

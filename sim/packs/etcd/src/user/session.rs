@@ -46,7 +46,9 @@ impl Sent {
         match &self.first {
             None => self.first = Some(answer),
             Some(first) if *first != answer => {
-                let revision = answer.position.map_or(String::new(), |revision| format!(" at revision {revision}"));
+                let revision = answer
+                    .position
+                    .map_or(String::new(), |revision| format!(" at revision {revision}"));
                 return Some(format!("{}{revision}", answer.output));
             }
             Some(_) => {}
@@ -57,21 +59,40 @@ impl Sent {
     /// How it ended, if it was ever answered.
     fn told(&mut self, then: Option<String>) -> Option<Answer> {
         let Answer { output, position } = self.first.take()?;
-        Some(Answer { output: Output::Once { output: Box::new(output), sent: self.times, then }, position })
+        Some(Answer {
+            output: Output::Once {
+                output: Box::new(output),
+                sent: self.times,
+                then,
+            },
+            position,
+        })
     }
 }
 
 /// Opens a session, at whichever node does so. What was to be asked in it was not asked.
-async fn opened<E: Env>(nodes: &mut Nodes<E>, deadline: LocalInstant, per_attempt: Duration) -> Result<Open, Status> {
+async fn opened<E: Env>(
+    nodes: &mut Nodes<E>,
+    deadline: LocalInstant,
+    per_attempt: Duration,
+) -> Result<Open, Status> {
     loop {
         let left = deadline.since(E::now());
         let ask = within(left.min(per_attempt), OpenRequest {});
         let status = match SessionClient::new(nodes.current()).open(ask).await {
-            Ok(reply) => return Ok(Open { session: reply.into_inner().session, sequence: 0 }),
+            Ok(reply) => {
+                return Ok(Open {
+                    session: reply.into_inner().session,
+                    sequence: 0,
+                });
+            }
             Err(status) => status,
         };
         if status.code() == Code::Unimplemented || E::now() + AGAIN >= deadline {
-            return Err(Status::not_found(format!("no session was opened: {}", words(&status))));
+            return Err(Status::not_found(format!(
+                "no session was opened: {}",
+                words(&status)
+            )));
         }
         nodes.rotate();
         E::sleep(AGAIN).await;
@@ -99,12 +120,17 @@ impl User {
         let mut sent = Sent::default();
         loop {
             sent.times += 1;
-            let how = Sending { session: session.clone(), ..Sending::within(deadline.since(E::now()).min(per_attempt)) };
+            let how = Sending {
+                session: session.clone(),
+                ..Sending::within(deadline.since(E::now()).min(per_attempt))
+            };
             let why = match self.keys(&nodes, op, how).await {
                 Ok(answer) => {
                     let then = sent.is_answered(answer);
                     if then.is_some() || sent.answered >= answers {
-                        return sent.told(then).ok_or_else(|| Status::internal("an answer that is none"));
+                        return sent
+                            .told(then)
+                            .ok_or_else(|| Status::internal("an answer that is none"));
                     }
                     None
                 }
@@ -115,7 +141,10 @@ impl User {
                 if is_gone {
                     self.session = None;
                 }
-                let refused = matches!(status.code(), Code::OutOfRange | Code::InvalidArgument | Code::NotFound | Code::Unimplemented);
+                let refused = matches!(
+                    status.code(),
+                    Code::OutOfRange | Code::InvalidArgument | Code::NotFound | Code::Unimplemented
+                );
                 let certain = classify(&status, &REFUSALS) == Certainty::Definite;
                 sent.perhaps |= !certain;
                 // Refused for what it asks: it was so the first time, too. A closed session knows nothing of the first time.
@@ -123,7 +152,9 @@ impl User {
                 if is_over || E::now() + AGAIN >= deadline {
                     return match sent.told(None) {
                         Some(answer) => Ok(answer),
-                        None if sent.perhaps && (is_gone || !is_over) => Err(Status::unknown(format!("sent before: {}", words(&status)))),
+                        None if sent.perhaps && (is_gone || !is_over) => {
+                            Err(Status::unknown(format!("sent before: {}", words(&status))))
+                        }
                         None => Err(status),
                     };
                 }

@@ -5,8 +5,9 @@ use squall_cluster::{
     WATCH_MOVED,
     pb::{
         etcdserverpb::{
-            WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse, watch_client::WatchClient,
-            watch_create_request::FilterType, watch_request::RequestUnion,
+            WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse,
+            watch_client::WatchClient, watch_create_request::FilterType,
+            watch_request::RequestUnion,
         },
         mvccpb::{Event, event::EventType},
     },
@@ -45,14 +46,21 @@ fn heard(reply: &WatchResponse) -> StreamEvent {
     let revision = reply.header.as_ref().map_or(0, |h| counted(h.revision));
     if reply.canceled {
         let (compacted, why) = (counted(reply.compact_revision), reply.cancel_reason.clone());
-        return StreamEvent::Canceled { compacted, moved: why == WATCH_MOVED, why };
+        return StreamEvent::Canceled {
+            compacted,
+            moved: why == WATCH_MOVED,
+            why,
+        };
     }
     if reply.created {
         return StreamEvent::Created { revision };
     }
     match reply.events.is_empty() {
         true => StreamEvent::Progress { revision },
-        false => StreamEvent::Events { revision, events: reply.events.iter().filter_map(told).collect() },
+        false => StreamEvent::Events {
+            revision,
+            events: reply.events.iter().filter_map(told).collect(),
+        },
     }
 }
 
@@ -78,32 +86,55 @@ fn filter(without: Kind) -> FilterType {
 pub(super) async fn watch<E: Env>(
     node: Channel<E>,
     sink: &StreamSink,
-    Wish { prefix, single, without, from, progress, lasts }: Wish<'_>,
+    Wish {
+        prefix,
+        single,
+        without,
+        from,
+        progress,
+        lasts,
+    }: Wish<'_>,
     left: Duration,
 ) -> Result<Answer, Status> {
     let began = E::now();
     let (ask, asked) = mpsc::channel::<WatchRequest>(4);
-    let asked = futures_util::stream::unfold(asked, |mut asked| async { Some((asked.recv().await?, asked)) });
+    let asked = futures_util::stream::unfold(asked, |mut asked| async {
+        Some((asked.recv().await?, asked))
+    });
     let (key, range_end) = prefixed(prefix);
     let create = WatchCreateRequest {
         key: if prefix.is_empty() { bytes("\0") } else { key },
-        range_end: if single { Default::default() } else { range_end },
-        filters: without.into_iter().map(|kind| filter(kind).into()).collect(),
+        range_end: if single {
+            Default::default()
+        } else {
+            range_end
+        },
+        filters: without
+            .into_iter()
+            .map(|kind| filter(kind).into())
+            .collect(),
         start_revision: from.map_or(0, |from| from as i64),
         prev_kv: true,
         progress_notify: progress,
         ..Default::default()
     };
-    let say = |union| WatchRequest { request_union: Some(union) };
+    let say = |union| WatchRequest {
+        request_union: Some(union),
+    };
     let _ = ask.send(say(RequestUnion::CreateRequest(create))).await;
     if progress {
         // At once: a watch that begins in the past is catching up then (etcd's issue 15220).
-        let _ = ask.send(say(RequestUnion::ProgressRequest(WatchProgressRequest {}))).await;
+        let _ = ask
+            .send(say(RequestUnion::ProgressRequest(WatchProgressRequest {})))
+            .await;
     }
     let there_by = began + left.saturating_sub(lasts).max(Duration::from_millis(50));
     let late = || Status::unavailable("the watch did not come about in time");
     let mut client = WatchClient::new(node);
-    let mut answers = timeout_at::<E, _>(there_by, client.watch(Request::new(asked))).await.map_err(|_| late())??.into_inner();
+    let mut answers = timeout_at::<E, _>(there_by, client.watch(Request::new(asked)))
+        .await
+        .map_err(|_| late())??
+        .into_inner();
     let (end, mut ask_at) = (began + left.min(lasts), began + ASKED_EVERY);
     let mut created = false;
     let mut next = from.unwrap_or(0);
@@ -113,7 +144,11 @@ pub(super) async fn watch<E: Env>(
             Ok(Ok(Some(reply))) => reply,
             // The stream broke. What was heard was heard.
             Ok(Ok(None) | Err(_)) if created => break,
-            Ok(Ok(None)) => return Err(Status::unavailable("the stream ended before the watch was there")),
+            Ok(Ok(None)) => {
+                return Err(Status::unavailable(
+                    "the stream ended before the watch was there",
+                ));
+            }
             Ok(Err(status)) => return Err(status),
             Err(_) if !created => return Err(late()),
             Err(_) if E::now() >= end => break,
@@ -132,7 +167,9 @@ pub(super) async fn watch<E: Env>(
                 created = true;
                 next = next.max(if from.is_none() { revision + 1 } else { 0 });
             }
-            StreamEvent::Events { events, .. } => next = next.max(events.last().map_or(0, |event| event.revision + 1)),
+            StreamEvent::Events { events, .. } => {
+                next = next.max(events.last().map_or(0, |event| event.revision + 1))
+            }
             // Before the created response, it is not about this watch.
             StreamEvent::Progress { .. } if !created => {}
             StreamEvent::Progress { revision } => next = next.max(revision + 1),

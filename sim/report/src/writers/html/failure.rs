@@ -15,7 +15,13 @@ const STORY_TEXT_MAX: usize = 220;
 /// Returns the link from a sweep's page to a file of a saved run, which is in `SCENARIO/SEED`.
 pub(super) fn link(kept: Option<&str>, file: &str) -> Option<String> {
     let encode = |part: &str| -> String {
-        let byte = |b: u8| if b.is_ascii_alphanumeric() || b"-_.".contains(&b) { char::from(b).to_string() } else { format!("%{b:02X}") };
+        let byte = |b: u8| {
+            if b.is_ascii_alphanumeric() || b"-_.".contains(&b) {
+                char::from(b).to_string()
+            } else {
+                format!("%{b:02X}")
+            }
+        };
         part.bytes().map(byte).collect()
     };
     let mut parts = kept?.rsplit('/');
@@ -45,7 +51,9 @@ pub(super) fn story(lines: &[Line]) -> Markup {
 /// Says what went wrong in a run that has no violation.
 pub(super) fn ending(record: &Record) -> &'static str {
     match record.verdict {
-        _ if record.group() == "harness/unsupported" => "The service did something that the simulator does not support.",
+        _ if record.group() == "harness/unsupported" => {
+            "The service did something that the simulator does not support."
+        }
         _ if record.group() == "harness/no-progress" => "The run stopped making progress.",
         Ending::Valid | Ending::Invalid => "A checker found a violation.",
         Ending::Unknown => "A checker could not reach a verdict.",
@@ -77,9 +85,12 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &Group<'_>) -> Mark
     let kept = record.kept.as_deref();
     let page = link(kept, "report.html").filter(|_| record.verdict != Ending::NonDeterministic);
     let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
-    let shrunk = kept.filter(|_| diagnosis.plan.is_some()).map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
-    let shrink =
-        kept.filter(|_| diagnosis.plan.is_none() && record.verdict == Ending::Invalid).map(|kept| CommandLine::new("shrink").path(kept));
+    let shrunk = kept
+        .filter(|_| diagnosis.plan.is_some())
+        .map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
+    let shrink = kept
+        .filter(|_| diagnosis.plan.is_none() && record.verdict == Ending::Invalid)
+        .map(|kept| CommandLine::new("shrink").path(kept));
     let others = sweep.other_violations(group);
     html! {
         section class="failure" id=(format!("failure-{}", position + 1)) {

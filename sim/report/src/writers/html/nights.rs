@@ -16,8 +16,13 @@ const STALE: usize = 3;
 /// The night's part in a finding: how many runs failed by it; `None`: its scenario did not run.
 fn failed(night: &Night, finding: &Finding<'_>) -> Option<u64> {
     let last = finding.last;
-    night.scenarios.get(&last.scenario).filter(|ran| ran.runs > 0)?;
-    let found = night.found.iter().find(|found| found.scenario == last.scenario && covers(&found.fingerprint, &last.fingerprint));
+    night
+        .scenarios
+        .get(&last.scenario)
+        .filter(|ran| ran.runs > 0)?;
+    let found = night.found.iter().find(|found| {
+        found.scenario == last.scenario && covers(&found.fingerprint, &last.fingerprint)
+    });
     Some(found.map_or(0, |found| found.count))
 }
 
@@ -73,7 +78,12 @@ fn links(finding: &Finding<'_>) -> Option<(String, String)> {
     let sweep = kept.rsplitn(3, '/').nth(2)?;
     // An address of another kind would be one that somebody else chose.
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+ ".contains(c);
-    kept.chars().all(is_plain).then(|| (format!("{kept}/report.html"), format!("{sweep}/report.html")))
+    kept.chars().all(is_plain).then(|| {
+        (
+            format!("{kept}/report.html"),
+            format!("{sweep}/report.html"),
+        )
+    })
 }
 
 fn short(commit: &str) -> String {
@@ -84,12 +94,22 @@ fn short(commit: &str) -> String {
 fn trend(name: &str, values: &[f64]) -> Markup {
     let highest = values.iter().copied().fold(0.0, f64::max);
     let point = |(at, value): (usize, &f64)| {
-        let y = if highest > 0.0 { 38.0 - value / highest * 36.0 } else { 38.0 };
+        let y = if highest > 0.0 {
+            38.0 - value / highest * 36.0
+        } else {
+            38.0
+        };
         format!("{},{y:.1}", at * NIGHT + NIGHT / 2)
     };
     let points: Vec<String> = values.iter().enumerate().map(point).collect();
     let last = values.last().copied().unwrap_or(0.0);
-    let told = |value: f64| if value >= 100.0 || value.fract() == 0.0 { format!("{value:.0}") } else { format!("{value:.2}") };
+    let told = |value: f64| {
+        if value >= 100.0 || value.fract() == 0.0 {
+            format!("{value:.0}")
+        } else {
+            format!("{value:.2}")
+        }
+    };
     html! {
         tr {
             td { (name) }
@@ -120,18 +140,38 @@ fn render(history: &NightHistory, nights: &[Night], known: &[Known], now: u64) -
     let runs = |night: &Night| night.scenarios.values().map(|ran| ran.runs).sum::<u64>() as f64;
     let cpu = |night: &Night| night.scenarios.values().map(|ran| ran.cpu_s).sum::<f64>();
     let caught = |night: &Night| {
-        let canaries: Vec<bool> = night.scenarios.values().filter_map(|ran| ran.caught).collect();
-        100.0 * canaries.iter().filter(|caught| **caught).count() as f64 / canaries.len().max(1) as f64
+        let canaries: Vec<bool> = night
+            .scenarios
+            .values()
+            .filter_map(|ran| ran.caught)
+            .collect();
+        100.0 * canaries.iter().filter(|caught| **caught).count() as f64
+            / canaries.len().max(1) as f64
     };
     let trends: [(&str, Vec<f64>); 6] = [
         ("runs", of(&runs)),
-        ("failed runs", of(&|night| night.found.iter().map(|found| found.count).sum::<u64>() as f64)),
-        ("runs per CPU-second", of(&|night| runs(night) / cpu(night).max(0.001))),
-        ("kinds of events and faults", of(&|night| night.coverage as f64)),
-        ("seconds without a leader (90th percentile)", of(&|night| night.leaderless_s)),
+        (
+            "failed runs",
+            of(&|night| night.found.iter().map(|found| found.count).sum::<u64>() as f64),
+        ),
+        (
+            "runs per CPU-second",
+            of(&|night| runs(night) / cpu(night).max(0.001)),
+        ),
+        (
+            "kinds of events and faults",
+            of(&|night| night.coverage as f64),
+        ),
+        (
+            "seconds without a leader (90th percentile)",
+            of(&|night| night.leaderless_s),
+        ),
         ("canaries caught (%)", of(&caught)),
     ];
-    let open = findings.iter().filter(|finding| finding.status.is_seen()).count();
+    let open = findings
+        .iter()
+        .filter(|finding| finding.status.is_seen())
+        .count();
     let body = html! {
         header {
             h1 { "Nightly runs" }

@@ -22,7 +22,11 @@ const OPS_MAX: usize = 24;
 /// Each order that is left, as a line through the operations; nothing where their order was not looked for.
 pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
     // What an order needs may be of unknown outcome, and then it proves nothing by itself.
-    let in_orders = witness.surviving.iter().flat_map(|left| &left.order).map(|id| OpId(id.0));
+    let in_orders = witness
+        .surviving
+        .iter()
+        .flat_map(|left| &left.order)
+        .map(|id| OpId(id.0));
     let wanted: LookupSet<OpId> = witness.ops.iter().copied().chain(in_orders).collect();
     let ops: Vec<&CompletedOp> = ops.iter().filter(|op| wanted.contains(&op.id)).collect();
     if witness.surviving.is_empty() || ops.len() > OPS_MAX {
@@ -46,7 +50,11 @@ pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
 
 /// Where each operation happened: as early as it can have in this order. Time is told by what came before what: each invocation and each
 /// answer is one moment.
-fn points(ops: &[&CompletedOp], order: &[OpId], moments: &BTreeMap<usize, usize>) -> Vec<(usize, f64)> {
+fn points(
+    ops: &[&CompletedOp],
+    order: &[OpId],
+    moments: &BTreeMap<usize, usize>,
+) -> Vec<(usize, f64)> {
     let step = 0.8 / (order.len() + 1) as f64;
     let mut last = 0.0_f64;
     let place = |id: &OpId| {
@@ -58,16 +66,36 @@ fn points(ops: &[&CompletedOp], order: &[OpId], moments: &BTreeMap<usize, usize>
 }
 
 fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
-    let ends = |op: &&CompletedOp| [Some(op.invoked_at), (op.ended_at != usize::MAX).then_some(op.ended_at)];
-    let mut moments: BTreeMap<usize, usize> = ops.iter().flat_map(ends).flatten().map(|place| (place, 0)).collect_tree();
-    moments.values_mut().enumerate().for_each(|(at, moment)| *moment = at);
+    let ends = |op: &&CompletedOp| {
+        [
+            Some(op.invoked_at),
+            (op.ended_at != usize::MAX).then_some(op.ended_at),
+        ]
+    };
+    let mut moments: BTreeMap<usize, usize> = ops
+        .iter()
+        .flat_map(ends)
+        .flatten()
+        .map(|place| (place, 0))
+        .collect_tree();
+    moments
+        .values_mut()
+        .enumerate()
+        .for_each(|(at, moment)| *moment = at);
     let order: Vec<OpId> = left.order.iter().map(|id| OpId(id.0)).collect();
     let points = points(ops, &order, &moments);
     let x = |moment: f64| NAMES as f64 + moment * MOMENT;
     let y = |row: usize| row * ROW + ROW / 2;
     let width = x(moments.len() as f64) as usize;
-    let line: Vec<String> = points.iter().map(|(row, at)| format!("{:.0},{}", x(*at), y(*row))).collect();
-    let last = ops.iter().filter(|op| matches!(op.end, OpEnd::Ok(..))).max_by_key(|op| op.ended_at).map(|op| op.id);
+    let line: Vec<String> = points
+        .iter()
+        .map(|(row, at)| format!("{:.0},{}", x(*at), y(*row)))
+        .collect();
+    let last = ops
+        .iter()
+        .filter(|op| matches!(op.end, OpEnd::Ok(..)))
+        .max_by_key(|op| op.ended_at)
+        .map(|op| op.id);
     html! {
         svg class="order" viewBox=(format!("0 0 {width} {}", ops.len() * ROW)) width=(width) role="img" aria-label=(told(ops, &order)) {
             @for (row, op) in ops.iter().enumerate() {
@@ -96,6 +124,14 @@ fn said(op: &CompletedOp) -> String {
 
 /// The same in words.
 fn told(ops: &[&CompletedOp], order: &[OpId]) -> String {
-    let one = |id: &OpId| ops.iter().find(|op| op.id == *id).map(|op| format!("{} by {}", one_line(&said(op), 80), op.client));
-    order.iter().filter_map(one).collect::<Vec<_>>().join(", then ")
+    let one = |id: &OpId| {
+        ops.iter()
+            .find(|op| op.id == *id)
+            .map(|op| format!("{} by {}", one_line(&said(op), 80), op.client))
+    };
+    order
+        .iter()
+        .filter_map(one)
+        .collect::<Vec<_>>()
+        .join(", then ")
 }

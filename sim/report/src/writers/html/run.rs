@@ -26,9 +26,16 @@ const LOGS_AFTER: usize = 5;
 
 /// Renders the operations of a witness.
 fn operations(history: &[Entry], witness: &Witness) -> Markup {
-    let (wanted, nodes) = (witness.ops.iter().collect_tree::<BTreeSet<_>>(), asked_nodes(history));
+    let (wanted, nodes) = (
+        witness.ops.iter().collect_tree::<BTreeSet<_>>(),
+        asked_nodes(history),
+    );
     let view = View::new(history);
-    let ops: Vec<&CompletedOp> = view.ops().iter().filter(|op| wanted.contains(&op.id)).collect();
+    let ops: Vec<&CompletedOp> = view
+        .ops()
+        .iter()
+        .filter(|op| wanted.contains(&op.id))
+        .collect();
     html! {
         (orders(view.ops(), witness))
         table {
@@ -146,11 +153,22 @@ fn tables(has_messages: bool) -> Markup {
 /// Returns the HTML page of a run. Unlike the `html` format, it can state the rules that `summary` knows.
 pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> String {
     let witnesses = broken(report);
-    let locate = |violation: &Violation| witnesses.iter().position(|(checker, _)| *checker == violation.checker);
-    let violations: Vec<(&Violation, usize)> = summary.violations.iter().filter_map(|v| Some((v, locate(v)?))).collect();
+    let locate = |violation: &Violation| {
+        witnesses
+            .iter()
+            .position(|(checker, _)| *checker == violation.checker)
+    };
+    let violations: Vec<(&Violation, usize)> = summary
+        .violations
+        .iter()
+        .filter_map(|v| Some((v, locate(v)?)))
+        .collect();
     let json = serde_json::to_string(&chart(report, history)).expect("a chart has a JSON form");
     // Nothing in the data may end its element.
-    let json = json.replace('<', "\\u003c").replace('\u{2028}', "\\u2028").replace('\u{2029}', "\\u2029");
+    let json = json
+        .replace('<', "\\u003c")
+        .replace('\u{2028}', "\\u2028")
+        .replace('\u{2029}', "\\u2029");
     let title = flat(&format!("{}{}", report.scenario, report.comma_seed()));
     let word = report.verdict().word();
     let body = html! {

@@ -35,7 +35,10 @@ fn look(run: &Brief) -> (&'static str, usize) {
 
 fn run(at: usize, seed: &str, run: &Brief) -> Markup {
     let (class, height) = look(run);
-    let (x, y) = (at % IN_A_LINE * RUN, at / IN_A_LINE * (RUN + 2) + RUN - height);
+    let (x, y) = (
+        at % IN_A_LINE * RUN,
+        at / IN_A_LINE * (RUN + 2) + RUN - height,
+    );
     html! {
         rect class=(class) x=(x) y=(y) width=(RUN - 1) height=(height) { title { "seed " (flat(seed)) ": " (run.verdict.word()) } }
     }
@@ -44,8 +47,15 @@ fn run(at: usize, seed: &str, run: &Brief) -> Markup {
 /// Every run, in the order of the seeds. Of very many, those that tell something.
 fn runs(tally: &Tally) -> Markup {
     let few = tally.len() <= RUNS_MAX;
-    let drawn: Vec<(String, &Brief)> = tally.runs().filter(|(_, run)| few || run.meaning != Meaning::Met).take(RUNS_MAX).collect();
-    let (wide, high) = (drawn.len().min(IN_A_LINE) * RUN, drawn.len().div_ceil(IN_A_LINE) * (RUN + 2));
+    let drawn: Vec<(String, &Brief)> = tally
+        .runs()
+        .filter(|(_, run)| few || run.meaning != Meaning::Met)
+        .take(RUNS_MAX)
+        .collect();
+    let (wide, high) = (
+        drawn.len().min(IN_A_LINE) * RUN,
+        drawn.len().div_ceil(IN_A_LINE) * (RUN + 2),
+    );
     let others = tally.len() - drawn.len();
     html! {
         @if !drawn.is_empty() {
@@ -64,7 +74,11 @@ fn runs(tally: &Tally) -> Markup {
 
 /// A length, as a part of the longest.
 fn bar(length: f64, longest: f64) -> Markup {
-    let width = if longest > 0.0 { (length / longest * BAR as f64).round().max(1.0) } else { 1.0 };
+    let width = if longest > 0.0 {
+        (length / longest * BAR as f64).round().max(1.0)
+    } else {
+        1.0
+    };
     html! { svg width=(BAR) height="10" aria-hidden="true" { rect class="bar" width=(width) height="10" {} } }
 }
 
@@ -124,7 +138,10 @@ fn answers(tally: &Tally, slowest: f64) -> Markup {
 }
 
 fn scenarios(sweep: &Sweep) -> Markup {
-    let slowest = sweep.tallies().map(|tally| tally.p99_us as f64 / 1e3 / tally.len().max(1) as f64).fold(0.0, f64::max);
+    let slowest = sweep
+        .tallies()
+        .map(|tally| tally.p99_us as f64 / 1e3 / tally.len().max(1) as f64)
+        .fold(0.0, f64::max);
     html! {
         table {
             thead { tr { th { "scenario" } th { "runs" } th { "CPU" } th { "latency: median, 99th percentile" } th { "each run" } } }
@@ -161,13 +178,24 @@ fn promises(sweep: &Sweep) -> Markup {
 /// Returns the page.
 pub(super) fn write(sweep: &Sweep) -> String {
     let recoveries = distributions(sweep.tallies().map(|tally| &tally.times));
-    let longest = recoveries.iter().map(|(_, [.., most])| *most).fold(0.0, f64::max);
+    let longest = recoveries
+        .iter()
+        .map(|(_, [.., most])| *most)
+        .fold(0.0, f64::max);
     let (all, groups, gaps) = (sweep.runs(), sweep.groups(), sweep.coverage_gaps());
     let (at, commit) = sweep.made();
-    let (word, class) = if sweep.passed() { ("PASSED", "valid") } else { ("FAILED", "invalid") };
+    let (word, class) = if sweep.passed() {
+        ("PASSED", "valid")
+    } else {
+        ("FAILED", "invalid")
+    };
     let result = match sweep.failures().len() {
         0 => count(all as u64, "run"),
-        failed => format!("{failed} of {}, {}", count(all as u64, "run"), count(groups.len() as u64, "distinct failure")),
+        failed => format!(
+            "{failed} of {}, {}",
+            count(all as u64, "run"),
+            count(groups.len() as u64, "distinct failure")
+        ),
     };
     let body = html! {
         header {

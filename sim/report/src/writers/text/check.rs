@@ -20,8 +20,14 @@ macro_rules! say {
 /// The first line.
 pub(super) fn head(check: &CheckReport<'_>) -> String {
     let verdict = check.judgement().word().to_uppercase();
-    let JudgedBy::Model(ByModel { model, judged, .. }) = &check.by else { return format!("{verdict}  {}\n", flat(&check.file)) };
-    let calls = if judged.calls == 1 { "1 call".to_string() } else { format!("{} calls", judged.calls) };
+    let JudgedBy::Model(ByModel { model, judged, .. }) = &check.by else {
+        return format!("{verdict}  {}\n", flat(&check.file));
+    };
+    let calls = if judged.calls == 1 {
+        "1 call".to_string()
+    } else {
+        format!("{} calls", judged.calls)
+    };
     // It may be ended before they are counted.
     let counted = match judged.keys {
         0 => String::new(),
@@ -36,7 +42,9 @@ pub(super) fn rest(check: &CheckReport<'_>) -> String {
     let mut out = String::new();
     match &check.by {
         JudgedBy::Model(by) => by_model(&mut out, by),
-        JudgedBy::Checkers { verdicts, stopped, .. } => by_checkers(&mut out, verdicts, *stopped),
+        JudgedBy::Checkers {
+            verdicts, stopped, ..
+        } => by_checkers(&mut out, verdicts, *stopped),
     }
     printable(&out)
 }
@@ -47,25 +55,48 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
         say!(out, "note: {}", flat(&remark.to_string()));
     }
     let [read, check] = [by.took.0, by.took.1].map(|time| (time.as_secs_f64() * 1e6).round() / 1e3);
-    let cut = if by.whole { String::new() } else { format!("; {CUT_OFF}") };
-    say!(out, "{read:.1} ms to read, {check:.1} ms to check (CPU){cut}");
+    let cut = if by.whole {
+        String::new()
+    } else {
+        format!("; {CUT_OFF}")
+    };
+    say!(
+        out,
+        "{read:.1} ms to read, {check:.1} ms to check (CPU){cut}"
+    );
     match (&judged.verdict, by.history) {
-        (Found::Linearizable(orders), _) if by.witness && orders.is_empty() => say!(out, "\nThe order was not computed within the limits."),
+        (Found::Linearizable(orders), _) if by.witness && orders.is_empty() => {
+            say!(out, "\nThe order was not computed within the limits.")
+        }
         (Found::Linearizable(orders), Some(history)) if by.witness => {
             for (key, order) in orders {
                 if order.is_empty() {
-                    let of = key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
-                    say!(out, "\nThe order{of} is empty: no call is known to have taken effect.");
+                    let of = key
+                        .as_ref()
+                        .map_or(String::new(), |key| format!(" of key {key}"));
+                    say!(
+                        out,
+                        "\nThe order{of} is empty: no call is known to have taken effect."
+                    );
                     continue;
                 }
-                say!(out, "\n{}", key.as_ref().map_or("in this order:".to_string(), |key| format!("key {key}, in this order:")));
+                say!(
+                    out,
+                    "\n{}",
+                    key.as_ref()
+                        .map_or("in this order:".to_string(), |key| format!(
+                            "key {key}, in this order:"
+                        ))
+                );
                 for (id, call) in order.iter().filter_map(|id| Some((id, history.call(*id)?))) {
                     say!(out, "{:>8}  {} by {}", id.0, said(call), call.process);
                 }
             }
         }
         (Found::Not(why), history) => counterexample(out, why, by.violation(), history),
-        (Found::Anomalies(all), history) => all.iter().for_each(|found| anomaly(out, found, history)),
+        (Found::Anomalies(all), history) => {
+            all.iter().for_each(|found| anomaly(out, found, history))
+        }
         (Found::Unknown(why), _) => say!(out, "\n{}", flat(why)),
         _ => {}
     }
@@ -79,7 +110,10 @@ fn by_checkers(out: &mut String, verdicts: &[(&'static str, Verdict)], stopped: 
             Verdict::Unknown(why) => say!(out, "   {}", flat(why)),
             Verdict::Invalid(witness) => {
                 say!(out, "   at {}: {}", witness.at, flat(&witness.summary));
-                witness.details.iter().for_each(|line| say!(out, "   {}", flat(line)));
+                witness
+                    .details
+                    .iter()
+                    .for_each(|line| say!(out, "   {}", flat(line)));
             }
         }
     }
@@ -93,7 +127,11 @@ fn said(call: &RawCall) -> String {
     if let ("txn", RawEnd::Ok(Some(answer))) = (&*call.kind, &call.end) {
         return flat(&format!("txn {answer}"));
     }
-    let input = if call.input == Value::Nil { String::new() } else { format!(" {}", call.input) };
+    let input = if call.input == Value::Nil {
+        String::new()
+    } else {
+        format!(" {}", call.input)
+    };
     let output = match &call.end {
         RawEnd::Ok(Some(output)) => format!(": {output}"),
         RawEnd::Failed(_) => ": failed".into(),
@@ -105,7 +143,10 @@ fn said(call: &RawCall) -> String {
 
 fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
     say!(out, "\n{}:", found.kind);
-    found.steps.iter().for_each(|step| say!(out, "  {}", flat(step)));
+    found
+        .steps
+        .iter()
+        .for_each(|step| say!(out, "  {}", flat(step)));
     if let Some(history) = history {
         out.push('\n');
         let mut calls = found.calls.clone();
@@ -114,18 +155,40 @@ fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
     }
 }
 
-fn counterexample(out: &mut String, why: &Counterexample, violation: &str, history: Option<&RawHistory>) {
+fn counterexample(
+    out: &mut String,
+    why: &Counterexample,
+    violation: &str,
+    history: Option<&RawHistory>,
+) {
     let call = history.and_then(|history| history.call(why.call));
-    let what = call.map_or(String::new(), |call| format!(", `{}` by {},", said(call), call.process));
-    let of = why.key.as_ref().map_or(String::new(), |key| format!(" of key {key}"));
+    let what = call.map_or(String::new(), |call| {
+        format!(", `{}` by {},", said(call), call.process)
+    });
+    let of = why
+        .key
+        .as_ref()
+        .map_or(String::new(), |key| format!(" of key {key}"));
     let by: Vec<String> = why.looked_at.iter().map(ToString::to_string).collect();
-    let by = if by.is_empty() { String::new() } else { format!(", even considering only {}", by.join(" and ")) };
+    let by = if by.is_empty() {
+        String::new()
+    } else {
+        format!(", even considering only {}", by.join(" and "))
+    };
     say!(out, "\nCall {}{of}{what} {violation}{by}.", why.call.0);
     if !why.states.is_empty() {
-        say!(out, "Possible states before its response: {}", flat(&why.states.join(", ")));
+        say!(
+            out,
+            "Possible states before its response: {}",
+            flat(&why.states.join(", "))
+        );
     }
     if why.states_in_all > why.states.len() {
-        say!(out, "and {} more states", why.states_in_all - why.states.len());
+        say!(
+            out,
+            "and {} more states",
+            why.states_in_all - why.states.len()
+        );
     }
     for line in &why.why {
         say!(out, "  {}", flat(line));
@@ -136,13 +199,31 @@ fn counterexample(out: &mut String, why: &Counterexample, violation: &str, histo
             1 => ", whether or not one other call took effect".to_string(),
             count => format!(", whether or not {count} other calls took effect"),
         };
-        let more = if why.one_minimal { "" } else { " (minimization stopped early, so some may be unnecessary)" };
+        let more = if why.one_minimal {
+            ""
+        } else {
+            " (minimization stopped early, so some may be unnecessary)"
+        };
         let about: Vec<String> = why.about.iter().map(ToString::to_string).collect();
-        let about = if about.is_empty() { String::new() } else { format!(", considering only {}", about.join(", ")) };
-        let from = if why.from.is_empty() { String::new() } else { format!(", starting from {}", why.from.join(" or ")) };
+        let about = if about.is_empty() {
+            String::new()
+        } else {
+            format!(", considering only {}", about.join(", "))
+        };
+        let from = if why.from.is_empty() {
+            String::new()
+        } else {
+            format!(", starting from {}", why.from.join(" or "))
+        };
         match why.minimal.len() {
-            1 => say!(out, "\nThis call alone is a counterexample{about}{from}{whatever}:\n"),
-            n => say!(out, "\nThese {n} calls are a counterexample{about}{from}{whatever}{more}:\n"),
+            1 => say!(
+                out,
+                "\nThis call alone is a counterexample{about}{from}{whatever}:\n"
+            ),
+            n => say!(
+                out,
+                "\nThese {n} calls are a counterexample{about}{from}{whatever}{more}:\n"
+            ),
         }
         out.push_str(&lanes(history, &why.minimal, said));
     }

@@ -24,8 +24,15 @@ pub(super) const FORMAT: Format = Format {
     run: Some(run),
     runs: Some(Runs::Together(sweep::runs)),
     sweep: Some(|of| sweep(of, false)),
-    check: Some(WritesCheck { head: Some(check::head), rest: check::rest, shows_calls: true }),
-    kept: Kept::As("report.txt", "the verdicts, and each witness's operations over time with the faults"),
+    check: Some(WritesCheck {
+        head: Some(check::head),
+        rest: check::rest,
+        shows_calls: true,
+    }),
+    kept: Kept::As(
+        "report.txt",
+        "the verdicts, and each witness's operations over time with the faults",
+    ),
     ..Format::new("text", "for people, on a terminal")
 };
 
@@ -33,9 +40,19 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
     let mut out = String::new();
     let infallible = "a String takes whatever is written";
     let word = r.verdict().word().to_uppercase();
-    let seed = if r.seed.is_empty() { String::new() } else { format!("seed {}, ", flat(&r.seed)) };
-    writeln!(out, "{word}  {} ({seed}{}, {:.1} simulated seconds)", flat(&r.scenario), count(r.nodes.into(), "node"), r.facts.sim_s)
-        .expect(infallible);
+    let seed = if r.seed.is_empty() {
+        String::new()
+    } else {
+        format!("seed {}, ", flat(&r.seed))
+    };
+    writeln!(
+        out,
+        "{word}  {} ({seed}{}, {:.1} simulated seconds)",
+        flat(&r.scenario),
+        count(r.nodes.into(), "node"),
+        r.facts.sim_s
+    )
+    .expect(infallible);
     writeln!(out).expect(infallible);
 
     let mut table = Builder::default();
@@ -58,35 +75,98 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
             writeln!(out, "  {}", flat(line)).expect(infallible);
         }
     }
-    for picture in broken(r).into_iter().filter_map(|(_, witness)| picture(history, witness, r.columns)) {
+    for picture in broken(r)
+        .into_iter()
+        .filter_map(|(_, witness)| picture(history, witness, r.columns))
+    {
         writeln!(out, "\n{picture}").expect(infallible);
     }
     if !r.not_applicable.is_empty() {
-        writeln!(out, "not applicable to this run: {}\n", r.not_applicable.join(", ")).expect(infallible);
+        writeln!(
+            out,
+            "not applicable to this run: {}\n",
+            r.not_applicable.join(", ")
+        )
+        .expect(infallible);
     }
     let total = r.facts.ops.ok + r.facts.ops.fail + r.facts.ops.info;
-    writeln!(out, "operations  {total}: {} ok, {} failed, {} unknown", r.facts.ops.ok, r.facts.ops.fail, r.facts.ops.info)
-        .expect(infallible);
+    writeln!(
+        out,
+        "operations  {total}: {} ok, {} failed, {} unknown",
+        r.facts.ops.ok, r.facts.ops.fail, r.facts.ops.info
+    )
+    .expect(infallible);
     if !r.facts.answered_by.is_empty() {
-        let all: Vec<String> = r.facts.answered_by.iter().map(|(node, n)| format!("{node} {n}")).collect();
+        let all: Vec<String> = r
+            .facts
+            .answered_by
+            .iter()
+            .map(|(node, n)| format!("{node} {n}"))
+            .collect();
         writeln!(out, "served by   {}", all.join(", ")).expect(infallible);
     }
     for (_, verb, asked) in Sweep::of_one(r).unanswered() {
-        writeln!(out, "            none of {asked} `{verb}` operations succeeded, so they were not tested").expect(infallible);
-    }
-    let missed: Vec<&str> = r.facts.missed.iter().map(|fault| fault.id.as_str()).collect();
-    let idle = if missed.is_empty() { String::new() } else { format!("; without effect: {}", flat(&missed.join(", "))) };
-    writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
-    let events: Vec<String> = r.facts.events.iter().map(|(event, n)| format!("{} {n}", event.name())).collect();
-    writeln!(out, "events      {}", if events.is_empty() { "none".to_string() } else { events.join(", ") }).expect(infallible);
-    let silent: Vec<&str> = r.sometimes.iter().filter(|event| !r.facts.events.contains_key(event)).map(|event| event.name()).collect();
-    if !silent.is_empty() {
-        writeln!(out, "sometimes   not in this run (checked from {SEEDS_FOR_SOMETIMES} runs on): {}", silent.join(", ")).expect(infallible);
-    }
-    writeln!(out, "cost        {:.2} CPU-seconds ({:.0}x real time), {:.0} MB", r.cpu_s, r.facts.sim_s / r.cpu_s.max(1e-9), r.rss_mb)
+        writeln!(
+            out,
+            "            none of {asked} `{verb}` operations succeeded, so they were not tested"
+        )
         .expect(infallible);
+    }
+    let missed: Vec<&str> = r
+        .facts
+        .missed
+        .iter()
+        .map(|fault| fault.id.as_str())
+        .collect();
+    let idle = if missed.is_empty() {
+        String::new()
+    } else {
+        format!("; without effect: {}", flat(&missed.join(", ")))
+    };
+    writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
+    let events: Vec<String> = r
+        .facts
+        .events
+        .iter()
+        .map(|(event, n)| format!("{} {n}", event.name()))
+        .collect();
+    writeln!(
+        out,
+        "events      {}",
+        if events.is_empty() {
+            "none".to_string()
+        } else {
+            events.join(", ")
+        }
+    )
+    .expect(infallible);
+    let silent: Vec<&str> = r
+        .sometimes
+        .iter()
+        .filter(|event| !r.facts.events.contains_key(event))
+        .map(|event| event.name())
+        .collect();
+    if !silent.is_empty() {
+        writeln!(
+            out,
+            "sometimes   not in this run (checked from {SEEDS_FOR_SOMETIMES} runs on): {}",
+            silent.join(", ")
+        )
+        .expect(infallible);
+    }
+    writeln!(
+        out,
+        "cost        {:.2} CPU-seconds ({:.0}x real time), {:.0} MB",
+        r.cpu_s,
+        r.facts.sim_s / r.cpu_s.max(1e-9),
+        r.rss_mb
+    )
+    .expect(infallible);
     writeln!(out, "digest      {}", r.digest).expect(infallible);
-    for (_, warning) in WARNINGS.iter().filter(|(name, _)| r.facts.events.keys().any(|event| event.name() == *name)) {
+    for (_, warning) in WARNINGS
+        .iter()
+        .filter(|(name, _)| r.facts.events.keys().any(|event| event.name() == *name))
+    {
         writeln!(out, "warning: {warning}").expect(infallible);
     }
     if let Some(replay) = &r.replay {

@@ -23,20 +23,46 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     let mut sections = vec![table(sweep, wide) + "\n"];
     if sweep.show_coverage {
         sections.push(recovery(sweep));
-        for (what, all) in sweep.coverage().into_iter().filter(|(_, all)| !all.is_empty()) {
-            let all: Vec<String> = all.iter().map(|(name, runs)| format!("{} {runs}", flat(name))).collect();
-            sections.push(format!("{what} (number of runs):\n{}", wrapped(&all, columns(sweep) - 2)));
+        for (what, all) in sweep
+            .coverage()
+            .into_iter()
+            .filter(|(_, all)| !all.is_empty())
+        {
+            let all: Vec<String> = all
+                .iter()
+                .map(|(name, runs)| format!("{} {runs}", flat(name)))
+                .collect();
+            sections.push(format!(
+                "{what} (number of runs):\n{}",
+                wrapped(&all, columns(sweep) - 2)
+            ));
         }
     }
     sections.push(canaries(sweep));
-    let gaps: String = sweep.coverage_gaps().iter().map(|(scenario, gap)| format!("  {}: {}\n", flat(scenario), flat(gap))).collect();
+    let gaps: String = sweep
+        .coverage_gaps()
+        .iter()
+        .map(|(scenario, gap)| format!("  {}: {}\n", flat(scenario), flat(gap)))
+        .collect();
     sections.extend((!gaps.is_empty()).then(|| format!("coverage gaps:\n{gaps}")));
-    sections.push(sweep.warnings().iter().map(|warning| format!("warning: {warning}\n")).collect());
+    sections.push(
+        sweep
+            .warnings()
+            .iter()
+            .map(|warning| format!("warning: {warning}\n"))
+            .collect(),
+    );
     sections.extend(sweep.groups().iter().map(|group| failure(sweep, group)));
     let mut problems = String::new();
     for problem in sweep.problems() {
-        let scenario = problem.scenario.map_or(String::new(), |scenario| format!("{scenario}: "));
-        problems.push_str(&format!("FAIL  {}{}\n", flat(&scenario), flat(&problem.message)));
+        let scenario = problem
+            .scenario
+            .map_or(String::new(), |scenario| format!("{scenario}: "));
+        problems.push_str(&format!(
+            "FAIL  {}{}\n",
+            flat(&scenario),
+            flat(&problem.message)
+        ));
         problems.extend(problem.command.map(|command| format!("  {command}\n")));
     }
     sections.extend([problems, flat(&sweep.headline()) + "\n"]);
@@ -45,11 +71,27 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
 }
 
 fn canaries(sweep: &Sweep) -> String {
-    let (caught, all) = (sweep.caught_canaries(), sweep.selected.iter().filter(|selected| selected.canary.is_some()).count());
+    let (caught, all) = (
+        sweep.caught_canaries(),
+        sweep
+            .selected
+            .iter()
+            .filter(|selected| selected.canary.is_some())
+            .count(),
+    );
     let mut out = String::new();
     for (checker, record) in &caught {
-        out.push_str(&format!("{}: canary caught by `{}` at seed {}\n", flat(&record.scenario), flat(checker), flat(&record.seed)));
-        out.extend(sweep.replay_command(record).map(|command| format!("  {command}\n")));
+        out.push_str(&format!(
+            "{}: canary caught by `{}` at seed {}\n",
+            flat(&record.scenario),
+            flat(checker),
+            flat(&record.seed)
+        ));
+        out.extend(
+            sweep
+                .replay_command(record)
+                .map(|command| format!("  {command}\n")),
+        );
     }
     out.extend((all > 0).then(|| format!("{} of {all} canaries caught\n", caught.len())));
     out
@@ -58,32 +100,77 @@ fn canaries(sweep: &Sweep) -> String {
 /// Formats a labelled value in full. Further lines get a prefix, so that a CI runner cannot take them for commands.
 fn field(label: &str, value: &str) -> String {
     let lines: Vec<String> = value.trim_end().lines().map(flat).collect();
-    format!("  {:<8}{}\n", format!("{label}:"), lines.join("\n          | "))
+    format!(
+        "  {:<8}{}\n",
+        format!("{label}:"),
+        lines.join("\n          | ")
+    )
 }
 
 /// Describes one group of failures.
 fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
     let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
     let (fingerprint, runs) = (flat(&group.fingerprint), count(group.count, "run"));
-    let mut out = format!("FAIL  {fingerprint}: {runs}, such as {} seed {}\n", flat(&record.scenario), flat(&record.seed));
-    out.extend(diagnosis.violation.and_then(|violation| violation.rule.as_ref()).map(|rule| field("rule", rule)));
+    let mut out = format!(
+        "FAIL  {fingerprint}: {runs}, such as {} seed {}\n",
+        flat(&record.scenario),
+        flat(&record.seed)
+    );
+    out.extend(
+        diagnosis
+            .violation
+            .and_then(|violation| violation.rule.as_ref())
+            .map(|rule| field("rule", rule)),
+    );
     // A crash's reason is its standard error. In a checker's reason, a line break is part of a key or a value.
     let is_checked = matches!(record.verdict, Ending::Invalid | Ending::Unknown);
-    out.push_str(&field("reason", &record.main_reason().replace('\n', if is_checked { "\\n" } else { "\n" })));
+    out.push_str(&field(
+        "reason",
+        &record
+            .main_reason()
+            .replace('\n', if is_checked { "\\n" } else { "\n" }),
+    ));
     // Such as why the run could not be saved.
-    out.extend(record.reasons.get("harness").filter(|why| *why != record.main_reason()).map(|why| field("note", why)));
+    out.extend(
+        record
+            .reasons
+            .get("harness")
+            .filter(|why| *why != record.main_reason())
+            .map(|why| field("note", why)),
+    );
     if diagnosis.violation.is_some() {
         out.push_str(&field("faults", &diagnosis.faults_note()));
         for fault in diagnosis.faults() {
-            out.push_str(&format!("          - {}: {}, {}\n", flat(&fault.id), flat(&fault.text), fault.period()));
+            out.push_str(&format!(
+                "          - {}: {}, {}\n",
+                flat(&fault.id),
+                flat(&fault.text),
+                fault.period()
+            ));
         }
     }
-    out.extend(sweep.correlation(group).map(|correlation| field("note", &correlation.to_string())));
-    let others: Vec<String> =
-        sweep.other_violations(group).iter().map(|(kind, runs)| format!("{kind} ({})", count(*runs, "run"))).collect();
+    out.extend(
+        sweep
+            .correlation(group)
+            .map(|correlation| field("note", &correlation.to_string())),
+    );
+    let others: Vec<String> = sweep
+        .other_violations(group)
+        .iter()
+        .map(|(kind, runs)| format!("{kind} ({})", count(*runs, "run")))
+        .collect();
     out.extend((!others.is_empty()).then(|| field("also", &others.join(", "))));
-    let shrunk = record.kept.as_ref().filter(|_| diagnosis.plan.is_some()).map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
-    out.extend(shrunk.into_iter().chain(sweep.commands(record)).map(|command| format!("  {command}\n")));
+    let shrunk = record
+        .kept
+        .as_ref()
+        .filter(|_| diagnosis.plan.is_some())
+        .map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
+    out.extend(
+        shrunk
+            .into_iter()
+            .chain(sweep.commands(record))
+            .map(|command| format!("  {command}\n")),
+    );
     out
 }
 
@@ -95,12 +182,24 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         *happened.entry(event).or_default() += seen.total;
     }
     // Those that any system may have come first, in their order.
-    let general = |event: &&str| Event::ALL.iter().position(|known| known.name() == *event).unwrap_or(usize::MAX);
+    let general = |event: &&str| {
+        Event::ALL
+            .iter()
+            .position(|known| known.name() == *event)
+            .unwrap_or(usize::MAX)
+    };
     let mut coverage: Vec<(&str, u64)> = happened.into_iter().filter(|(_, n)| *n > 0).collect();
     coverage.tiny_sort_by_key(|(event, _)| general(event));
-    let coverage: Vec<String> = coverage.into_iter().map(|(event, n)| format!("{event} {n}")).collect();
+    let coverage: Vec<String> = coverage
+        .into_iter()
+        .map(|(event, n)| format!("{event} {n}"))
+        .collect();
     let names: Vec<&str> = sweep.selected.iter().map(|s| s.scenario.as_str()).collect();
-    let warnings: String = sweep.warnings().iter().map(|warning| format!("warning: {warning}\n")).collect();
+    let warnings: String = sweep
+        .warnings()
+        .iter()
+        .map(|warning| format!("warning: {warning}\n"))
+        .collect();
     format!(
         "{warnings}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
         flat(&names.join(", ")),
@@ -114,17 +213,49 @@ pub(super) fn runs(sweep: &Sweep) -> String {
 
 fn table(sweep: &Sweep, wide: bool) -> String {
     let mut table = Builder::default();
-    let narrow = ["scenario", "seeds", "valid", "invalid", "unknown", "no verdict", "ops", "CPU-s"];
+    let narrow = [
+        "scenario",
+        "seeds",
+        "valid",
+        "invalid",
+        "unknown",
+        "no verdict",
+        "ops",
+        "CPU-s",
+    ];
     let more = ["sim s", "faults", "p50 ms", "p99 ms", "no leader s"];
-    table.push_record(narrow.iter().chain(if wide { &more[..] } else { &[] }).copied());
+    table.push_record(
+        narrow
+            .iter()
+            .chain(if wide { &more[..] } else { &[] })
+            .copied(),
+    );
     for s in &sweep.selected {
         let tally = sweep.tally(&s.scenario);
-        let mean = |sum: u64, unit: f64| if tally.len() == 0 { 0.0 } else { sum as f64 / unit / tally.len() as f64 };
-        let judged = [Ending::Valid, Ending::Invalid, Ending::Unknown].map(|ending| tally.count(ending));
-        let name = if s.canary.is_some() { format!("{} (canary)", s.scenario) } else { s.scenario.clone() };
+        let mean = |sum: u64, unit: f64| {
+            if tally.len() == 0 {
+                0.0
+            } else {
+                sum as f64 / unit / tally.len() as f64
+            }
+        };
+        let judged =
+            [Ending::Valid, Ending::Invalid, Ending::Unknown].map(|ending| tally.count(ending));
+        let name = if s.canary.is_some() {
+            format!("{} (canary)", s.scenario)
+        } else {
+            s.scenario.clone()
+        };
         let mut row = vec![
             // What the other columns leave.
-            one_line(&name, if wide { 34 } else { (columns(sweep) - 66).max(12) }),
+            one_line(
+                &name,
+                if wide {
+                    34
+                } else {
+                    (columns(sweep) - 66).max(12)
+                },
+            ),
             format!("{}/{}", tally.len(), s.seeds),
             judged[0].to_string(),
             judged[1].to_string(),
@@ -135,7 +266,14 @@ fn table(sweep: &Sweep, wide: bool) -> String {
         ];
         if wide {
             row.push(format!("{:.0}", tally.sim_ms as f64 / 1e3));
-            row.push(tally.faults.values().map(|seen| seen.total).sum::<u64>().to_string());
+            row.push(
+                tally
+                    .faults
+                    .values()
+                    .map(|seen| seen.total)
+                    .sum::<u64>()
+                    .to_string(),
+            );
             row.push(format!("{:.1}", mean(tally.p50_us, 1e3)));
             row.push(format!("{:.1}", mean(tally.p99_us, 1e3)));
             row.push(format!("{:.2}", mean(tally.leaderless_ms, 1e3)));
@@ -149,7 +287,11 @@ fn table(sweep: &Sweep, wide: bool) -> String {
 fn wrapped(words: &[String], columns: usize) -> String {
     let (mut out, mut line) = (String::new(), String::new());
     for (i, word) in words.iter().enumerate() {
-        let word = if i + 1 == words.len() { word.clone() } else { format!("{word}, ") };
+        let word = if i + 1 == words.len() {
+            word.clone()
+        } else {
+            format!("{word}, ")
+        };
         if line.len() + word.trim_end().len() > columns {
             out.push_str(&format!("  {}\n", line.trim_end()));
             line.clear();
@@ -165,8 +307,8 @@ fn recovery(sweep: &Sweep) -> String {
     if told.is_empty() {
         return String::new();
     }
-    let lines = told
-        .into_iter()
-        .map(|(name, [n, p50, p90, max])| format!("  {name:<34} p50 {p50:.2} s, p90 {p90:.2} s, longest {max:.2} s (n = {n:.0})\n"));
+    let lines = told.into_iter().map(|(name, [n, p50, p90, max])| {
+        format!("  {name:<34} p50 {p50:.2} s, p90 {p90:.2} s, longest {max:.2} s (n = {n:.0})\n")
+    });
     format!("recovery:\n{}", lines.collect::<String>())
 }

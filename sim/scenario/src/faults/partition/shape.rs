@@ -53,7 +53,10 @@ pub(crate) enum PlannedShape {
 /// Whom to isolate: not everybody, and no client.
 fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
     match crate::target::OfNodes::read(decoder, node)?.0 {
-        Target::All => decoder.wrong(Diagnostic::new(node.place, "`isolate` cannot be `all`: no node would be on the other side")),
+        Target::All => decoder.wrong(Diagnostic::new(
+            node.place,
+            "`isolate` cannot be `all`: no node would be on the other side",
+        )),
         target => Some(target),
     }
 }
@@ -80,11 +83,19 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
                 }
                 pairs.push(pair);
             }
-            _ => return decoder.wrong(Diagnostic::new(item.place, "a pair of `cut` must be two targets, such as [leader, n2]")),
+            _ => {
+                return decoder.wrong(Diagnostic::new(
+                    item.place,
+                    "a pair of `cut` must be two targets, such as [leader, n2]",
+                ));
+            }
         }
     }
     if pairs.is_empty() {
-        return decoder.wrong(Diagnostic::new(node.place, "`cut` must have at least one pair"));
+        return decoder.wrong(Diagnostic::new(
+            node.place,
+            "`cut` must have at least one pair",
+        ));
     }
     Some(pairs)
 }
@@ -100,12 +111,14 @@ impl Arguments for Shape {
     const ABOUT: &'static [&'static str] = &[];
 
     fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Self> {
-        fields.one_of(decoder, &CUTS).and_then(|(key, node)| match key {
-            "isolate" => read_isolated(decoder, node).map(Shape::Isolate),
-            "shape" => Word::read(decoder, node).map(Shape::Word),
-            "groups" => Value::read(decoder, node).map(Shape::Groups),
-            _ => read_cut(decoder, node).map(Shape::Cut),
-        })
+        fields
+            .one_of(decoder, &CUTS)
+            .and_then(|(key, node)| match key {
+                "isolate" => read_isolated(decoder, node).map(Shape::Isolate),
+                "shape" => Word::read(decoder, node).map(Shape::Word),
+                "groups" => Value::read(decoder, node).map(Shape::Groups),
+                _ => read_cut(decoder, node).map(Shape::Cut),
+            })
     }
 
     fn put(&self, into: &mut Mapping) {
@@ -113,7 +126,13 @@ impl Arguments for Shape {
             Shape::Isolate(target) => ("isolate", target.write()),
             Shape::Word(word) => ("shape", word.write()),
             Shape::Groups(groups) => ("groups", groups.write()),
-            Shape::Cut(pairs) => ("cut", pairs.iter().map(|pair| pair.iter().map(Value::write).collect::<Yaml>()).collect()),
+            Shape::Cut(pairs) => (
+                "cut",
+                pairs
+                    .iter()
+                    .map(|pair| pair.iter().map(Value::write).collect::<Yaml>())
+                    .collect(),
+            ),
         };
         into.insert(key.into(), value);
     }
@@ -176,9 +195,15 @@ impl Arguments for Shape {
             Shape::Isolate(target) => PlannedShape::Isolate(target.plan(&draws.at("isolate"))),
             Shape::Groups(groups) => PlannedShape::Groups(groups.clone()),
             Shape::Cut(pairs) => {
-                let side = |target: &Target, i: usize, side: &str| target.plan(&draws.at(&format!("cut {i} {side}")));
+                let side = |target: &Target, i: usize, side: &str| {
+                    target.plan(&draws.at(&format!("cut {i} {side}")))
+                };
                 let pairs = pairs.iter().enumerate();
-                PlannedShape::Cut(pairs.map(|(i, [a, b])| [side(a, i, "first"), side(b, i, "second")]).collect())
+                PlannedShape::Cut(
+                    pairs
+                        .map(|(i, [a, b])| [side(a, i, "first"), side(b, i, "second")])
+                        .collect(),
+                )
             }
             Shape::Word(Word::Halves) => PlannedShape::Halves,
             Shape::Word(Word::RandomHalves) => split(nodes / 2),
@@ -202,7 +227,11 @@ impl Arguments for Shape {
             Shape::Groups(groups) => Some(PlannedShape::Groups(groups.clone())),
             Shape::Cut(pairs) => {
                 let pair = |[a, b]: &[Target; 2]| Some([a.planned()?, b.planned()?]);
-                pairs.iter().map(pair).collect::<Option<Vec<_>>>().map(PlannedShape::Cut)
+                pairs
+                    .iter()
+                    .map(pair)
+                    .collect::<Option<Vec<_>>>()
+                    .map(PlannedShape::Cut)
             }
             Shape::Word(Word::Halves) => Some(PlannedShape::Halves),
             Shape::Word(_) => None,
@@ -214,7 +243,12 @@ impl Arguments for Shape {
             PlannedShape::Isolate(target) => Shape::Isolate(Target::unplanned(target)),
             PlannedShape::Halves => Shape::Word(Word::Halves),
             PlannedShape::Groups(groups) => Shape::Groups(groups.clone()),
-            PlannedShape::Cut(pairs) => Shape::Cut(pairs.iter().map(|[a, b]| [a, b].map(Target::unplanned)).collect()),
+            PlannedShape::Cut(pairs) => Shape::Cut(
+                pairs
+                    .iter()
+                    .map(|[a, b]| [a, b].map(Target::unplanned))
+                    .collect(),
+            ),
         }
     }
 
@@ -222,7 +256,10 @@ impl Arguments for Shape {
         match self {
             Shape::Isolate(target) => target.parts("isolate", visit),
             Shape::Groups(groups) => groups.parts("groups", visit),
-            Shape::Cut(pairs) => pairs.iter_mut().flatten().for_each(|target| target.parts("cut", visit)),
+            Shape::Cut(pairs) => pairs
+                .iter_mut()
+                .flatten()
+                .for_each(|target| target.parts("cut", visit)),
             Shape::Word(_) => {}
         }
     }
@@ -233,9 +270,16 @@ impl Arguments for Shape {
 
     fn check(&self, check: &mut Check<'_>) {
         match self {
-            Shape::Groups(groups) if groups.is_empty() => _ = check.wrong("groups", "a set of nodes must not be empty"),
-            Shape::Cut(pairs) if pairs.is_empty() => _ = check.wrong("cut", "`cut` must have at least one pair"),
-            Shape::Cut(pairs) => pairs.iter().filter_map(no_links).for_each(|why| _ = check.wrong("cut", why)),
+            Shape::Groups(groups) if groups.is_empty() => {
+                _ = check.wrong("groups", "a set of nodes must not be empty")
+            }
+            Shape::Cut(pairs) if pairs.is_empty() => {
+                _ = check.wrong("cut", "`cut` must have at least one pair")
+            }
+            Shape::Cut(pairs) => pairs
+                .iter()
+                .filter_map(no_links)
+                .for_each(|why| _ = check.wrong("cut", why)),
             _ => {}
         }
     }

@@ -5,7 +5,9 @@ use squall_cluster::{LogMark, Node, NodeConfig, Observer, RaftRole};
 use squall_effect::Probability;
 use squall_env::Env;
 use squall_history::{NodeId, Observation};
-use squall_machine::{DiskProfile, LinkProfile, Machine, MachineConfig, Seen, SimDisk, SimEnv, SimNet};
+use squall_machine::{
+    DiskProfile, LinkProfile, Machine, MachineConfig, Seen, SimDisk, SimEnv, SimNet,
+};
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
@@ -57,11 +59,22 @@ impl Observer for Tell {
 
 impl Log {
     pub fn count(&self, matches: impl Fn(u64, &str) -> bool) -> usize {
-        self.0.lock().unwrap().iter().filter(|(node, what)| matches(*node, what)).count()
+        self.0
+            .lock()
+            .unwrap()
+            .iter()
+            .filter(|(node, what)| matches(*node, what))
+            .count()
     }
 
     pub fn leader(&self) -> Option<u64> {
-        self.0.lock().unwrap().iter().rev().find(|(_, what)| what.starts_with("lead")).map(|(node, _)| *node)
+        self.0
+            .lock()
+            .unwrap()
+            .iter()
+            .rev()
+            .find(|(_, what)| what.starts_with("lead"))
+            .map(|(node, _)| *node)
     }
 }
 
@@ -80,7 +93,9 @@ pub struct Cluster {
 impl Cluster {
     pub fn boot(&mut self, id: u64) {
         let machine = self.machine.clone();
-        let members: BTreeMap<u64, SocketAddr> = (1..=3).map(|i| (i, machine.addr(machine.node(NodeId(i as u32)), 80))).collect();
+        let members: BTreeMap<u64, SocketAddr> = (1..=3)
+            .map(|i| (i, machine.addr(machine.node(NodeId(i as u32)), 80)))
+            .collect();
         let (order, mut orders) = mpsc::unbounded_channel::<Handover>();
         self.orders.insert(id, order);
         let (log, pre_vote, shards) = (self.log.clone(), self.pre_vote, self.shards);
@@ -98,7 +113,9 @@ impl Cluster {
             };
             let tell = Arc::new(Tell(id, log));
             let (node, service) =
-                Node::<SimEnv>::start(config, SimNet::current(), SimDisk::current(), tell).await.map_err(|e| e.to_string())?;
+                Node::<SimEnv>::start(config, SimNet::current(), SimDisk::current(), tell)
+                    .await
+                    .map_err(|e| e.to_string())?;
             drop(SimEnv::spawn(async move {
                 while let Some((to, answer)) = orders.recv().await {
                     let _ = answer.send(node.admin().transfer_leader(to).await);
@@ -110,29 +127,45 @@ impl Cluster {
 
     /// The panics of nodes and clients.
     pub fn panics(&self) -> Vec<Observation> {
-        self.seen.all().into_iter().map(|(_, _, saw)| saw).filter(|saw| matches!(saw, Observation::Panicked { .. })).collect()
+        self.seen
+            .all()
+            .into_iter()
+            .map(|(_, _, saw)| saw)
+            .filter(|saw| matches!(saw, Observation::Panicked { .. }))
+            .collect()
     }
 
     pub async fn sleep(&self, ms: u64) {
-        self.machine.sleep_until(self.machine.now() + Duration::from_millis(ms)).await;
+        self.machine
+            .sleep_until(self.machine.now() + Duration::from_millis(ms))
+            .await;
     }
 
     pub fn isolate(&self, id: u64, cut: bool) {
         let host = |i: u64| self.machine.node(NodeId(i as u32));
         for other in (1..=3).filter(|i| *i != id) {
             for (from, to) in [(host(id), host(other)), (host(other), host(id))] {
-                if cut { self.machine.cut(from, to) } else { self.machine.heal(from, to) }
+                if cut {
+                    self.machine.cut(from, to)
+                } else {
+                    self.machine.heal(from, to)
+                }
             }
         }
     }
 }
 
 /// Runs a story on the client's machine, and waits for it.
-pub async fn as_client<T: Send + 'static, F>(cluster: &Cluster, story: impl FnOnce(Vec<SocketAddr>) -> F + Send + 'static) -> T
+pub async fn as_client<T: Send + 'static, F>(
+    cluster: &Cluster,
+    story: impl FnOnce(Vec<SocketAddr>) -> F + Send + 'static,
+) -> T
 where
     F: Future<Output = T> + Send + 'static,
 {
-    let addrs = (1..=3).map(|i| cluster.machine.addr(cluster.machine.node(NodeId(i)), 80)).collect();
+    let addrs = (1..=3)
+        .map(|i| cluster.machine.addr(cluster.machine.node(NodeId(i)), 80))
+        .collect();
     let (tell, told) = oneshot::channel();
     let host = cluster.machine.client_host(1);
     cluster.machine.end_process(host, false);
@@ -140,32 +173,60 @@ where
         let _ = tell.send(story(addrs).await);
         std::future::pending::<Result<(), String>>().await
     });
-    told.await.unwrap_or_else(|_| panic!("the story comes to no end: {:?}", cluster.panics()))
+    told.await
+        .unwrap_or_else(|_| panic!("the story comes to no end: {:?}", cluster.panics()))
 }
 
-pub fn on_cluster<F: Future<Output = ()>>(seed: u64, pre_vote: bool, story: impl FnOnce(Cluster) -> F + Send + 'static) {
+pub fn on_cluster<F: Future<Output = ()>>(
+    seed: u64,
+    pre_vote: bool,
+    story: impl FnOnce(Cluster) -> F + Send + 'static,
+) {
     on_shards(seed, pre_vote, 1, story)
 }
 
 /// The same, of data that is spread over so many Raft groups.
-pub fn on_shards<F: Future<Output = ()>>(seed: u64, pre_vote: bool, shards: u64, story: impl FnOnce(Cluster) -> F + Send + 'static) {
+pub fn on_shards<F: Future<Output = ()>>(
+    seed: u64,
+    pre_vote: bool,
+    shards: u64,
+    story: impl FnOnce(Cluster) -> F + Send + 'static,
+) {
     let (latency_min, latency_max) = (Duration::from_millis(1), Duration::from_millis(5));
     let config = MachineConfig {
         world_seed: seed,
         nodes: 3,
         clients: 1,
-        link: LinkProfile { latency_min, latency_max, loss: Probability::NEVER, bandwidth: None },
-        disk: DiskProfile { sync_min: Duration::from_millis(2), sync_max: Duration::from_millis(2) },
+        link: LinkProfile {
+            latency_min,
+            latency_max,
+            loss: Probability::NEVER,
+            bandwidth: None,
+        },
+        disk: DiskProfile {
+            sync_min: Duration::from_millis(2),
+            sync_max: Duration::from_millis(2),
+        },
         bugs: Default::default(),
         http2: false,
         drawn_anew: None,
     };
     let seen = Arc::new(Seen::default());
     let ran = Machine::run_watched(config, seen.clone(), move |machine| async move {
-        let mut cluster = Cluster { machine, log: Log::default(), orders: BTreeMap::new(), seen, pre_vote, shards };
+        let mut cluster = Cluster {
+            machine,
+            log: Log::default(),
+            orders: BTreeMap::new(),
+            seen,
+            pre_vote,
+            shards,
+        };
         (1..=3).for_each(|id| cluster.boot(id));
         cluster.sleep(3000).await;
-        assert!(cluster.log.leader().is_some(), "nobody leads after three seconds");
+        assert!(
+            cluster.log.leader().is_some(),
+            "nobody leads after three seconds"
+        );
         story(cluster).await;
     });
     ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));

@@ -11,7 +11,8 @@ pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
     seed: u64,
     body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
 ) -> T {
-    Machine::run(MachineConfig::bare(seed), body).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    Machine::run(MachineConfig::bare(seed), body)
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 pub fn n(machine: &Machine, i: u32) -> HostId {
@@ -19,7 +20,11 @@ pub fn n(machine: &Machine, i: u32) -> HostId {
 }
 
 /// Boots a process that runs `main` and gives its result to the supervisor.
-pub async fn run_on<T: Send + 'static, F>(machine: &Arc<Machine>, i: u32, main: impl FnOnce() -> F) -> T
+pub async fn run_on<T: Send + 'static, F>(
+    machine: &Arc<Machine>,
+    i: u32,
+    main: impl FnOnce() -> F,
+) -> T
 where
     F: Future<Output = T> + Send + 'static,
 {
@@ -35,5 +40,7 @@ where
 }
 
 pub async fn sleep(machine: &Machine, ms: u64) {
-    machine.sleep_until(machine.now() + Duration::from_millis(ms)).await;
+    machine
+        .sleep_until(machine.now() + Duration::from_millis(ms))
+        .await;
 }

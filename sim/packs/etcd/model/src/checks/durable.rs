@@ -5,7 +5,9 @@
 //! on a lease or belong to a line. It needs no order
 //! of operations, so it decides in one pass, however long the history is.
 
-use crate::checks::{Checker, Verdict, Witness, applies, out_of_model::OutOfModel, verdict_of_shards};
+use crate::checks::{
+    Checker, Verdict, Witness, applies, out_of_model::OutOfModel, verdict_of_shards,
+};
 use crate::ops::{Changes as _, CompletedOp, EntryKind, OpEnd, Output, SimTime, View};
 use squall_collections::{CollectTree, Lookup};
 use std::collections::BTreeSet;
@@ -29,7 +31,10 @@ struct Write<'o> {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let Some((finals_at, _)) = view.entries().find(|(_, e)| e.what == EntryKind::FinalReads) else {
+    let Some((finals_at, _)) = view
+        .entries()
+        .find(|(_, e)| e.what == EntryKind::FinalReads)
+    else {
         return Verdict::Unknown("the history has no final reads".to_string());
     };
     let ops = view.ops();
@@ -37,7 +42,11 @@ fn check(view: &View<'_>) -> Verdict {
     for op in ops {
         let certain = matches!(op.end, OpEnd::Ok(..));
         for change in op.changes() {
-            writes.entry(change.key).or_default().push(Write { op, value: change.value, certain });
+            writes.entry(change.key).or_default().push(Write {
+                op,
+                value: change.value,
+                certain,
+            });
         }
     }
     let mut unknown = None;
@@ -45,12 +54,21 @@ fn check(view: &View<'_>) -> Verdict {
     let out_of_model = OutOfModel::in_view(view);
     for key in keys.into_iter().filter(|key| !out_of_model.has(key)) {
         let is_final = |op: &&CompletedOp| op.invoked_at > finals_at && op.ask.key() == Some(key);
-        let last_read = ops.iter().rev().filter(is_final).find(|op| matches!(op.end, OpEnd::Ok(_, Output::Got { .. })));
+        let last_read = ops
+            .iter()
+            .rev()
+            .filter(is_final)
+            .find(|op| matches!(op.end, OpEnd::Ok(_, Output::Got { .. })));
         let Some(OpEnd::Ok(at, Output::Got { value })) = last_read.map(|op| &op.end) else {
             unknown = Some(format!("no final read of {key} succeeded"));
             continue;
         };
-        if let Some(witness) = judge(key, writes.get(key).map_or(&[], Vec::as_slice), value.as_deref(), *at) {
+        if let Some(witness) = judge(
+            key,
+            writes.get(key).map_or(&[], Vec::as_slice),
+            value.as_deref(),
+            *at,
+        ) {
             return Verdict::Invalid(Box::new(witness));
         }
     }
@@ -60,18 +78,39 @@ fn check(view: &View<'_>) -> Verdict {
 /// `None` when what was read at last can be what was written last.
 fn judge(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Option<Witness> {
     // Whoever left it so, no acknowledged write may lie wholly after every one of them.
-    let latest_end = writes.iter().filter(|w| w.value == read).map(|w| w.op.ended_at).max();
-    let holds = read.map_or(format!("the final read found {key} absent"), |value| format!("the final read of {key} returned {value}"));
+    let latest_end = writes
+        .iter()
+        .filter(|w| w.value == read)
+        .map(|w| w.op.ended_at)
+        .max();
+    let holds = read.map_or(format!("the final read found {key} absent"), |value| {
+        format!("the final read of {key} returned {value}")
+    });
     if read.is_some() && latest_end.is_none() {
         let summary = format!("{holds}, which no operation wrote");
-        return Some(Witness { kind: "invented-value", summary, details: vec![], at, ops: vec![], surviving: vec![] });
+        return Some(Witness {
+            kind: "invented-value",
+            summary,
+            details: vec![],
+            at,
+            ops: vec![],
+            surviving: vec![],
+        });
     }
-    let after = |w: &&Write<'_>| w.certain && w.value != read && latest_end.is_none_or(|end| w.op.invoked_at > end);
+    let after = |w: &&Write<'_>| {
+        w.certain && w.value != read && latest_end.is_none_or(|end| w.op.invoked_at > end)
+    };
     let lost = writes.iter().rev().find(after)?.op;
-    let details = vec![format!("{} {} was acknowledged to {}", lost.id, lost.ask, lost.client)];
+    let details = vec![format!(
+        "{} {} was acknowledged to {}",
+        lost.id, lost.ask, lost.client
+    )];
     Some(Witness {
         kind: "lost-write",
-        summary: format!("lost write: {holds}, although a later write ({}) was acknowledged", lost.id),
+        summary: format!(
+            "lost write: {holds}, although a later write ({}) was acknowledged",
+            lost.id
+        ),
         details,
         at,
         ops: vec![lost.id],
@@ -90,30 +129,69 @@ mod tests {
         let put = |op: u64, value: &str| EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
-            ask: Op::Put { key: "k".into(), value: value.into() },
+            ask: Op::Put {
+                key: "k".into(),
+                value: value.into(),
+            },
         };
         for (t, line) in script.split("; ").enumerate() {
             let words: Vec<&str> = line.split(' ').collect();
             let whats = match words[..] {
                 ["put", op, value] => vec![put(op.parse().unwrap(), value)],
                 ["delete", op] => {
-                    vec![EntryKind::Invoke { client: ClientId(1), op: OpId(op.parse().unwrap()), ask: Op::Delete { key: "k".into() } }]
+                    vec![EntryKind::Invoke {
+                        client: ClientId(1),
+                        op: OpId(op.parse().unwrap()),
+                        ask: Op::Delete { key: "k".into() },
+                    }]
                 }
                 ["deleted", op, count] => {
-                    let output = Output::Deleted { count: count.parse().unwrap() };
-                    vec![EntryKind::Ok { op: OpId(op.parse().unwrap()), output, position: None }]
+                    let output = Output::Deleted {
+                        count: count.parse().unwrap(),
+                    };
+                    vec![EntryKind::Ok {
+                        op: OpId(op.parse().unwrap()),
+                        output,
+                        position: None,
+                    }]
                 }
-                ["ok", op] => vec![EntryKind::Ok { op: OpId(op.parse().unwrap()), output: Output::Done, position: None }],
-                ["info", op] => vec![EntryKind::Info { op: OpId(op.parse().unwrap()), why: String::new() }],
-                ["fail", op] => vec![EntryKind::Fail { op: OpId(op.parse().unwrap()), code: "".into(), why: String::new() }],
+                ["ok", op] => vec![EntryKind::Ok {
+                    op: OpId(op.parse().unwrap()),
+                    output: Output::Done,
+                    position: None,
+                }],
+                ["info", op] => vec![EntryKind::Info {
+                    op: OpId(op.parse().unwrap()),
+                    why: String::new(),
+                }],
+                ["fail", op] => vec![EntryKind::Fail {
+                    op: OpId(op.parse().unwrap()),
+                    code: "".into(),
+                    why: String::new(),
+                }],
                 ["final", value] => {
-                    let read = EntryKind::Invoke { client: ClientId(1), op: OpId(99), ask: Op::Get { key: "k".into() } };
+                    let read = EntryKind::Invoke {
+                        client: ClientId(1),
+                        op: OpId(99),
+                        ask: Op::Get { key: "k".into() },
+                    };
                     let value = (value != "-").then(|| value.to_string());
-                    vec![EntryKind::FinalReads, read, EntryKind::Ok { op: OpId(99), output: Output::Got { value }, position: None }]
+                    vec![
+                        EntryKind::FinalReads,
+                        read,
+                        EntryKind::Ok {
+                            op: OpId(99),
+                            output: Output::Got { value },
+                            position: None,
+                        },
+                    ]
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(whats.into_iter().map(|what| Entry { t: SimTime(t as u64), what }));
+            history.extend(whats.into_iter().map(|what| Entry {
+                t: SimTime(t as u64),
+                what,
+            }));
         }
         check(&View::new(&history)).word()
     }
@@ -136,7 +214,10 @@ mod tests {
             ("put 1 a; ok 1; delete 2; info 2; final -", "valid"),
             ("delete 1; deleted 1 0; put 2 a; ok 2; final -", "invalid"),
             ("put 1 a; delete 2; ok 1; deleted 2 0; final a", "valid"),
-            ("put 1 a; ok 1; delete 2; deleted 2 1; put 3 b; ok 3; final -", "invalid"),
+            (
+                "put 1 a; ok 1; delete 2; deleted 2 1; put 3 b; ok 3; final -",
+                "invalid",
+            ),
             ("put 1 a; ok 1", "unknown"),
         ] {
             assert_eq!(verdict(script), expect, "{script}");

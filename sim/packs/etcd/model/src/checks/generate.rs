@@ -61,15 +61,26 @@ impl Generated {
         let key = format!("k{}", self.draws.below(self.spec.keys));
         let value = format!("v{id}");
         if self.draws.below(1000) < self.spec.ranges_per_mille {
-            return Op::Range { prefix: "k".into(), at: None };
+            return Op::Range {
+                prefix: "k".into(),
+                at: None,
+            };
         }
         match self.draws.below(100) {
             0..50 => Op::Get { key },
             50..88 => Op::Put { key, value },
             88..95 => {
                 // Half of them expect what is there.
-                let held = self.store.keys.get(key.as_str()).map(|(value, _)| value.to_string());
-                let expect = if self.draws.ratio(1, 2) { held } else { Some(format!("v{}", self.draws.below(id.max(1)))) };
+                let held = self
+                    .store
+                    .keys
+                    .get(key.as_str())
+                    .map(|(value, _)| value.to_string());
+                let expect = if self.draws.ratio(1, 2) {
+                    held
+                } else {
+                    Some(format!("v{}", self.draws.below(id.max(1))))
+                };
                 Op::Cas { key, expect, value }
             }
             _ => Op::Delete { key },
@@ -87,7 +98,10 @@ impl Iterator for Generated {
         loop {
             if self.asked == self.spec.ops && self.busy == 0 {
                 self.ended = true;
-                return Some(Entry { t: SimTime(self.time), what: EntryKind::End });
+                return Some(Entry {
+                    t: SimTime(self.time),
+                    what: EntryKind::End,
+                });
             }
             if !self.late.is_empty() && self.draws.ratio(1, 64) {
                 let at = self.draws.below(self.late.len() as u64) as usize;
@@ -105,7 +119,14 @@ impl Iterator for Generated {
                     let id = self.asked;
                     let ask = self.op(id);
                     self.clients[client] = Busy::Asked(id, ask.clone());
-                    return Some(Entry { t, what: EntryKind::Invoke { client: ClientId(client as u32 + 1), op: OpId(id), ask } });
+                    return Some(Entry {
+                        t,
+                        what: EntryKind::Invoke {
+                            client: ClientId(client as u32 + 1),
+                            op: OpId(id),
+                            ask,
+                        },
+                    });
                 }
                 Busy::Asked(id, op) if self.draws.below(1000) < self.spec.unknown_per_mille => {
                     self.busy -= 1;
@@ -114,7 +135,13 @@ impl Iterator for Generated {
                         1 => self.late.push((id, op)),
                         _ => {}
                     }
-                    return Some(Entry { t, what: EntryKind::Info { op: OpId(id), why: "timeout".into() } });
+                    return Some(Entry {
+                        t,
+                        what: EntryKind::Info {
+                            op: OpId(id),
+                            why: "timeout".into(),
+                        },
+                    });
                 }
                 Busy::Asked(id, op) => {
                     let output = self.store.apply(&op);
@@ -122,7 +149,14 @@ impl Iterator for Generated {
                 }
                 Busy::Done(id, output, revision) => {
                     self.busy -= 1;
-                    return Some(Entry { t, what: EntryKind::Ok { op: OpId(id), output, position: Some(revision) } });
+                    return Some(Entry {
+                        t,
+                        what: EntryKind::Ok {
+                            op: OpId(id),
+                            output,
+                            position: Some(revision),
+                        },
+                    });
                 }
             }
         }
@@ -142,12 +176,30 @@ mod tests {
     #[test]
     fn what_is_generated_is_valid_and_spoilt_it_is_not() {
         for (seed, unknown) in [(1, 0), (2, 10), (3, 100), (4, 300)] {
-            let spec = Spec { ops: 3_000, clients: 10, keys: 16, unknown_per_mille: unknown, ranges_per_mille: 10, seed };
+            let spec = Spec {
+                ops: 3_000,
+                clients: 10,
+                keys: 16,
+                unknown_per_mille: unknown,
+                ranges_per_mille: 10,
+                seed,
+            };
             let mut history: Vec<Entry> = generate(spec).collect();
-            let judge = |history: &[Entry]| check_all(&View::new(&untyped(history)), &["linearizable".to_string()], ALL).remove(0).1;
+            let judge = |history: &[Entry]| {
+                check_all(
+                    &View::new(&untyped(history)),
+                    &["linearizable".to_string()],
+                    ALL,
+                )
+                .remove(0)
+                .1
+            };
             assert_eq!(judge(&history), Verdict::Valid, "{spec:?}");
             let gets = history.iter_mut().filter_map(|e| match &mut e.what {
-                EntryKind::Ok { output: Output::Got { value: Some(value) }, .. } => Some(value),
+                EntryKind::Ok {
+                    output: Output::Got { value: Some(value) },
+                    ..
+                } => Some(value),
                 _ => None,
             });
             *gets.last().unwrap() = "v0".into();

@@ -5,7 +5,9 @@
 //! through joint consensus (that is for `raft`).
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
-use crate::ops::{CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View};
+use crate::ops::{
+    CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View,
+};
 use squall_collections::{CollectTree, Lookup, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +16,11 @@ pub(crate) const CHECKER: Checker = Checker {
     client_side: true,
     prefix: true,
     about: "a member that was added is listed until it is removed, and never after",
-    applies: &|view| applies(view, |view| view.asks().any(|op| matches!(op, Op::Member(_)))),
+    applies: &|view| {
+        applies(view, |view| {
+            view.asks().any(|op| matches!(op, Op::Member(_)))
+        })
+    },
     check: &|view| verdict(view, check),
 };
 
@@ -34,7 +40,10 @@ fn check(view: &View<'_>) -> Verdict {
     let mut lives: BTreeMap<MemberId, Life> = BTreeMap::new();
     for op in ops {
         match (&op.ask, &op.end) {
-            (Op::Member(MemberOp::AddLearner { .. }), OpEnd::Ok(_, Output::Member(MemberOutput::Added { member }))) => {
+            (
+                Op::Member(MemberOp::AddLearner { .. }),
+                OpEnd::Ok(_, Output::Member(MemberOutput::Added { member })),
+            ) => {
                 lives.entry(*member).or_default().added = Some((op.ended_at, op.id));
             }
             (Op::Member(MemberOp::Remove { member }), end) => {
@@ -42,7 +51,10 @@ fn check(view: &View<'_>) -> Verdict {
                 if matches!(end, OpEnd::Fail(_)) {
                     continue;
                 }
-                life.removal_asked = Some(life.removal_asked.map_or(op.invoked_at, |at| at.min(op.invoked_at)));
+                life.removal_asked = Some(
+                    life.removal_asked
+                        .map_or(op.invoked_at, |at| at.min(op.invoked_at)),
+                );
                 if matches!(end, OpEnd::Ok(..)) {
                     let this = (op.ended_at, op.id);
                     life.removed = Some(life.removed.map_or(this, |first| first.min(this)));
@@ -52,10 +64,19 @@ fn check(view: &View<'_>) -> Verdict {
         }
     }
     // What lists show counts as well: who was listed had been added, and who is missing after that is gone.
-    let mut lists: Vec<(&CompletedOp, BTreeSet<MemberId>)> = ops.iter().filter_map(|op| Some((op, listed(op)?))).collect();
+    let mut lists: Vec<(&CompletedOp, BTreeSet<MemberId>)> = ops
+        .iter()
+        .filter_map(|op| Some((op, listed(op)?)))
+        .collect();
     lists.tiny_sort_by_key(|(op, _)| op.ended_at);
-    let everybody: BTreeSet<MemberId> = lists.iter().flat_map(|(_, members)| members.iter().copied()).collect_tree();
-    for member in everybody.into_iter().filter(|member| member.0 > u64::from(u32::MAX)) {
+    let everybody: BTreeSet<MemberId> = lists
+        .iter()
+        .flat_map(|(_, members)| members.iter().copied())
+        .collect_tree();
+    for member in everybody
+        .into_iter()
+        .filter(|member| member.0 > u64::from(u32::MAX))
+    {
         let life = lives.entry(member).or_default();
         for (op, members) in &lists {
             let this = (op.ended_at, op.id);
@@ -85,17 +106,31 @@ fn check(view: &View<'_>) -> Verdict {
         }
     }
     for op in ops {
-        let OpEnd::Ok(at, Output::Member(MemberOutput::Members { members })) = &op.end else { continue };
+        let OpEnd::Ok(at, Output::Member(MemberOutput::Members { members })) = &op.end else {
+            continue;
+        };
         // Who was seen to vote does not only learn later, unless it is on its way out.
         let stays = |member: MemberId| {
             let asked = lives.get(&member).and_then(|life| life.removal_asked);
             member.0 > u64::from(u32::MAX) && asked.is_none_or(|asked| asked > op.ended_at)
         };
         for seen in members.iter().filter(|m| m.learner && stays(m.member)) {
-            if let Some((_, by)) = votes.get(&seen.member).filter(|(end, _)| *end < op.invoked_at) {
-                let text = format!("in {} by {} member {} only learns, and {by} saw it vote", op.id, op.client, seen.member);
-                let witness =
-                    Witness { kind: "demoted", summary: text, details: vec![], at: *at, ops: vec![*by, op.id], surviving: vec![] };
+            if let Some((_, by)) = votes
+                .get(&seen.member)
+                .filter(|(end, _)| *end < op.invoked_at)
+            {
+                let text = format!(
+                    "in {} by {} member {} only learns, and {by} saw it vote",
+                    op.id, op.client, seen.member
+                );
+                let witness = Witness {
+                    kind: "demoted",
+                    summary: text,
+                    details: vec![],
+                    at: *at,
+                    ops: vec![*by, op.id],
+                    surviving: vec![],
+                };
                 return Verdict::Invalid(Box::new(witness));
             }
         }
@@ -111,23 +146,54 @@ fn check(view: &View<'_>) -> Verdict {
 
 fn listed(op: &CompletedOp) -> Option<BTreeSet<MemberId>> {
     match op.output()? {
-        Output::Member(MemberOutput::Members { members }) => Some(members.iter().map(|m| m.member).collect_tree()),
+        Output::Member(MemberOutput::Members { members }) => {
+            Some(members.iter().map(|m| m.member).collect_tree())
+        }
         _ => None,
     }
 }
 
-fn judge(list: &CompletedOp, at: SimTime, member: MemberId, life: &Life, listed: bool) -> Option<Witness> {
+fn judge(
+    list: &CompletedOp,
+    at: SimTime,
+    member: MemberId,
+    life: &Life,
+    listed: bool,
+) -> Option<Witness> {
     let (kind, by, why) = match (listed, life) {
-        (true, Life { removed: Some((end, by)), .. }) if *end < list.invoked_at => ("came-back", *by, "is listed, and had been removed"),
-        (false, Life { added: Some((end, by)), removal_asked, .. })
-            if *end < list.invoked_at && removal_asked.is_none_or(|asked| asked > list.ended_at) =>
-        {
-            ("lost", *by, "is not listed; it had been added, and nobody asked for its removal")
-        }
+        (
+            true,
+            Life {
+                removed: Some((end, by)),
+                ..
+            },
+        ) if *end < list.invoked_at => ("came-back", *by, "is listed, and had been removed"),
+        (
+            false,
+            Life {
+                added: Some((end, by)),
+                removal_asked,
+                ..
+            },
+        ) if *end < list.invoked_at && removal_asked.is_none_or(|asked| asked > list.ended_at) => (
+            "lost",
+            *by,
+            "is not listed; it had been added, and nobody asked for its removal",
+        ),
         _ => return None,
     };
-    let summary = format!("in {} by {} member {member} {why} by {by}", list.id, list.client);
-    Some(Witness { kind, summary, details: vec![], at, ops: vec![by, list.id], surviving: vec![] })
+    let summary = format!(
+        "in {} by {} member {member} {why} by {by}",
+        list.id, list.client
+    );
+    Some(Witness {
+        kind,
+        summary,
+        details: vec![],
+        at,
+        ops: vec![by, list.id],
+        surviving: vec![],
+    })
 }
 
 #[cfg(test)]
@@ -143,25 +209,51 @@ mod tests {
             let words: Vec<&str> = line.split(' ').collect();
             let op = OpId(words[1].parse().unwrap());
             let member = |word: &str| MemberId((1 << 40) + word.parse::<u64>().unwrap());
-            let invoke = |ask| EntryKind::Invoke { client: ClientId(1), op, ask: Op::Member(ask) };
-            let done = |output| EntryKind::Ok { op, output: Output::Member(output), position: None };
+            let invoke = |ask| EntryKind::Invoke {
+                client: ClientId(1),
+                op,
+                ask: Op::Member(ask),
+            };
+            let done = |output| EntryKind::Ok {
+                op,
+                output: Output::Member(output),
+                position: None,
+            };
             let whats = match words[..] {
                 ["add", _, m] => {
-                    vec![invoke(MemberOp::AddLearner { url: "u".into() }), done(MemberOutput::Added { member: member(m) })]
+                    vec![
+                        invoke(MemberOp::AddLearner { url: "u".into() }),
+                        done(MemberOutput::Added { member: member(m) }),
+                    ]
                 }
                 ["remove", _, m] => vec![invoke(MemberOp::Remove { member: member(m) })],
                 ["ok", _] => vec![done(MemberOutput::Removed)],
-                ["no", _] => vec![EntryKind::Fail { op, code: "".into(), why: String::new() }],
-                ["promote", _, m] => vec![invoke(MemberOp::Promote { member: member(m) }), done(MemberOutput::Promoted)],
+                ["no", _] => vec![EntryKind::Fail {
+                    op,
+                    code: "".into(),
+                    why: String::new(),
+                }],
+                ["promote", _, m] => vec![
+                    invoke(MemberOp::Promote { member: member(m) }),
+                    done(MemberOutput::Promoted),
+                ],
                 ["list", _] => vec![invoke(MemberOp::List)],
                 ["listed", _, ref all @ ..] => {
-                    let members =
-                        all.iter().map(|m| MemberSeen { member: member(m.trim_end_matches('+')), learner: !m.ends_with('+') }).collect();
+                    let members = all
+                        .iter()
+                        .map(|m| MemberSeen {
+                            member: member(m.trim_end_matches('+')),
+                            learner: !m.ends_with('+'),
+                        })
+                        .collect();
                     vec![done(MemberOutput::Members { members })]
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(whats.into_iter().map(|what| Entry { t: SimTime(1), what }));
+            history.extend(whats.into_iter().map(|what| Entry {
+                t: SimTime(1),
+                what,
+            }));
         }
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
@@ -172,7 +264,10 @@ mod tests {
     #[test]
     fn legal_and_illegal_lists() {
         for (script, expect) in [
-            ("add 1 7; list 2; listed 2 7; remove 3 7; ok 3; list 4; listed 4", "valid"),
+            (
+                "add 1 7; list 2; listed 2 7; remove 3 7; ok 3; list 4; listed 4",
+                "valid",
+            ),
             ("add 1 7; list 2; listed 2", "lost"),
             ("add 1 7; remove 3 7; list 2; listed 2", "valid"),
             ("add 1 7; remove 3 7; list 2; listed 2 7", "valid"),
@@ -183,14 +278,26 @@ mod tests {
             ("list 2; listed 2 7; list 3; listed 3", "lost"),
             ("list 2; list 3; listed 2 7; listed 3", "valid"),
             ("list 2; listed 2 7; remove 4 7; list 3; listed 3", "valid"),
-            ("list 2; listed 2 7; remove 4 7; no 4; list 3; listed 3", "lost"),
-            ("list 2; listed 2 7; remove 4 7; list 3; listed 3; list 5; listed 5 7", "came-back"),
+            (
+                "list 2; listed 2 7; remove 4 7; no 4; list 3; listed 3",
+                "lost",
+            ),
+            (
+                "list 2; listed 2 7; remove 4 7; list 3; listed 3; list 5; listed 5 7",
+                "came-back",
+            ),
             ("add 1 7; promote 2 7; list 3; listed 3 7+", "valid"),
             ("add 1 7; promote 2 7; list 3; listed 3 7", "demoted"),
             ("list 2; listed 2 7+; list 3; listed 3 7", "demoted"),
             ("list 2; list 3; listed 3 7+; listed 2 7", "valid"),
-            ("list 2; listed 2 7+; remove 4 7; list 3; listed 3 7", "valid"),
-            ("list 2; listed 2 7+; remove 4 7; no 4; list 3; listed 3 7", "demoted"),
+            (
+                "list 2; listed 2 7+; remove 4 7; list 3; listed 3 7",
+                "valid",
+            ),
+            (
+                "list 2; listed 2 7+; remove 4 7; no 4; list 3; listed 3 7",
+                "demoted",
+            ),
             ("list 2; listed 2 7; list 3; listed 3 7+", "valid"),
         ] {
             assert_eq!(verdict(script), expect, "{script}");

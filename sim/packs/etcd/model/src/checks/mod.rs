@@ -39,7 +39,10 @@ fn applies(view: &squall_history::View<'_>, applies: impl FnOnce(&View<'_>) -> b
 }
 
 /// A checker's verdict on each shard by itself, where the data is in several: what goes by revisions is promised there.
-fn verdict_of_shards(view: &squall_history::View<'_>, check: impl Fn(&View<'_>) -> Verdict) -> Verdict {
+fn verdict_of_shards(
+    view: &squall_history::View<'_>,
+    check: impl Fn(&View<'_>) -> Verdict,
+) -> Verdict {
     let mut unknown = None;
     let judged = View::of_shards(view, |view, shard| match check(view) {
         Verdict::Valid => None,
@@ -48,7 +51,9 @@ fn verdict_of_shards(view: &squall_history::View<'_>, check: impl Fn(&View<'_>) 
             None
         }
         Verdict::Invalid(mut witness) => {
-            witness.details.extend(shard.map(|shard| format!("shard {shard}, judged by itself")));
+            witness
+                .details
+                .extend(shard.map(|shard| format!("shard {shard}, judged by itself")));
             Some(Verdict::Invalid(witness))
         }
     });
@@ -60,5 +65,6 @@ fn verdict_of_shards(view: &squall_history::View<'_>, check: impl Fn(&View<'_>) 
 
 /// A checker's verdict.
 fn verdict(view: &squall_history::View<'_>, check: impl FnOnce(&View<'_>) -> Verdict) -> Verdict {
-    View::of(view, check).unwrap_or_else(|| Verdict::Unknown("the history is another service's".to_string()))
+    View::of(view, check)
+        .unwrap_or_else(|| Verdict::Unknown("the history is another service's".to_string()))
 }

@@ -6,7 +6,10 @@
 //! there are leases a revision that nobody claims may be such a step too: as often as they may have taken one, and
 //! not before the first was asked for. That makes this checker see less there, never too much.
 
-use crate::ops::{CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, View, work_key};
+use crate::ops::{
+    CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output,
+    View, work_key,
+};
 use squall_collections::LookupSet;
 use std::{
     borrow::Cow,
@@ -31,11 +34,22 @@ impl OutOfModel {
     pub(crate) fn in_view(view: &View<'_>) -> OutOfModel {
         let all = OutOfModel::of(view.ops());
         // As many as nobody can count.
-        if view.is_shard() { OutOfModel { unclaimed: usize::MAX / 2, from: 0, ..all } } else { all }
+        if view.is_shard() {
+            OutOfModel {
+                unclaimed: usize::MAX / 2,
+                from: 0,
+                ..all
+            }
+        } else {
+            all
+        }
     }
 
     pub(crate) fn of(ops: &[CompletedOp]) -> OutOfModel {
-        let mut out_of_model = OutOfModel { from: usize::MAX, ..OutOfModel::default() };
+        let mut out_of_model = OutOfModel {
+            from: usize::MAX,
+            ..OutOfModel::default()
+        };
         let mut used: LookupSet<LeaseId> = LookupSet::default();
         for (at, op) in ops.iter().enumerate() {
             match &op.ask {
@@ -50,9 +64,13 @@ impl OutOfModel {
             let open = op.end == OpEnd::Open;
             let unclaimed = match &op.ask {
                 // It takes what hangs on the lease with it, whenever that ends.
-                Op::Lease(LeaseOp::Attach { lease, .. }) if !failed => usize::from(used.insert(*lease)) + usize::from(open),
+                Op::Lease(LeaseOp::Attach { lease, .. }) if !failed => {
+                    usize::from(used.insert(*lease)) + usize::from(open)
+                }
                 // Taken, said anew, given up again by the server: whatever became of it.
-                Op::Line(LineOp::Acquire { lease, .. }) => usize::from(used.insert(*lease)) + if op.output().is_some() { 1 } else { 3 },
+                Op::Line(LineOp::Acquire { lease, .. }) => {
+                    usize::from(used.insert(*lease)) + if op.output().is_some() { 1 } else { 3 }
+                }
                 Op::Line(LineOp::Work { .. } | LineOp::Proclaim { .. }) if open => 1,
                 Op::Line(LineOp::Release { .. }) if !failed => 1,
                 _ => 0,
@@ -64,18 +82,26 @@ impl OutOfModel {
             let claim = match op.output() {
                 Some(Output::Lease(LeaseOutput::Attached)) => op.position,
                 Some(Output::Line(LineOutput::Held { place })) => Some(place.token),
-                Some(Output::Line(LineOutput::Worked { yes: true } | LineOutput::Proclaimed)) => op.position,
+                Some(Output::Line(LineOutput::Worked { yes: true } | LineOutput::Proclaimed)) => {
+                    op.position
+                }
                 _ => None,
             };
             // A place that is asked for again is the same place.
-            out_of_model.claims.extend(claim.map(|revision| (revision, at)));
+            out_of_model
+                .claims
+                .extend(claim.map(|revision| (revision, at)));
         }
         out_of_model
     }
 
     /// Whether a key belongs to a lease or a line.
     pub(crate) fn has(&self, key: &str) -> bool {
-        self.keys.contains(key) || self.prefixes.iter().any(|prefix| key.starts_with(prefix.as_str()))
+        self.keys.contains(key)
+            || self
+                .prefixes
+                .iter()
+                .any(|prefix| key.starts_with(prefix.as_str()))
     }
 
     fn is_own(&self, op: &CompletedOp) -> bool {

@@ -80,8 +80,18 @@ impl fmt::Display for WatchEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.value {
             Some(value) => {
-                let WatchEvent { key, revision, created, version, .. } = self;
-                write!(f, "{key} = {} at revision {revision} (made at {created}, version {version})", brief(value))
+                let WatchEvent {
+                    key,
+                    revision,
+                    created,
+                    version,
+                    ..
+                } = self;
+                write!(
+                    f,
+                    "{key} = {} at revision {revision} (made at {created}, version {version})",
+                    brief(value)
+                )
             }
             None => write!(f, "{} removed at revision {}", self.key, self.revision),
         }
@@ -90,24 +100,43 @@ impl fmt::Display for WatchEvent {
 
 impl fmt::Display for Before {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Before { value, revision, created, version } = self;
-        write!(f, "{} of revision {revision} (made at {created}, version {version})", brief(value))
+        let Before {
+            value,
+            revision,
+            created,
+            version,
+        } = self;
+        write!(
+            f,
+            "{} of revision {revision} (made at {created}, version {version})",
+            brief(value)
+        )
     }
 }
 
 impl fmt::Display for StreamEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            StreamEvent::Created { revision } => write!(f, "the watch is there, the store is at revision {revision}"),
+            StreamEvent::Created { revision } => {
+                write!(f, "the watch is there, the store is at revision {revision}")
+            }
             StreamEvent::Events { events, .. } => {
                 let events: Vec<String> = events.iter().map(WatchEvent::to_string).collect();
                 f.write_str(&events.join("; "))
             }
-            StreamEvent::Progress { revision } => write!(f, "everything up to revision {revision} was told"),
-            StreamEvent::Canceled { compacted: 0, why, .. } => write!(f, "ended: {why}"),
-            StreamEvent::Canceled { compacted, why, .. } => write!(f, "ended, compacted up to revision {compacted}: {why}"),
+            StreamEvent::Progress { revision } => {
+                write!(f, "everything up to revision {revision} was told")
+            }
+            StreamEvent::Canceled {
+                compacted: 0, why, ..
+            } => write!(f, "ended: {why}"),
+            StreamEvent::Canceled { compacted, why, .. } => {
+                write!(f, "ended, compacted up to revision {compacted}: {why}")
+            }
             StreamEvent::Observing => f.write_str("who leads is told from now on"),
-            StreamEvent::Leader { leader } => write!(f, "{} leads (token {})", leader.value, leader.token),
+            StreamEvent::Leader { leader } => {
+                write!(f, "{} leads (token {})", leader.value, leader.token)
+            }
         }
     }
 }

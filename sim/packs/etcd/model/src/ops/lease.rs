@@ -57,9 +57,10 @@ impl LeaseOp {
     pub fn lease(&self) -> Option<LeaseId> {
         match self {
             LeaseOp::Grant { .. } => None,
-            LeaseOp::KeepAlive { lease } | LeaseOp::Revoke { lease } | LeaseOp::TimeLeft { lease } | LeaseOp::Attach { lease, .. } => {
-                Some(*lease)
-            }
+            LeaseOp::KeepAlive { lease }
+            | LeaseOp::Revoke { lease }
+            | LeaseOp::TimeLeft { lease }
+            | LeaseOp::Attach { lease, .. } => Some(*lease),
         }
     }
 
@@ -73,11 +74,15 @@ impl fmt::Display for LeaseOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             LeaseOp::Grant { ttl, keep: false } => write!(f, "grant a lease of {ttl} s"),
-            LeaseOp::Grant { ttl, keep: true } => write!(f, "grant a lease of {ttl} s, and keep it"),
+            LeaseOp::Grant { ttl, keep: true } => {
+                write!(f, "grant a lease of {ttl} s, and keep it")
+            }
             LeaseOp::KeepAlive { lease } => write!(f, "keep lease {lease} alive"),
             LeaseOp::Revoke { lease } => write!(f, "revoke lease {lease}"),
             LeaseOp::TimeLeft { lease } => write!(f, "time left of lease {lease}"),
-            LeaseOp::Attach { lease, key, value } => write!(f, "put {key} = {value} on lease {lease}"),
+            LeaseOp::Attach { lease, key, value } => {
+                write!(f, "put {key} = {value} on lease {lease}")
+            }
         }
     }
 }
@@ -115,10 +120,14 @@ impl fmt::Display for LeaseOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             LeaseOutput::Granted { lease, ttl } => write!(f, "lease {lease}, {ttl} s"),
-            LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. } => f.write_str("no such lease"),
+            LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. } => {
+                f.write_str("no such lease")
+            }
             LeaseOutput::Renewed { ttl } => write!(f, "{ttl} s again"),
             LeaseOutput::Revoked => f.write_str("revoked"),
-            LeaseOutput::Left { ttl, keys } => write!(f, "{ttl} s left, keys [{}]", keys.join(", ")),
+            LeaseOutput::Left { ttl, keys } => {
+                write!(f, "{ttl} s left, keys [{}]", keys.join(", "))
+            }
             LeaseOutput::Attached => f.write_str("ok"),
         }
     }

@@ -116,17 +116,47 @@ impl LineOp {
 impl fmt::Display for LineOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            LineOp::Acquire { kind: LineKind::Lock, name, lease, .. } => write!(f, "lock {name} on lease {lease}"),
-            LineOp::Acquire { kind: LineKind::Election, name, lease, value, .. } => {
+            LineOp::Acquire {
+                kind: LineKind::Lock,
+                name,
+                lease,
+                ..
+            } => write!(f, "lock {name} on lease {lease}"),
+            LineOp::Acquire {
+                kind: LineKind::Election,
+                name,
+                lease,
+                value,
+                ..
+            } => {
                 write!(f, "campaign for {name} as {value} on lease {lease}")
             }
-            LineOp::Work { name, place, value, fenced } => {
-                let how = if *fenced { "fenced by" } else { "unfenced, with" };
+            LineOp::Work {
+                name,
+                place,
+                value,
+                fenced,
+            } => {
+                let how = if *fenced {
+                    "fenced by"
+                } else {
+                    "unfenced, with"
+                };
                 write!(f, "work on {name}: {value}, {how} token {}", place.token)
             }
-            LineOp::Proclaim { name, place, value } => write!(f, "proclaim {value} for {name}, token {}", place.token),
-            LineOp::Release { kind: LineKind::Lock, name, place } => write!(f, "unlock {name}, token {}", place.token),
-            LineOp::Release { kind: LineKind::Election, name, place } => write!(f, "resign from {name}, token {}", place.token),
+            LineOp::Proclaim { name, place, value } => {
+                write!(f, "proclaim {value} for {name}, token {}", place.token)
+            }
+            LineOp::Release {
+                kind: LineKind::Lock,
+                name,
+                place,
+            } => write!(f, "unlock {name}, token {}", place.token),
+            LineOp::Release {
+                kind: LineKind::Election,
+                name,
+                place,
+            } => write!(f, "resign from {name}, token {}", place.token),
             LineOp::Leader { name } => write!(f, "leader of {name}"),
             LineOp::Observe { name, lasts_ms } => write!(f, "observe {name} for {lasts_ms} ms"),
         }
@@ -181,7 +211,9 @@ impl fmt::Display for LineOutput {
             LineOutput::Worked { yes: false } => f.write_str("not done: the place is gone"),
             LineOutput::Proclaimed => f.write_str("ok"),
             LineOutput::Released => f.write_str("given up"),
-            LineOutput::Led { leader: Some(led) } => write!(f, "{} (token {})", led.value, led.token),
+            LineOutput::Led { leader: Some(led) } => {
+                write!(f, "{} (token {})", led.value, led.token)
+            }
             LineOutput::Led { leader: None } => f.write_str("nobody"),
             LineOutput::Observed => f.write_str("time is over"),
         }

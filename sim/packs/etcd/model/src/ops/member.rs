@@ -88,7 +88,9 @@ impl fmt::Display for MemberOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             MemberOutput::Members { members } => {
-                let show = |m: &MemberSeen| format!("{}{}", m.member, if m.learner { " (learner)" } else { "" });
+                let show = |m: &MemberSeen| {
+                    format!("{}{}", m.member, if m.learner { " (learner)" } else { "" })
+                };
                 f.write_str(&members.iter().map(show).collect::<Vec<_>>().join(", "))
             }
             MemberOutput::Added { member } => write!(f, "member {member}"),

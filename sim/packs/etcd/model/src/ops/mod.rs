@@ -22,8 +22,8 @@ pub use shard::{only_shard, shard_of};
 pub use view::{Shown, View};
 
 pub use squall_history::{
-    BootData, ClientId, DiskHealth, Failure, LogMark, NodeId, Observation, OpId, Role, SeededStream, SimTime, Until, brief, in_words,
-    stream,
+    BootData, ClientId, DiskHealth, Failure, LogMark, NodeId, Observation, OpId, Role,
+    SeededStream, SimTime, Until, brief, in_words, stream,
 };
 
 /// A line of a history of this service.

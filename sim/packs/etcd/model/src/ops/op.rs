@@ -129,7 +129,11 @@ pub enum Kind {
 impl Kind {
     /// The kind of a change that leaves this.
     pub fn of(value: Option<&str>) -> Kind {
-        if value.is_some() { Kind::Puts } else { Kind::Deletes }
+        if value.is_some() {
+            Kind::Puts
+        } else {
+            Kind::Deletes
+        }
     }
 
     /// As scenarios and histories have it.
@@ -223,24 +227,42 @@ impl Op {
     /// The one key that it is about; `None` when it is about several.
     pub fn key(&self) -> Option<&str> {
         match self {
-            Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => Some(key),
+            Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => {
+                Some(key)
+            }
             Op::Once { op, .. } => op.key(),
-            Op::Range { .. } | Op::Txn { .. } | Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => None,
-            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => None,
+            Op::Range { .. }
+            | Op::Txn { .. }
+            | Op::DeleteRange { .. }
+            | Op::Reads { .. }
+            | Op::Compact { .. } => None,
+            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+                None
+            }
         }
     }
 
     /// Every key that it names, of those whose last value only such operations decide.
     pub fn keys(&self) -> Vec<&str> {
         match self {
-            Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => vec![key],
+            Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => {
+                vec![key]
+            }
             Op::Once { op, .. } => op.keys(),
             Op::Range { .. } | Op::DeleteRange { .. } | Op::Compact { .. } => vec![],
-            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => vec![],
-            Op::Reads { put, .. } => put.iter().map(|put| put.key.as_str()).collect(),
-            Op::Txn { compare, then, otherwise } => {
-                compare.iter().map(|c| c.key.as_str()).chain(then.iter().chain(otherwise).map(Act::key)).collect()
+            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+                vec![]
             }
+            Op::Reads { put, .. } => put.iter().map(|put| put.key.as_str()).collect(),
+            Op::Txn {
+                compare,
+                then,
+                otherwise,
+            } => compare
+                .iter()
+                .map(|c| c.key.as_str())
+                .chain(then.iter().chain(otherwise).map(Act::key))
+                .collect(),
         }
     }
 
@@ -253,8 +275,15 @@ impl Op {
             Op::DeleteRange { .. } => true,
             Op::Reads { serializable, .. } => !serializable,
             Op::Compact { .. } => false,
-            Op::Get { .. } | Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. } => true,
-            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => false,
+            Op::Get { .. }
+            | Op::Put { .. }
+            | Op::Cas { .. }
+            | Op::Delete { .. }
+            | Op::Range { .. }
+            | Op::Txn { .. } => true,
+            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+                false
+            }
         }
     }
 
@@ -271,20 +300,45 @@ impl Op {
         match (self, output) {
             (Op::Once { op, .. }, Some(Output::Once { output, .. })) => op.changes(Some(output)),
             (Op::Once { op, .. }, output) => op.changes(output),
-            (Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. }, _) => vec![],
+            (
+                Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. },
+                _,
+            ) => vec![],
             (Op::DeleteRange { .. } | Op::Compact { .. }, _) => vec![],
-            (Op::Reads { put, .. }, _) => put.iter().flat_map(|put| one(&put.key, Some(put.value.as_str()))).collect(),
-            (Op::Get { .. } | Op::Range { .. }, _) | (Op::Cas { .. }, Some(Output::Swapped { yes: false })) => vec![],
-            (Op::Put { key, value } | Op::Cas { key, value, .. }, _) => one(key, Some(value.as_str())),
+            (Op::Reads { put, .. }, _) => put
+                .iter()
+                .flat_map(|put| one(&put.key, Some(put.value.as_str())))
+                .collect(),
+            (Op::Get { .. } | Op::Range { .. }, _)
+            | (Op::Cas { .. }, Some(Output::Swapped { yes: false })) => vec![],
+            (Op::Put { key, value } | Op::Cas { key, value, .. }, _) => {
+                one(key, Some(value.as_str()))
+            }
             (Op::Delete { .. }, Some(Output::Deleted { count: 0 })) => vec![],
             (Op::Delete { key }, _) => one(key, None),
-            (Op::Txn { then, otherwise, .. }, output) => {
+            (
+                Op::Txn {
+                    then, otherwise, ..
+                },
+                output,
+            ) => {
                 let acts: Vec<&Act> = match output {
-                    Some(Output::Txn { succeeded: true, .. }) => then.iter().collect(),
-                    Some(Output::Txn { succeeded: false, .. }) => otherwise.iter().collect(),
+                    Some(Output::Txn {
+                        succeeded: true, ..
+                    }) => then.iter().collect(),
+                    Some(Output::Txn {
+                        succeeded: false, ..
+                    }) => otherwise.iter().collect(),
                     _ => then.iter().chain(otherwise).collect(),
                 };
-                acts.into_iter().filter_map(|act| Some(Change { key: act.key(), value: act.leaves()? })).collect()
+                acts.into_iter()
+                    .filter_map(|act| {
+                        Some(Change {
+                            key: act.key(),
+                            value: act.leaves()?,
+                        })
+                    })
+                    .collect()
             }
         }
     }
@@ -325,7 +379,9 @@ impl Op {
     /// How long it takes by its own wish: it listens, or waits for its turn.
     pub fn max_duration(&self) -> Duration {
         match self {
-            Op::Watch { lasts_ms, .. } | Op::Line(LineOp::Observe { lasts_ms, .. }) => Duration::from_millis(*lasts_ms),
+            Op::Watch { lasts_ms, .. } | Op::Line(LineOp::Observe { lasts_ms, .. }) => {
+                Duration::from_millis(*lasts_ms)
+            }
             Op::Line(LineOp::Acquire { wait_ms, .. }) => Duration::from_millis(*wait_ms),
             _ => Duration::ZERO,
         }

@@ -30,7 +30,11 @@ pub struct Made {
 
 impl fmt::Display for Made {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "made at revision {}, version {}", self.created, self.version)
+        write!(
+            f,
+            "made at revision {}, version {}",
+            self.created, self.version
+        )
     }
 }
 
@@ -111,8 +115,16 @@ pub enum Output {
 
 /// The first few keys and what they hold.
 fn listed(kvs: &[KeyValue]) -> String {
-    let shown: Vec<String> = kvs.iter().take(8).map(|kv| format!("{} = {}", kv.key, brief(&kv.value))).collect();
-    let more = if kvs.len() > 8 { format!(" and {} more", kvs.len() - 8) } else { String::new() };
+    let shown: Vec<String> = kvs
+        .iter()
+        .take(8)
+        .map(|kv| format!("{} = {}", kv.key, brief(&kv.value)))
+        .collect();
+    let more = if kvs.len() > 8 {
+        format!(" and {} more", kvs.len() - 8)
+    } else {
+        String::new()
+    };
     format!("{{{}}}{more}", shown.join(", "))
 }
 
@@ -134,7 +146,8 @@ impl fmt::Display for Output {
             Output::Watched { next } => write!(f, "up to revision {}", next.saturating_sub(1)),
             Output::Once { output, sent, then } => {
                 write!(f, "{output}, sent {sent} times")?;
-                then.as_ref().map_or(Ok(()), |then| write!(f, ", and then answered: {then}"))
+                then.as_ref()
+                    .map_or(Ok(()), |then| write!(f, ", and then answered: {then}"))
             }
             Output::Lease(answer) => answer.fmt(f),
             Output::Line(answer) => answer.fmt(f),
@@ -142,7 +155,12 @@ impl fmt::Display for Output {
             Output::Greeted { message } => f.write_str(message),
             Output::Txn { succeeded, results } => {
                 let results: Vec<String> = results.iter().map(Output::to_string).collect();
-                write!(f, "{} [{}]", if *succeeded { "then" } else { "else" }, results.join(", "))
+                write!(
+                    f,
+                    "{} [{}]",
+                    if *succeeded { "then" } else { "else" },
+                    results.join(", ")
+                )
             }
         }
     }
@@ -156,7 +174,10 @@ impl From<Output> for squall_history::Output {
 
 impl From<Output> for Answer {
     fn from(output: Output) -> Answer {
-        Answer { output, position: None }
+        Answer {
+            output,
+            position: None,
+        }
     }
 }
 

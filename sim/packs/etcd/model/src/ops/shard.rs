@@ -5,7 +5,9 @@
 //!   its history: what was asked of its keys, and of leases; what nodes did that any shard may show
 //! ```
 
-use super::{Entry, EntryKind, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpId, Output, work_key};
+use super::{
+    Entry, EntryKind, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpId, Output, work_key,
+};
 use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +16,11 @@ const SHARDS: u32 = 64;
 
 /// What decides of a key, and whether every key that begins so is in the same shard.
 fn deciding(key: &str) -> (&str, bool) {
-    let end = if key.starts_with('{') { key.find('}') } else { key.find('/') };
+    let end = if key.starts_with('{') {
+        key.find('}')
+    } else {
+        key.find('/')
+    };
     end.map_or((key, false), |last| (&key[..=last], true))
 }
 
@@ -52,20 +58,30 @@ fn of_prefix(prefix: &str) -> Option<u64> {
 
 fn place(ask: &Op) -> Place {
     match ask {
-        Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => Place::In(shard_of(key)),
+        Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => {
+            Place::In(shard_of(key))
+        }
         Op::Range { prefix, .. } => one([of_prefix(prefix)]),
         Op::DeleteRange { from, .. } => one([of_prefix(from)]),
         Op::Txn { .. } => one(ask.keys().into_iter().map(|key| Some(shard_of(key)))),
-        Op::Reads { reads, put, .. } => {
-            one(reads.iter().map(|read| of_prefix(&read.prefix)).chain(put.iter().map(|put| Some(shard_of(&put.key)))))
-        }
-        Op::Watch { prefix, single: true, .. } => Place::In(shard_of(prefix)),
+        Op::Reads { reads, put, .. } => one(reads
+            .iter()
+            .map(|read| of_prefix(&read.prefix))
+            .chain(put.iter().map(|put| Some(shard_of(&put.key))))),
+        Op::Watch {
+            prefix,
+            single: true,
+            ..
+        } => Place::In(shard_of(prefix)),
         Op::Watch { prefix, .. } => one([of_prefix(prefix)]),
         Op::Once { op, .. } => place(op),
         Op::Lease(LeaseOp::Attach { key, .. }) => Place::In(shard_of(key)),
         Op::Lease(_) => Place::Everywhere,
         Op::Line(ask) => {
-            let (line, work) = (shard_of(&format!("{}/", ask.name())), shard_of(&work_key(ask.name())));
+            let (line, work) = (
+                shard_of(&format!("{}/", ask.name())),
+                shard_of(&work_key(ask.name())),
+            );
             match ask {
                 LineOp::Work { fenced: true, .. } => one([Some(line), Some(work)]),
                 // Not a part of the line's history where it is written elsewhere.
@@ -79,7 +95,11 @@ fn place(ask: &Op) -> Place {
 
 /// The shard that has all keys that it asks for, if it is one.
 pub fn only_shard(ask: &Op) -> Option<u64> {
-    if let Place::In(shard) = place(ask) { Some(shard) } else { None }
+    if let Place::In(shard) = place(ask) {
+        Some(shard)
+    } else {
+        None
+    }
 }
 
 /// Whether it asks for keys of several shards at once, which is to be refused.
@@ -92,7 +112,12 @@ fn shown(saw: &Observation) -> Option<Observation> {
     match saw {
         // A shard takes its past along, and so what was forgotten of it: the most that any group forgot bounds that.
         Observation::Group { saw, .. } => {
-            let is_shown = matches!(**saw, Observation::Forgot { .. } | Observation::SnapshotInstalled { .. } | Observation::Shard { .. });
+            let is_shown = matches!(
+                **saw,
+                Observation::Forgot { .. }
+                    | Observation::SnapshotInstalled { .. }
+                    | Observation::Shard { .. }
+            );
             is_shown.then(|| (**saw).clone())
         }
         other => Some(other.clone()),
@@ -117,7 +142,11 @@ pub(super) fn is_of_a_log(saw: &Observation) -> bool {
 fn of_lease(output: &Output, shard: u64) -> Output {
     match output {
         Output::Lease(LeaseOutput::Left { ttl, keys }) => {
-            let keys = keys.iter().filter(|key| shard_of(key) == shard).cloned().collect();
+            let keys = keys
+                .iter()
+                .filter(|key| shard_of(key) == shard)
+                .cloned()
+                .collect();
             Output::Lease(LeaseOutput::Left { ttl: *ttl, keys })
         }
         other => other.clone(),
@@ -126,16 +155,35 @@ fn of_lease(output: &Output, shard: u64) -> Output {
 
 /// The history of each shard of which anything was asked, by its number. `None`: the data is in one place.
 pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
-    entries.iter().find(|entry| matches!(&entry.what, EntryKind::Node { saw: Observation::Group { .. }, .. }))?;
+    entries.iter().find(|entry| {
+        matches!(
+            &entry.what,
+            EntryKind::Node {
+                saw: Observation::Group { .. },
+                ..
+            }
+        )
+    })?;
     let mut places: BTreeMap<OpId, Place> = BTreeMap::new();
     for entry in entries {
         if let EntryKind::Invoke { op, ask, .. } = &entry.what {
             places.insert(*op, place(ask));
         }
     }
-    let used: BTreeSet<u64> =
-        places.values().filter_map(|place| if let Place::In(shard) = place { Some(*shard) } else { None }).collect_tree();
-    let mut all: BTreeMap<u64, Vec<Entry>> = used.into_iter().map(|shard| (shard, Vec::new())).collect_tree();
+    let used: BTreeSet<u64> = places
+        .values()
+        .filter_map(|place| {
+            if let Place::In(shard) = place {
+                Some(*shard)
+            } else {
+                None
+            }
+        })
+        .collect_tree();
+    let mut all: BTreeMap<u64, Vec<Entry>> = used
+        .into_iter()
+        .map(|shard| (shard, Vec::new()))
+        .collect_tree();
     for Entry { t, what } in entries {
         let op = match what {
             EntryKind::Invoke { op, .. }
@@ -145,15 +193,27 @@ pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
             | EntryKind::Heard { op, .. } => Some(op),
             _ => None,
         };
-        let place = op.map_or(Place::Everywhere, |op| places.get(op).copied().unwrap_or(Place::Nowhere));
+        let place = op.map_or(Place::Everywhere, |op| {
+            places.get(op).copied().unwrap_or(Place::Nowhere)
+        });
         match place {
             Place::Nowhere | Place::Several => {}
-            Place::In(shard) => all.entry(shard).or_default().push(Entry { t: *t, what: what.clone() }),
+            Place::In(shard) => all.entry(shard).or_default().push(Entry {
+                t: *t,
+                what: what.clone(),
+            }),
             Place::Everywhere => {
                 for (shard, part) in &mut all {
                     let what = match what {
-                        EntryKind::Ok { op, output, .. } => EntryKind::Ok { op: *op, output: of_lease(output, *shard), position: None },
-                        EntryKind::Node { saw: Observation::Group { saw, .. }, .. } if matches!(**saw, Observation::Shard { shard: other, .. } if other != *shard) =>
+                        EntryKind::Ok { op, output, .. } => EntryKind::Ok {
+                            op: *op,
+                            output: of_lease(output, *shard),
+                            position: None,
+                        },
+                        EntryKind::Node {
+                            saw: Observation::Group { saw, .. },
+                            ..
+                        } if matches!(**saw, Observation::Shard { shard: other, .. } if other != *shard) =>
                         {
                             continue;
                         }
@@ -181,38 +241,100 @@ mod tests {
         let get = |key: &str| Op::Get { key: key.into() };
         let txn = |keys: &[&str]| Op::Txn {
             compare: vec![],
-            then: keys.iter().map(|key| Act::Get { key: key.to_string() }).collect(),
+            then: keys
+                .iter()
+                .map(|key| Act::Get {
+                    key: key.to_string(),
+                })
+                .collect(),
             otherwise: vec![],
         };
         assert_eq!(place(&get("a/1")), place(&get("a/2")));
         assert_eq!(place(&txn(&["{t}x", "{t}y"])), Place::In(shard_of("{t}")));
         assert_eq!(place(&txn(&["a/1", "b/1"])), Place::Several);
         assert_eq!(place(&txn(&[])), Place::Nowhere);
-        assert_eq!(place(&Op::Range { prefix: "a/".into(), at: None }), Place::In(shard_of("a/1")));
-        assert_eq!(place(&Op::Range { prefix: "a".into(), at: None }), Place::Several);
-        assert_eq!(place(&Op::Lease(LeaseOp::Revoke { lease: LeaseId(1) })), Place::Everywhere);
+        assert_eq!(
+            place(&Op::Range {
+                prefix: "a/".into(),
+                at: None
+            }),
+            Place::In(shard_of("a/1"))
+        );
+        assert_eq!(
+            place(&Op::Range {
+                prefix: "a".into(),
+                at: None
+            }),
+            Place::Several
+        );
+        assert_eq!(
+            place(&Op::Lease(LeaseOp::Revoke { lease: LeaseId(1) })),
+            Place::Everywhere
+        );
     }
 
     #[test]
     fn a_shard_shows_its_own_keys_and_the_leases() {
-        let ask = |op, ask| EntryKind::Invoke { client: ClientId(1), op: OpId(op), ask };
-        let left = LeaseOutput::Left { ttl: 1, keys: vec!["a/1".into(), "b/1".into()] };
-        let group = Observation::Group { group: 1, saw: Box::new(Observation::Forgot { before: 7 }) };
+        let ask = |op, ask| EntryKind::Invoke {
+            client: ClientId(1),
+            op: OpId(op),
+            ask,
+        };
+        let left = LeaseOutput::Left {
+            ttl: 1,
+            keys: vec!["a/1".into(), "b/1".into()],
+        };
+        let group = Observation::Group {
+            group: 1,
+            saw: Box::new(Observation::Forgot { before: 7 }),
+        };
         let whats = vec![
             ask(1, Op::Get { key: "a/1".into() }),
-            EntryKind::Node { node: NodeId(1), saw: group },
+            EntryKind::Node {
+                node: NodeId(1),
+                saw: group,
+            },
             ask(2, Op::Get { key: "b/1".into() }),
             ask(3, Op::Lease(LeaseOp::TimeLeft { lease: LeaseId(1) })),
-            EntryKind::Ok { op: OpId(3), output: Output::Lease(left), position: Some(4) },
+            EntryKind::Ok {
+                op: OpId(3),
+                output: Output::Lease(left),
+                position: Some(4),
+            },
         ];
-        let entries: Vec<Entry> = whats.into_iter().map(|what| Entry { t: SimTime(1), what }).collect();
+        let entries: Vec<Entry> = whats
+            .into_iter()
+            .map(|what| Entry {
+                t: SimTime(1),
+                what,
+            })
+            .collect();
         let all = shards(&entries).expect("there are groups");
-        assert_eq!(all.keys().copied().collect::<BTreeSet<_>>(), [shard_of("a/"), shard_of("b/")].into());
+        assert_eq!(
+            all.keys().copied().collect::<BTreeSet<_>>(),
+            [shard_of("a/"), shard_of("b/")].into()
+        );
         let of_a = &all[&shard_of("a/")];
-        let of_lease = Output::Lease(LeaseOutput::Left { ttl: 1, keys: vec!["a/1".into()] });
+        let of_lease = Output::Lease(LeaseOutput::Left {
+            ttl: 1,
+            keys: vec!["a/1".into()],
+        });
         assert_eq!(of_a.len(), 4);
-        assert_eq!(of_a[1].what, EntryKind::Node { node: NodeId(1), saw: Observation::Forgot { before: 7 } });
-        assert_eq!(of_a[3].what, EntryKind::Ok { op: OpId(3), output: of_lease, position: None });
+        assert_eq!(
+            of_a[1].what,
+            EntryKind::Node {
+                node: NodeId(1),
+                saw: Observation::Forgot { before: 7 }
+            }
+        );
+        assert_eq!(
+            of_a[3].what,
+            EntryKind::Ok {
+                op: OpId(3),
+                output: of_lease,
+                position: None
+            }
+        );
         assert!(shards(&entries[2..]).is_none());
     }
 }

@@ -1,6 +1,8 @@
 //! A history of this service without its effects, as checkers look at it.
 
-use super::{CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, shard, spread};
+use super::{
+    CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, shard, spread,
+};
 use squall_collections::CollectTree;
 use squall_history::EntryKind;
 use std::{
@@ -43,7 +45,11 @@ struct Shard {
 
 impl Known {
     fn of<'v>(view: &'v squall_history::View<'_>) -> &'v Known {
-        view.once(|| Known { entries: Known::typed(view), ops: Arc::default(), shards: OnceLock::new() })
+        view.once(|| Known {
+            entries: Known::typed(view),
+            ops: Arc::default(),
+            shards: OnceLock::new(),
+        })
     }
 
     fn typed(view: &squall_history::View<'_>) -> Option<Vec<Entry>> {
@@ -80,14 +86,25 @@ pub struct Shown {
 
 /// What the answer of a deletion or of reads in a transaction showed.
 fn shown(op: &CompletedOp) -> Vec<Shown> {
-    let OpEnd::Ok(at, output) = &op.end else { return vec![] };
-    let one = |seen_at: Option<u64>, kvs: &Vec<KeyValue>| Shown { op: op.id, at: *at, seen_at, kvs: kvs.clone() };
+    let OpEnd::Ok(at, output) = &op.end else {
+        return vec![];
+    };
+    let one = |seen_at: Option<u64>, kvs: &Vec<KeyValue>| Shown {
+        op: op.id,
+        at: *at,
+        seen_at,
+        kvs: kvs.clone(),
+    };
     let before = op.position.map(|revision| revision.saturating_sub(1));
     match (&op.ask, output) {
         (Op::DeleteRange { .. }, Output::Removed { kvs, .. }) => vec![one(before, kvs)],
         (Op::Reads { reads, put, .. }, Output::ReadAll { ranges }) => {
             let now = if put.is_some() { before } else { op.position };
-            reads.iter().zip(ranges).map(|(read, kvs)| one(read.at.or(now), kvs)).collect()
+            reads
+                .iter()
+                .zip(ranges)
+                .map(|(read, kvs)| one(read.at.or(now), kvs))
+                .collect()
         }
         _ => vec![],
     }
@@ -96,31 +113,65 @@ fn shown(op: &CompletedOp) -> Vec<Shown> {
 impl<'h> View<'h> {
     /// The view of a history.
     pub fn new(entries: &'h [Entry]) -> View<'h> {
-        View { plain: Plain::new(entries), ops: Arc::default(), is_shard: false }
+        View {
+            plain: Plain::new(entries),
+            ops: Arc::default(),
+            is_shard: false,
+        }
     }
 
     /// What this says of the history that is viewed there; `None` where it is another service's.
     pub fn of<R>(view: &squall_history::View<'_>, say: impl FnOnce(&View<'_>) -> R) -> Option<R> {
         let known = Known::of(view);
-        Some(say(&View { plain: Plain::new(known.entries.as_deref()?), ops: known.ops.clone(), is_shard: false }))
+        Some(say(&View {
+            plain: Plain::new(known.entries.as_deref()?),
+            ops: known.ops.clone(),
+            is_shard: false,
+        }))
     }
 
     /// What this says of each shard, with its number, until it says something. Where the data is in one place it is asked of all, without
     /// one. `None` where it is another service's.
-    pub fn of_shards<R>(view: &squall_history::View<'_>, mut say: impl FnMut(&View<'_>, Option<u64>) -> Option<R>) -> Option<Option<R>> {
+    pub fn of_shards<R>(
+        view: &squall_history::View<'_>,
+        mut say: impl FnMut(&View<'_>, Option<u64>) -> Option<R>,
+    ) -> Option<Option<R>> {
         let known = Known::of(view);
         let entries = known.entries.as_deref()?;
         let split = || {
-            let shard = |(shard, entries)| (shard, Shard { entries, ops: Arc::default() });
+            let shard = |(shard, entries)| {
+                (
+                    shard,
+                    Shard {
+                        entries,
+                        ops: Arc::default(),
+                    },
+                )
+            };
             shard::shards(entries).map(|all| all.into_iter().map(shard).collect_tree())
         };
         let Some(shards) = known.shards.get_or_init(split) else {
-            return Some(say(&View { plain: Plain::new(entries), ops: known.ops.clone(), is_shard: false }, None));
+            return Some(say(
+                &View {
+                    plain: Plain::new(entries),
+                    ops: known.ops.clone(),
+                    is_shard: false,
+                },
+                None,
+            ));
         };
         let view = |shard: &Shard, say: &mut dyn FnMut(&View<'_>) -> Option<R>| {
-            say(&View { plain: Plain::new(&shard.entries), ops: shard.ops.clone(), is_shard: true })
+            say(&View {
+                plain: Plain::new(&shard.entries),
+                ops: shard.ops.clone(),
+                is_shard: true,
+            })
         };
-        Some(shards.iter().find_map(|(number, shard)| view(shard, &mut |view| say(view, Some(*number)))))
+        Some(
+            shards
+                .iter()
+                .find_map(|(number, shard)| view(shard, &mut |view| say(view, Some(*number)))),
+        )
     }
 
     /// Whether others' keys take revisions in between.
@@ -149,9 +200,13 @@ impl<'h> View<'h> {
         self.ops.get_or_init(|| {
             let mut all = self.plain.to_ops();
             all.iter_mut().for_each(spread::without_session);
-            let ranges = |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });
+            let ranges =
+                |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });
             if !all.iter().any(ranges) {
-                return Operations { all, ..Operations::default() };
+                return Operations {
+                    all,
+                    ..Operations::default()
+                };
             }
             let keys = spread::keys_of(&all);
             let as_of = all.iter().flat_map(spread::as_of).collect();

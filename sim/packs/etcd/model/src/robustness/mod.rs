@@ -8,7 +8,9 @@ mod store;
 #[cfg(test)]
 mod tests;
 
-use squall_linear::{Judged, Model, NEVER, Options, RawCall, RawEnd, RawHistory, Remark, Unreadable, Value, judge};
+use squall_linear::{
+    Judged, Model, NEVER, Options, RawCall, RawEnd, RawHistory, Remark, Unreadable, Value, judge,
+};
 use std::collections::BTreeSet;
 use store::{Operation, Request, Response, Store};
 
@@ -17,9 +19,16 @@ use store::{Operation, Request, Response, Store};
 /// # Errors
 /// If a record is not in the format of etcd's robustness tests.
 pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
-    let history = RawHistory { calls: history.calls.iter().map(reopened).collect(), remarks: vec![] };
+    let history = RawHistory {
+        calls: history.calls.iter().map(reopened).collect(),
+        remarks: vec![],
+    };
     let parse = |call: &RawCall| {
-        record::parse(call).map_err(|what| Unreadable { kind: call.kind.to_string(), process: call.process.clone(), what })
+        record::parse(call).map_err(|what| Unreadable {
+            kind: call.kind.to_string(),
+            process: call.process.clone(),
+            what,
+        })
     };
     let (mut observed, mut skipped) = (Observed::default(), 0);
     for call in &history.calls {
@@ -28,13 +37,34 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
             None => skipped += 1,
         }
     }
-    let store = Store { counts_versions: observed.versions };
-    let simplified = |call: &RawCall, _| Ok(parse(call)?.map(|(request, response)| observed.simplify(request, response)));
+    let store = Store {
+        counts_versions: observed.versions,
+    };
+    let simplified = |call: &RawCall, _| {
+        Ok(parse(call)?.map(|(request, response)| observed.simplify(request, response)))
+    };
     let mut judged = judge(|_, _| vec![store], simplified, false, &history, options)?;
-    let mut remark = |count: u64, what: &str| judged.remarks.extend((count > 0).then(|| Remark { what: what.into(), count, line: None }));
-    remark(skipped, "of the records went unchecked: reads at a given revision, failed reads, compactions and defragmentations");
-    if history.calls.len() > 1 && history.calls.windows(2).all(|pair| pair[0].process == pair[1].process) {
-        remark(history.calls.len() as u64, "records are all from one client; for a whole report, concatenate client-*/operations.json");
+    let mut remark = |count: u64, what: &str| {
+        judged.remarks.extend((count > 0).then(|| Remark {
+            what: what.into(),
+            count,
+            line: None,
+        }))
+    };
+    remark(
+        skipped,
+        "of the records went unchecked: reads at a given revision, failed reads, compactions and defragmentations",
+    );
+    if history.calls.len() > 1
+        && history
+            .calls
+            .windows(2)
+            .all(|pair| pair[0].process == pair[1].process)
+    {
+        remark(
+            history.calls.len() as u64,
+            "records are all from one client; for a whole report, concatenate client-*/operations.json",
+        );
     }
     Ok(judged)
 }
@@ -42,17 +72,39 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
 /// The same history for reports: each call's kind is a description such as `put a=1: revision 2`, in place of its input and output.
 pub fn described(history: &RawHistory) -> RawHistory {
     let describe = |call: RawCall| {
-        let Ok(Some((request, response))) = record::parse(&call) else { return call };
-        let kind = Store { counts_versions: true }.show_call(&request, response.as_ref()).into();
-        RawCall { kind, input: Value::Nil, end: if response.is_some() { RawEnd::Ok(None) } else { RawEnd::Unknown }, ..call }
+        let Ok(Some((request, response))) = record::parse(&call) else {
+            return call;
+        };
+        let kind = Store {
+            counts_versions: true,
+        }
+        .show_call(&request, response.as_ref())
+        .into();
+        RawCall {
+            kind,
+            input: Value::Nil,
+            end: if response.is_some() {
+                RawEnd::Ok(None)
+            } else {
+                RawEnd::Unknown
+            },
+            ..call
+        }
     };
-    RawHistory { calls: history.calls.iter().map(reopened).map(describe).collect(), remarks: history.remarks.clone() }
+    RawHistory {
+        calls: history.calls.iter().map(reopened).map(describe).collect(),
+        remarks: history.remarks.clone(),
+    }
 }
 
 /// A request that ended with an error may take effect at any later time.
 fn reopened(call: &RawCall) -> RawCall {
     match &call.end {
-        RawEnd::Ok(Some(output)) if record::is_unknown(output) => RawCall { end: RawEnd::Unknown, returned: NEVER, ..call.clone() },
+        RawEnd::Ok(Some(output)) if record::is_unknown(output) => RawCall {
+            end: RawEnd::Unknown,
+            returned: NEVER,
+            ..call.clone()
+        },
         RawEnd::Ok(_) | RawEnd::Failed(_) | RawEnd::Unknown => call.clone(),
     }
 }
@@ -67,15 +119,29 @@ struct Observed {
 impl Observed {
     fn add(&mut self, request: &Request, response: Option<&Response>) {
         self.versions |= matches!(request, Request::Txn { conditions, .. } if conditions.iter().any(|condition| condition.version > 0));
-        for (_, entry) in response.iter().flat_map(|response| &response.results).flat_map(|result| &result.entries) {
+        for (_, entry) in response
+            .iter()
+            .flat_map(|response| &response.results)
+            .flat_map(|result| &result.entries)
+        {
             self.values.insert(entry.value.clone());
             self.versions |= entry.version != 0;
         }
     }
 
     /// Makes writes of unknown outcome interchangeable if no response shows their values.
-    fn simplify(&self, mut request: Request, response: Option<Response>) -> (Request, Option<Response>) {
-        if let (Request::Txn { success, failure, .. }, None) = (&mut request, &response) {
+    fn simplify(
+        &self,
+        mut request: Request,
+        response: Option<Response>,
+    ) -> (Request, Option<Response>) {
+        if let (
+            Request::Txn {
+                success, failure, ..
+            },
+            None,
+        ) = (&mut request, &response)
+        {
             for operation in success.iter_mut().chain(failure) {
                 if let Operation::Put { value, .. } = operation
                     && !self.values.contains(value)

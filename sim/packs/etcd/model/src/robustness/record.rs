@@ -25,19 +25,31 @@ impl<'v> Object<'v> {
         match value {
             Value::Map(entries) => Ok(Object(entries)),
             Value::Nil => Ok(Object(&[])),
-            _ => Err(format!("`{name}` must be an object, as in the reports of etcd's robustness tests")),
+            _ => Err(format!(
+                "`{name}` must be an object, as in the reports of etcd's robustness tests"
+            )),
         }
     }
 
     fn get(self, name: &str) -> &'v Value {
-        self.0.iter().find(|(key, _)| matches!(key, Value::Text(key) if &**key == name)).map_or(&Value::Nil, |(_, value)| value)
+        self.0
+            .iter()
+            .find(|(key, _)| matches!(key, Value::Text(key) if &**key == name))
+            .map_or(&Value::Nil, |(_, value)| value)
     }
 
     /// Rejects a request option that the model does not implement.
     fn only(self, known: &[&str]) -> Result<Self, String> {
         let is_known = |key: &Value| matches!(key, Value::Text(key) if known.contains(&&**key));
-        match self.0.iter().find(|(key, value)| !is_known(key) && !is_zero(value)) {
-            Some((key, _)) => Err(format!("the field `{key}` is not supported; expected {}", known.join(", "))),
+        match self
+            .0
+            .iter()
+            .find(|(key, value)| !is_known(key) && !is_zero(value))
+        {
+            Some((key, _)) => Err(format!(
+                "the field `{key}` is not supported; expected {}",
+                known.join(", ")
+            )),
             None => Ok(self),
         }
     }
@@ -62,9 +74,16 @@ impl<'v> Object<'v> {
         }
     }
 
-    fn list<T>(self, name: &str, each: impl Fn(Self) -> Result<T, String>) -> Result<Vec<T>, String> {
+    fn list<T>(
+        self,
+        name: &str,
+        each: impl Fn(Self) -> Result<T, String>,
+    ) -> Result<Vec<T>, String> {
         match self.get(name) {
-            Value::List(items) => items.iter().map(|item| each(Object::new(item, name)?)).collect(),
+            Value::List(items) => items
+                .iter()
+                .map(|item| each(Object::new(item, name)?))
+                .collect(),
             Value::Nil => Ok(vec![]),
             _ => Err(format!("`{name}` must be an array")),
         }
@@ -73,8 +92,11 @@ impl<'v> Object<'v> {
 
 /// Whether an `Output` leaves the outcome open.
 pub(super) fn is_unknown(output: &Value) -> bool {
-    Object::new(output, "Output")
-        .is_ok_and(|output| ["Error", "Persisted", "PartialResponse"].iter().any(|name| !is_zero(output.get(name))))
+    Object::new(output, "Output").is_ok_and(|output| {
+        ["Error", "Persisted", "PartialResponse"]
+            .iter()
+            .any(|name| !is_zero(output.get(name)))
+    })
 }
 
 /// The request and, if it is known, the response. `None` if the record is not checked.
@@ -83,21 +105,41 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
     let kind = input.text("Type")?;
     let request = match &*kind {
         "range" if input.object("Range")?.int("Revision")? != 0 => return Ok(None),
-        "range" => Request::Txn { conditions: vec![], success: vec![range(input.object("Range")?)?], failure: vec![] },
+        "range" => Request::Txn {
+            conditions: vec![],
+            success: vec![range(input.object("Range")?)?],
+            failure: vec![],
+        },
         "txn" => {
-            let txn = input.object("Txn")?.only(&["Conditions", "OperationsOnSuccess", "OperationsOnFailure"])?;
-            let (success, failure) = (txn.list("OperationsOnSuccess", operation)?, txn.list("OperationsOnFailure", operation)?);
-            Request::Txn { conditions: txn.list("Conditions", condition)?, success, failure }
+            let txn = input.object("Txn")?.only(&[
+                "Conditions",
+                "OperationsOnSuccess",
+                "OperationsOnFailure",
+            ])?;
+            let (success, failure) = (
+                txn.list("OperationsOnSuccess", operation)?,
+                txn.list("OperationsOnFailure", operation)?,
+            );
+            Request::Txn {
+                conditions: txn.list("Conditions", condition)?,
+                success,
+                failure,
+            }
         }
         "leaseGrant" => Request::LeaseGrant(input.object("LeaseGrant")?.int("LeaseID")?),
         "leaseRevoke" => Request::LeaseRevoke(input.object("LeaseRevoke")?.int("LeaseID")?),
         "compact" | "defragment" => return Ok(None),
         _ => {
             let expected = "range, txn, leaseGrant, leaseRevoke, compact or defragment, as in the reports of etcd's robustness tests";
-            return Err(format!("`Input.Type` is `{}`; expected {expected}", Value::Text(kind)));
+            return Err(format!(
+                "`Input.Type` is `{}`; expected {expected}",
+                Value::Text(kind)
+            ));
         }
     };
-    let RawEnd::Ok(Some(output)) = &call.end else { return Ok((!request.is_read_only()).then_some((request, None))) };
+    let RawEnd::Ok(Some(output)) = &call.end else {
+        return Ok((!request.is_read_only()).then_some((request, None)));
+    };
     let output = Object::new(output, "Output")?;
     if !is_zero(output.get("ClientError")) {
         return Ok(None);
@@ -108,23 +150,50 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
     };
     let (failed, results) = match &*kind {
         "range" => (false, vec![result(present("Range")?)?]),
-        "txn" => (!is_zero(present("Txn")?.get("Failure")), present("Txn")?.list("Results", result)?),
+        "txn" => (
+            !is_zero(present("Txn")?.get("Failure")),
+            present("Txn")?.list("Results", result)?,
+        ),
         _ => (false, vec![]),
     };
     // A grant does not touch the keys, so its revision is not checked.
-    let revision = if matches!(request, Request::LeaseGrant(_)) { 0 } else { output.int("Revision")? };
-    Ok(Some((request, Some(Response { revision, failed, results }))))
+    let revision = if matches!(request, Request::LeaseGrant(_)) {
+        0
+    } else {
+        output.int("Revision")?
+    };
+    Ok(Some((
+        request,
+        Some(Response {
+            revision,
+            failed,
+            results,
+        }),
+    )))
 }
 
 fn range(options: Object<'_>) -> Result<Operation, String> {
     options.only(&["Start", "End", "Limit", "KeysOnly"])?;
-    let (start, end, limit) = (options.text("Start")?, options.text("End")?, options.int("Limit")?);
-    Ok(Operation::Range { start, end, limit, keys_only: !is_zero(options.get("KeysOnly")) })
+    let (start, end, limit) = (
+        options.text("Start")?,
+        options.text("End")?,
+        options.int("Limit")?,
+    );
+    Ok(Operation::Range {
+        start,
+        end,
+        limit,
+        keys_only: !is_zero(options.get("KeysOnly")),
+    })
 }
 
 fn condition(fields: Object<'_>) -> Result<Condition, String> {
     fields.only(&["Key", "ExpectedRevision", "ExpectedVersion"])?;
-    Ok(Condition { key: fields.text("Key")?, revision: fields.int("ExpectedRevision")?, version: fields.int("ExpectedVersion")? })
+    Ok(Condition {
+        key: fields.text("Key")?,
+        revision: fields.int("ExpectedRevision")?,
+        version: fields.int("ExpectedVersion")?,
+    })
 }
 
 fn operation(fields: Object<'_>) -> Result<Operation, String> {
@@ -133,10 +202,19 @@ fn operation(fields: Object<'_>) -> Result<Operation, String> {
         "range-operation" => range(fields.object("Range")?),
         "put-operation" => {
             let put = fields.object("Put")?.only(&["Key", "Value", "LeaseID"])?;
-            Ok(Operation::Put { key: put.text("Key")?, value: value_or_hash(put)?, lease: put.int("LeaseID")? })
+            Ok(Operation::Put {
+                key: put.text("Key")?,
+                value: value_or_hash(put)?,
+                lease: put.int("LeaseID")?,
+            })
         }
-        "delete-operation" => Ok(Operation::Delete { key: fields.object("Delete")?.only(&["Key"])?.text("Key")? }),
-        other => Err(format!("unknown operation `{}`; expected range-operation, put-operation or delete-operation", Value::text(other))),
+        "delete-operation" => Ok(Operation::Delete {
+            key: fields.object("Delete")?.only(&["Key"])?.text("Key")?,
+        }),
+        other => Err(format!(
+            "unknown operation `{}`; expected range-operation, put-operation or delete-operation",
+            Value::text(other)
+        )),
     }
 }
 
@@ -150,7 +228,19 @@ fn value_or_hash(parent: Object<'_>) -> Result<Value, String> {
 
 fn result(fields: Object<'_>) -> Result<OperationResult, String> {
     let entry = |kv: Object<'_>| {
-        Ok((kv.text("Key")?, Entry { value: value_or_hash(kv)?, revision: kv.int("ModRevision")?, version: kv.int("Version")?, lease: 0 }))
+        Ok((
+            kv.text("Key")?,
+            Entry {
+                value: value_or_hash(kv)?,
+                revision: kv.int("ModRevision")?,
+                version: kv.int("Version")?,
+                lease: 0,
+            },
+        ))
     };
-    Ok(OperationResult { entries: fields.list("KVs", entry)?, count: fields.int("Count")?, deleted: fields.int("Deleted")? })
+    Ok(OperationResult {
+        entries: fields.list("KVs", entry)?,
+        count: fields.int("Count")?,
+        deleted: fields.int("Deleted")?,
+    })
 }

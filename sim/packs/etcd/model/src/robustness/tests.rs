@@ -11,17 +11,28 @@ fn put_operation(key: &str, value: &str, lease: i64) -> Json {
 
 fn txn(conditions: Json, operation: Json, response: Json, revision: i64) -> Exchange {
     let input = json!({"Type": "txn", "Range": null, "Txn": {"Conditions": conditions, "OperationsOnSuccess": [operation]}});
-    (input, json!({"Txn": response, "Revision": revision, "Error": ""}))
+    (
+        input,
+        json!({"Txn": response, "Revision": revision, "Error": ""}),
+    )
 }
 
 fn put(key: &str, value: &str, revision: i64) -> Exchange {
-    txn(Json::Null, put_operation(key, value, 0), json!({"Results": [{}]}), revision)
+    txn(
+        Json::Null,
+        put_operation(key, value, 0),
+        json!({"Results": [{}]}),
+        revision,
+    )
 }
 
 fn range(options: Json, entries: &[(&str, &str, i64)], count: usize, revision: i64) -> Exchange {
     let entry = |(key, value, revision): &(&str, &str, i64)| json!({"Key": key, "Value": {"Value": value}, "ModRevision": revision});
     let response = json!({"KVs": entries.iter().map(entry).collect::<Vec<_>>(), "Count": count});
-    (json!({"Type": "range", "Range": options}), json!({"Range": response, "Revision": revision}))
+    (
+        json!({"Type": "range", "Range": options}),
+        json!({"Range": response, "Revision": revision}),
+    )
 }
 
 fn get(entries: &[(&str, &str, i64)], revision: i64) -> Exchange {
@@ -31,10 +42,25 @@ fn get(entries: &[(&str, &str, i64)], revision: i64) -> Exchange {
 /// Checks calls that follow one another. The file lists them in reverse, pretty-printed.
 fn is_valid(exchanges: &[Exchange]) -> Result<bool, String> {
     let record = |(n, (input, output)): (usize, &Exchange)| {
-        format!("{:#}\n", json!({"ClientId": n % 2, "Input": input, "Call": 10 * n + 1, "Output": output, "Return": 10 * n + 5}))
+        format!(
+            "{:#}\n",
+            json!({"ClientId": n % 2, "Input": input, "Call": 10 * n + 1, "Output": output, "Return": 10 * n + 5})
+        )
     };
-    let (_, history) = formats::read(&exchanges.iter().enumerate().rev().map(record).collect::<String>(), Default::default()).unwrap();
-    match super::check(&history, &mut Options::default()).map_err(|error| error.to_string())?.verdict {
+    let (_, history) = formats::read(
+        &exchanges
+            .iter()
+            .enumerate()
+            .rev()
+            .map(record)
+            .collect::<String>(),
+        Default::default(),
+    )
+    .unwrap();
+    match super::check(&history, &mut Options::default())
+        .map_err(|error| error.to_string())?
+        .verdict
+    {
         Found::Linearizable(_) => Ok(true),
         Found::Not(_) => Ok(false),
         other => panic!("{other:?}"),
@@ -43,22 +69,55 @@ fn is_valid(exchanges: &[Exchange]) -> Result<bool, String> {
 
 #[test]
 fn values_revisions_and_ranges_are_checked() {
-    let after_puts = |last: Exchange| is_valid(&[put("a", "1", 2), put("a", "2", 3), put("b", "3", 4), last]).unwrap();
+    let after_puts = |last: Exchange| {
+        is_valid(&[put("a", "1", 2), put("a", "2", 3), put("b", "3", 4), last]).unwrap()
+    };
     assert!(after_puts(get(&[("a", "2", 3)], 4)));
     assert!(!after_puts(get(&[("a", "1", 2)], 4)), "stale value");
     assert!(!after_puts(get(&[("a", "2", 3)], 3)), "stale revision");
     assert!(!after_puts(get(&[], 4)), "lost key");
     assert!(!after_puts(put("a", "4", 4)), "revision used twice");
-    assert!(after_puts(range(json!({"Start": "a", "End": "c", "Limit": 1}), &[("a", "2", 3)], 2, 4)));
-    assert!(!after_puts(range(json!({"Start": "a", "End": "c"}), &[("a", "2", 3)], 1, 4)), "missing key");
-    assert!(after_puts(range(json!({"Start": "a", "Revision": 2}), &[("a", "1", 2)], 1, 4)), "a read of the past is skipped");
+    assert!(after_puts(range(
+        json!({"Start": "a", "End": "c", "Limit": 1}),
+        &[("a", "2", 3)],
+        2,
+        4
+    )));
+    assert!(
+        !after_puts(range(
+            json!({"Start": "a", "End": "c"}),
+            &[("a", "2", 3)],
+            1,
+            4
+        )),
+        "missing key"
+    );
+    assert!(
+        after_puts(range(
+            json!({"Start": "a", "Revision": 2}),
+            &[("a", "1", 2)],
+            1,
+            4
+        )),
+        "a read of the past is skipped"
+    );
     let delete = |deleted: i64| {
-        txn(Json::Null, json!({"Type": "delete-operation", "Delete": {"Key": "a"}}), json!({"Results": [{"Deleted": deleted}]}), 5)
+        txn(
+            Json::Null,
+            json!({"Type": "delete-operation", "Delete": {"Key": "a"}}),
+            json!({"Results": [{"Deleted": deleted}]}),
+            5,
+        )
     };
     assert!(after_puts(delete(1)) && !after_puts(delete(0)));
     for (condition, holds) in [("ExpectedRevision", 3), ("ExpectedVersion", 2)] {
         let swap = |expected: i64, response: Json, revision| {
-            after_puts(txn(json!([{"Key": "a", condition: expected}]), put_operation("a", "5", 0), response, revision))
+            after_puts(txn(
+                json!([{"Key": "a", condition: expected}]),
+                put_operation("a", "5", 0),
+                response,
+                revision,
+            ))
         };
         assert!(swap(holds, json!({"Results": [{}]}), 5) && swap(1, json!({"Failure": true}), 4));
         assert!(!swap(1, json!({"Results": [{}]}), 5) && !swap(holds, json!({"Failure": true}), 4));
@@ -67,25 +126,60 @@ fn values_revisions_and_ranges_are_checked() {
 
 #[test]
 fn write_that_ended_with_an_error_may_take_effect_later() {
-    let lost = (put("a", "1", 0).0, json!({"Error": "context deadline exceeded"}));
-    assert_eq!(is_valid(&[lost.clone(), get(&[], 1), get(&[("a", "1", 2)], 2)]), Ok(true));
-    assert_eq!(is_valid(&[lost, get(&[("a", "1", 2)], 2), get(&[], 1)]), Ok(false));
+    let lost = (
+        put("a", "1", 0).0,
+        json!({"Error": "context deadline exceeded"}),
+    );
+    assert_eq!(
+        is_valid(&[lost.clone(), get(&[], 1), get(&[("a", "1", 2)], 2)]),
+        Ok(true)
+    );
+    assert_eq!(
+        is_valid(&[lost, get(&[("a", "1", 2)], 2), get(&[], 1)]),
+        Ok(false)
+    );
 }
 
 #[test]
 fn revoking_a_lease_deletes_its_keys() {
-    let grant = (json!({"Type": "leaseGrant", "LeaseGrant": {"LeaseID": 7}}), json!({"LeaseGrant": {}, "Revision": 1}));
-    let attach = txn(Json::Null, put_operation("a", "1", 7), json!({"Results": [{}]}), 2);
-    let revoke = (json!({"Type": "leaseRevoke", "LeaseRevoke": {"LeaseID": 7}}), json!({"LeaseRevoke": {}, "Revision": 3}));
-    assert_eq!(is_valid(&[grant.clone(), attach.clone(), revoke.clone(), get(&[], 3)]), Ok(true));
-    assert_eq!(is_valid(&[grant, attach.clone(), revoke, get(&[("a", "1", 2)], 3)]), Ok(false));
-    assert_eq!(is_valid(&[attach]), Ok(false), "the lease was never granted");
+    let grant = (
+        json!({"Type": "leaseGrant", "LeaseGrant": {"LeaseID": 7}}),
+        json!({"LeaseGrant": {}, "Revision": 1}),
+    );
+    let attach = txn(
+        Json::Null,
+        put_operation("a", "1", 7),
+        json!({"Results": [{}]}),
+        2,
+    );
+    let revoke = (
+        json!({"Type": "leaseRevoke", "LeaseRevoke": {"LeaseID": 7}}),
+        json!({"LeaseRevoke": {}, "Revision": 3}),
+    );
+    assert_eq!(
+        is_valid(&[grant.clone(), attach.clone(), revoke.clone(), get(&[], 3)]),
+        Ok(true)
+    );
+    assert_eq!(
+        is_valid(&[grant, attach.clone(), revoke, get(&[("a", "1", 2)], 3)]),
+        Ok(false)
+    );
+    assert_eq!(
+        is_valid(&[attach]),
+        Ok(false),
+        "the lease was never granted"
+    );
 }
 
 #[test]
 fn unsupported_records_are_rejected() {
     let error = |exchange: Exchange| is_valid(&[exchange]).unwrap_err();
     assert!(error((json!({"op": "put"}), json!({}))).contains("`Input.Type` is ``"));
-    assert!(error(range(json!({"Start": "a", "SortOrder": 2}), &[], 0, 1)).contains("`SortOrder` is not supported"));
-    assert!(error((get(&[], 1).0, json!({"Revision": 1}))).contains("neither `Range` nor an `Error`"));
+    assert!(
+        error(range(json!({"Start": "a", "SortOrder": 2}), &[], 0, 1))
+            .contains("`SortOrder` is not supported")
+    );
+    assert!(
+        error((get(&[], 1).0, json!({"Revision": 1}))).contains("neither `Range` nor an `Error`")
+    );
 }

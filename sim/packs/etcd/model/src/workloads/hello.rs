@@ -28,13 +28,20 @@ impl Kind for Hello {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks([Op::Hello { name: "c1".to_string() }])
+        asks([Op::Hello {
+            name: "c1".to_string(),
+        }])
     }
 }
 
 impl Asks for Greeting {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source { workload: self.clone(), name: name.to_string(), client, ordinal: 0 })
+        source(Source {
+            workload: self.clone(),
+            name: name.to_string(),
+            client,
+            ordinal: 0,
+        })
     }
 }
 
@@ -51,12 +58,22 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
-        Some((self.workload.pace.pace(&mut draws, self.workload.clients.0), Op::Hello { name: format!("{}-{}", self.name, self.ordinal) }))
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
+        Some((
+            self.workload.pace.pace(&mut draws, self.workload.clients.0),
+            Op::Hello {
+                name: format!("{}-{}", self.name, self.ordinal),
+            },
+        ))
     }
 
     fn probe(&self) -> Op {
-        Op::Hello { name: self.name.clone() }
+        Op::Hello {
+            name: self.name.clone(),
+        }
     }
 
     fn answered(&mut self, _op: &Op, _answer: &Answer) {}

@@ -62,7 +62,17 @@ arguments! {
 pub(crate) struct Ops;
 
 impl Mixed for Ops {
-    const OPS: &'static [&'static str] = &["get", "put", "delete", "txn", "range", "past", "delete-range", "reads", "compact"];
+    const OPS: &'static [&'static str] = &[
+        "get",
+        "put",
+        "delete",
+        "txn",
+        "range",
+        "past",
+        "delete-range",
+        "reads",
+        "compact",
+    ];
 }
 
 /// Every key begins so.
@@ -78,11 +88,13 @@ const FULL_RANGE_KEYS: u64 = 50;
 const LARGE: std::ops::RangeInclusive<u64> = 600..=1800;
 
 /// What makes a value large. No two pieces of it look alike: a misplaced or stale sector shows.
-static FILLER: LazyLock<String> = LazyLock::new(|| (0..LARGE.end() / 2).map(|i| format!("{i:x}.")).collect());
+static FILLER: LazyLock<String> =
+    LazyLock::new(|| (0..LARGE.end() / 2).map(|i| format!("{i:x}.")).collect());
 
 impl Kind for Kv {
     const NAME: &'static str = "kv";
-    const EXAMPLE: &'static str = "kv: { clients: 6, keys: 8, think: 20ms, mix: { put: 1, txn: 2, range: 1 } }";
+    const EXAMPLE: &'static str =
+        "kv: { clients: 6, keys: 8, think: 20ms, mix: { put: 1, txn: 2, range: 1 } }";
 
     fn clients(&self) -> u32 {
         self.crowd.clients.small()
@@ -111,26 +123,58 @@ fn used(mix: &Mix<Ops>) -> Vec<Op> {
     let (key, prefix) = (format!("{PREFIX}1"), PREFIX.to_string());
     mix.used([
         Op::Get { key: key.clone() },
-        Op::Put { key: key.clone(), value: "v".to_string() },
+        Op::Put {
+            key: key.clone(),
+            value: "v".to_string(),
+        },
         Op::Delete { key: key.clone() },
-        Op::Txn { compare: vec![], then: vec![Act::Delete { key }], otherwise: vec![] },
-        Op::Range { prefix: prefix.clone(), at: None },
-        Op::Range { prefix: prefix.clone(), at: Some(1) },
-        Op::DeleteRange { from: format!("{PREFIX}1"), to: format!("{PREFIX}2") },
-        Op::Reads { reads: vec![Read { prefix, at: None }], put: None, serializable: true },
+        Op::Txn {
+            compare: vec![],
+            then: vec![Act::Delete { key }],
+            otherwise: vec![],
+        },
+        Op::Range {
+            prefix: prefix.clone(),
+            at: None,
+        },
+        Op::Range {
+            prefix: prefix.clone(),
+            at: Some(1),
+        },
+        Op::DeleteRange {
+            from: format!("{PREFIX}1"),
+            to: format!("{PREFIX}2"),
+        },
+        Op::Reads {
+            reads: vec![Read { prefix, at: None }],
+            put: None,
+            serializable: true,
+        },
         Op::Compact { revision: 1 },
     ])
 }
 
 impl Asks for KeyValue {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(&self.crowd, &self.mix, &self.writes, (client, name), PREFIX))
+        source(Source::new(
+            &self.crowd,
+            &self.mix,
+            &self.writes,
+            (client, name),
+            PREFIX,
+        ))
     }
 }
 
 impl Asks for Transacting {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(&self.crowd, &self.mix, &self.writes, (client, name), PREFIX))
+        source(Source::new(
+            &self.crowd,
+            &self.mix,
+            &self.writes,
+            (client, name),
+            PREFIX,
+        ))
     }
 }
 
@@ -152,7 +196,13 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) fn new(crowd: &Crowding, mix: &Mix<Ops>, writes: &Writing, (client, name): (u32, &str), prefix: &str) -> Source {
+    pub(super) fn new(
+        crowd: &Crowding,
+        mix: &Mix<Ops>,
+        writes: &Writing,
+        (client, name): (u32, &str),
+        prefix: &str,
+    ) -> Source {
         Source {
             prefix: prefix.to_string(),
             crowd: crowd.clone(),
@@ -178,7 +228,11 @@ impl Source {
         if keys <= FULL_RANGE_KEYS || draws.ratio(8, keys) {
             return self.prefix.clone();
         }
-        let digits = if keys < 100 || draws.ratio(1, 8) { 1 } else { 2 };
+        let digits = if keys < 100 || draws.ratio(1, 8) {
+            1
+        } else {
+            2
+        };
         let mut prefix = self.key(draws);
         prefix.truncate(self.prefix.len() + digits);
         prefix
@@ -190,12 +244,20 @@ impl Source {
         if part > 1 {
             value.push_str(&format!(".{part}"));
         }
-        if draws.ratio(u64::from(self.writes.large.numerator), u64::from(self.writes.large.denominator)) {
+        if draws.ratio(
+            u64::from(self.writes.large.numerator),
+            u64::from(self.writes.large.denominator),
+        ) {
             let length = draws.in_range(LARGE) as usize;
             value.push('~');
             // Up to the end of a piece.
             if let Some(last) = length.checked_sub(value.len() + 1) {
-                value.push_str(&FILLER[..=last + FILLER[last..].find('.').expect("each piece ends with a dot")]);
+                value.push_str(
+                    &FILLER[..=last
+                        + FILLER[last..]
+                            .find('.')
+                            .expect("each piece ends with a dot")],
+                );
             }
         }
         value
@@ -204,8 +266,12 @@ impl Source {
     /// A revision of the past, once there is one: near what this client compacted last as often as not.
     fn past(&self, draws: &mut SeededStream) -> Option<u64> {
         let at = match self.floor {
-            Some(floor) if draws.ratio(1, 2) => (floor + draws.below(4)).saturating_sub(1).min(self.revision),
-            Some(floor) if draws.ratio(3, 4) => draws.in_range(floor.min(self.revision)..=self.revision),
+            Some(floor) if draws.ratio(1, 2) => (floor + draws.below(4))
+                .saturating_sub(1)
+                .min(self.revision),
+            Some(floor) if draws.ratio(3, 4) => {
+                draws.in_range(floor.min(self.revision)..=self.revision)
+            }
             _ => self.revision.saturating_sub(draws.in_range(0..=PAST)),
         };
         (self.revision > 1).then_some(at.max(1))
@@ -213,25 +279,47 @@ impl Source {
 
     /// A range of up to three keys, and the key that comes after them, in order of key.
     fn delete_range(&self, draws: &mut SeededStream) -> Op {
-        let mut keys: Vec<String> = (1..=self.crowd.keys.0).map(|n| format!("{}{n}", self.prefix)).collect();
+        let mut keys: Vec<String> = (1..=self.crowd.keys.0)
+            .map(|n| format!("{}{n}", self.prefix))
+            .collect();
         keys.tiny_sort();
         let first = draws.below(keys.len() as u64) as usize;
         let after = first + draws.in_range(1..=3) as usize;
-        let to = keys.get(after).cloned().unwrap_or_else(|| format!("{}\u{7f}", keys[keys.len() - 1]));
-        Op::DeleteRange { from: keys[first].clone(), to }
+        let to = keys
+            .get(after)
+            .cloned()
+            .unwrap_or_else(|| format!("{}\u{7f}", keys[keys.len() - 1]));
+        Op::DeleteRange {
+            from: keys[first].clone(),
+            to,
+        }
     }
 
     fn reads(&self, draws: &mut SeededStream) -> Op {
         let how = draws.below(5);
         let count = draws.in_range(1..=2);
         let reads = (0..count).map(|_| {
-            let prefix = if draws.ratio(1, 2) { self.range_prefix(draws) } else { self.key(draws) };
+            let prefix = if draws.ratio(1, 2) {
+                self.range_prefix(draws)
+            } else {
+                self.key(draws)
+            };
             let is_past = how >= 3 && draws.ratio(2, 3);
-            Read { prefix, at: is_past.then(|| self.past(draws)).flatten() }
+            Read {
+                prefix,
+                at: is_past.then(|| self.past(draws)).flatten(),
+            }
         });
         let reads = reads.collect();
-        let put = (how == 4).then(|| Put { key: self.key(draws), value: self.value(draws, 1) });
-        Op::Reads { reads, put, serializable: how < 2 }
+        let put = (how == 4).then(|| Put {
+            key: self.key(draws),
+            value: self.value(draws, 1),
+        });
+        Op::Reads {
+            reads,
+            put,
+            serializable: how < 2,
+        }
     }
 
     fn txn(&self, draws: &mut SeededStream) -> Op {
@@ -242,30 +330,59 @@ impl Source {
                 keys.push(key);
             }
         }
-        let expect = |key: &String| Compare { key: key.clone(), holds: self.seen.get(key).cloned().flatten() };
+        let expect = |key: &String| Compare {
+            key: key.clone(),
+            holds: self.seen.get(key).cloned().flatten(),
+        };
         let read = |key: &String| Act::Get { key: key.clone() };
-        let compare = keys.iter().take(draws.in_range(1..=2) as usize).map(expect).collect();
+        let compare = keys
+            .iter()
+            .take(draws.in_range(1..=2) as usize)
+            .map(expect)
+            .collect();
         let then = match draws.below(3) {
             // A swap of several keys.
             0 => {
-                let puts: Vec<Act> = (1..).zip(&keys).map(|(i, key)| Act::Put { key: key.clone(), value: self.value(draws, i) }).collect();
+                let puts: Vec<Act> = (1..)
+                    .zip(&keys)
+                    .map(|(i, key)| Act::Put {
+                        key: key.clone(),
+                        value: self.value(draws, i),
+                    })
+                    .collect();
                 puts.into_iter().chain([read(&keys[0])]).collect()
             }
             // A move: the first key's place is taken by the last one.
             1 if keys.len() > 1 => {
                 let value = self.value(draws, 1);
                 let to = keys[keys.len() - 1].clone();
-                vec![Act::Delete { key: keys[0].clone() }, Act::Put { key: to, value }, read(&keys[0])]
+                vec![
+                    Act::Delete {
+                        key: keys[0].clone(),
+                    },
+                    Act::Put { key: to, value },
+                    read(&keys[0]),
+                ]
             }
             // A compare-and-swap.
-            _ => vec![Act::Put { key: keys[0].clone(), value: self.value(draws, 1) }],
+            _ => vec![Act::Put {
+                key: keys[0].clone(),
+                value: self.value(draws, 1),
+            }],
         };
         // The loser looks, or writes elsewhere.
         let otherwise = match draws.below(3) {
-            0 => vec![Act::Put { key: keys[keys.len() - 1].clone(), value: self.value(draws, 9) }],
+            0 => vec![Act::Put {
+                key: keys[keys.len() - 1].clone(),
+                value: self.value(draws, 9),
+            }],
             _ => keys.iter().map(read).collect(),
         };
-        Op::Txn { compare, then, otherwise }
+        Op::Txn {
+            compare,
+            then,
+            otherwise,
+        }
     }
 }
 
@@ -275,44 +392,72 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.writes.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.writes.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let key = self.key(&mut draws);
         let op = match self.mix.choose(&mut draws) {
             0 => Op::Get { key },
-            1 => Op::Put { key, value: self.value(&mut draws, 1) },
+            1 => Op::Put {
+                key,
+                value: self.value(&mut draws, 1),
+            },
             2 => Op::Delete { key },
             3 => self.txn(&mut draws),
-            4 => Op::Range { prefix: self.range_prefix(&mut draws), at: None },
-            5 => Op::Range { prefix: self.range_prefix(&mut draws), at: self.past(&mut draws) },
+            4 => Op::Range {
+                prefix: self.range_prefix(&mut draws),
+                at: None,
+            },
+            5 => Op::Range {
+                prefix: self.range_prefix(&mut draws),
+                at: self.past(&mut draws),
+            },
             6 => self.delete_range(&mut draws),
             7 => self.reads(&mut draws),
             _ => {
-                let keep = if draws.ratio(1, 3) { draws.in_range(0..=10) } else { draws.in_range(0..=PAST) };
-                Op::Compact { revision: self.revision.saturating_sub(keep).max(1) }
+                let keep = if draws.ratio(1, 3) {
+                    draws.in_range(0..=10)
+                } else {
+                    draws.in_range(0..=PAST)
+                };
+                Op::Compact {
+                    revision: self.revision.saturating_sub(keep).max(1),
+                }
             }
         };
         Some((self.crowd.pace.pace(&mut draws, self.crowd.clients.0), op))
     }
 
     fn probe(&self) -> Op {
-        Op::Get { key: format!("{}1", self.prefix) }
+        Op::Get {
+            key: format!("{}1", self.prefix),
+        }
     }
 
     fn answered(&mut self, op: &Op, answer: &Answer) {
         self.revision = self.revision.max(answer.position.unwrap_or(0));
         match (op, &answer.output) {
-            (Op::Get { key }, Output::Got { value }) => _ = self.seen.insert(key.clone(), value.clone()),
+            (Op::Get { key }, Output::Got { value }) => {
+                _ = self.seen.insert(key.clone(), value.clone())
+            }
             (Op::Range { at: None, prefix }, Output::Ranged { kvs }) => {
                 self.seen.retain(|key, _| !key.starts_with(prefix));
-                self.seen.extend(kvs.iter().map(|kv| (kv.key.clone(), Some(kv.value.clone()))));
+                self.seen.extend(
+                    kvs.iter()
+                        .map(|kv| (kv.key.clone(), Some(kv.value.clone()))),
+                );
             }
             (Op::Compact { revision }, _) => self.floor = Some(*revision),
             (Op::DeleteRange { from, to }, _) => {
-                self.seen.range_mut(from.clone()..to.clone()).for_each(|(_, held)| *held = None);
+                self.seen
+                    .range_mut(from.clone()..to.clone())
+                    .for_each(|(_, held)| *held = None);
             }
             (_, output) => {
                 for change in op.changes(Some(output)) {
-                    self.seen.insert(change.key.to_string(), change.value.map(str::to_string));
+                    self.seen
+                        .insert(change.key.to_string(), change.value.map(str::to_string));
                 }
             }
         }
@@ -331,42 +476,108 @@ mod tests {
 
     #[test]
     fn every_kind_of_operation_comes_and_values_are_unique() {
-        let workload = nothing_given::<Kv>().resolve(&Draws::new(3, "kv".to_string(), Size { nodes: 3, clients: 5, sharded: false }));
-        let mut source = Source::new(&workload.crowd, &workload.mix, &workload.writes, (1, "c1"), PREFIX);
+        let workload = nothing_given::<Kv>().resolve(&Draws::new(
+            3,
+            "kv".to_string(),
+            Size {
+                nodes: 3,
+                clients: 5,
+                sharded: false,
+            },
+        ));
+        let mut source = Source::new(
+            &workload.crowd,
+            &workload.mix,
+            &workload.writes,
+            (1, "c1"),
+            PREFIX,
+        );
         let ops: Vec<Op> = (0..1500)
             .map(|i| {
                 let (_, op) = source.next().unwrap();
-                source.answered(&op, &Answer { output: Output::Done, position: Some(i) });
+                source.answered(
+                    &op,
+                    &Answer {
+                        output: Output::Done,
+                        position: Some(i),
+                    },
+                );
                 op
             })
             .collect();
-        let kinds: BTreeSet<String> = ops.iter().map(|op| op.to_string().split(' ').next().unwrap().to_string()).collect();
-        assert_eq!(kinds.into_iter().collect::<Vec<_>>(), ["compact", "delete", "get", "put", "range", "read", "txn"]);
-        assert!(ops.iter().any(|op| matches!(op, Op::Range { at: Some(_), .. })));
-        let values: Vec<&str> = ops.iter().flat_map(|op| op.changes(None)).filter_map(|change| change.value).collect();
+        let kinds: BTreeSet<String> = ops
+            .iter()
+            .map(|op| op.to_string().split(' ').next().unwrap().to_string())
+            .collect();
+        assert_eq!(
+            kinds.into_iter().collect::<Vec<_>>(),
+            ["compact", "delete", "get", "put", "range", "read", "txn"]
+        );
+        assert!(
+            ops.iter()
+                .any(|op| matches!(op, Op::Range { at: Some(_), .. }))
+        );
+        let values: Vec<&str> = ops
+            .iter()
+            .flat_map(|op| op.changes(None))
+            .filter_map(|change| change.value)
+            .collect();
         assert_eq!(values.iter().collect::<BTreeSet<_>>().len(), values.len());
         assert!(values.iter().any(|v| v.len() > 1_024) && values.iter().all(|v| v.len() < 2_048));
         for op in &ops {
-            let Op::Txn { then, otherwise, .. } = op else { continue };
+            let Op::Txn {
+                then, otherwise, ..
+            } = op
+            else {
+                continue;
+            };
             for branch in [then, otherwise] {
-                let written: Vec<&str> = branch.iter().filter(|a| a.leaves().is_some()).map(Act::key).collect();
-                assert_eq!(written.iter().collect::<BTreeSet<_>>().len(), written.len(), "etcd refuses a key that is written twice: {op}");
+                let written: Vec<&str> = branch
+                    .iter()
+                    .filter(|a| a.leaves().is_some())
+                    .map(Act::key)
+                    .collect();
+                assert_eq!(
+                    written.iter().collect::<BTreeSet<_>>().len(),
+                    written.len(),
+                    "etcd refuses a key that is written twice: {op}"
+                );
             }
         }
     }
 
     #[test]
     fn range_reads_stay_small_however_many_keys_there_are() {
-        let workload = nothing_given::<Kv>().resolve(&Draws::new(3, "kv".to_string(), Size { nodes: 3, clients: 5, sharded: false }));
+        let workload = nothing_given::<Kv>().resolve(&Draws::new(
+            3,
+            "kv".to_string(),
+            Size {
+                nodes: 3,
+                clients: 5,
+                sharded: false,
+            },
+        ));
         for keys in [50, 51, 99, 199, 1000] {
-            let crowd = Crowding { keys: Number(keys), ..workload.crowd.clone() };
-            let (source, mut draws) = (Source::new(&crowd, &workload.mix, &workload.writes, (1, "c1"), PREFIX), stream(1, "ranges"));
+            let crowd = Crowding {
+                keys: Number(keys),
+                ..workload.crowd.clone()
+            };
+            let (source, mut draws) = (
+                Source::new(&crowd, &workload.mix, &workload.writes, (1, "c1"), PREFIX),
+                stream(1, "ranges"),
+            );
             let all: Vec<String> = (1..=keys).map(|n| format!("{PREFIX}{n}")).collect();
-            let covered = |prefix: String| all.iter().filter(|key| key.starts_with(&prefix)).count();
-            let sizes: Vec<usize> = (0..600).map(|_| covered(source.range_prefix(&mut draws))).collect();
+            let covered =
+                |prefix: String| all.iter().filter(|key| key.starts_with(&prefix)).count();
+            let sizes: Vec<usize> = (0..600)
+                .map(|_| covered(source.range_prefix(&mut draws)))
+                .collect();
             let mean = sizes.iter().sum::<usize>() / sizes.len();
             assert!((10..=50).contains(&mean), "{keys} keys: {mean} per range");
-            assert!(sizes.contains(&all.len()), "{keys} keys: no read covers all of them");
+            assert!(
+                sizes.contains(&all.len()),
+                "{keys} keys: no read covers all of them"
+            );
         }
     }
 }

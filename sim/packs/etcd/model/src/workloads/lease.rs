@@ -34,16 +34,25 @@ impl Kind for Lease {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(every().into_iter().chain([Op::Get { key: format!("{PREFIX}1") }]))
+        asks(every().into_iter().chain([Op::Get {
+            key: format!("{PREFIX}1"),
+        }]))
     }
 }
 
 /// One of each operation on leases.
 pub(super) fn every() -> Vec<Op> {
     let lease = LeaseId(1);
-    let attach = LeaseOp::Attach { lease, key: format!("{PREFIX}1"), value: "v".to_string() };
+    let attach = LeaseOp::Attach {
+        lease,
+        key: format!("{PREFIX}1"),
+        value: "v".to_string(),
+    };
     let all = [
-        LeaseOp::Grant { ttl: 1, keep: false },
+        LeaseOp::Grant {
+            ttl: 1,
+            keep: false,
+        },
         LeaseOp::KeepAlive { lease },
         LeaseOp::Revoke { lease },
         LeaseOp::TimeLeft { lease },
@@ -54,7 +63,11 @@ pub(super) fn every() -> Vec<Op> {
 
 impl Asks for Leasing {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(self.clone(), (client, name), vec![PREFIX.to_string()]))
+        source(Source::new(
+            self.clone(),
+            (client, name),
+            vec![PREFIX.to_string()],
+        ))
     }
 }
 
@@ -77,8 +90,21 @@ pub(super) struct Source {
 const REMEMBERED: usize = 4;
 
 impl Source {
-    pub(super) fn new(workload: Leasing, (client, name): (u32, &str), prefixes: Vec<String>) -> Source {
-        Source { prefixes, workload, name: name.to_string(), client, ordinal: 0, mine: None, others: vec![], keys: vec![] }
+    pub(super) fn new(
+        workload: Leasing,
+        (client, name): (u32, &str),
+        prefixes: Vec<String>,
+    ) -> Source {
+        Source {
+            prefixes,
+            workload,
+            name: name.to_string(),
+            client,
+            ordinal: 0,
+            mine: None,
+            others: vec![],
+            keys: vec![],
+        }
     }
 
     /// Where the next key goes: in turn.
@@ -99,7 +125,10 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
         // It goes away without a word.
         if draws.ratio(1, 12) {
@@ -109,11 +138,21 @@ impl squall_scenario::workloads::Source for Source {
         // A lease that was forgotten may be renewed at the last moment, or too late.
         let look_back = |others: &[LeaseId], draws: &mut SeededStream| {
             let lease = *draws.pick(others);
-            if draws.ratio(1, 2) { Op::Lease(LeaseOp::KeepAlive { lease }) } else { look(lease) }
+            if draws.ratio(1, 2) {
+                Op::Lease(LeaseOp::KeepAlive { lease })
+            } else {
+                look(lease)
+            }
         };
         let Some(lease) = self.mine else {
             return Some(match self.others.is_empty() || draws.ratio(1, 2) {
-                true => (pace, Op::Lease(LeaseOp::Grant { ttl: draws.in_range(1..=self.workload.ttl.0), keep: false })),
+                true => (
+                    pace,
+                    Op::Lease(LeaseOp::Grant {
+                        ttl: draws.in_range(1..=self.workload.ttl.0),
+                        keep: false,
+                    }),
+                ),
                 false => (pace, look_back(&self.others, &mut draws)),
             });
         };
@@ -121,13 +160,27 @@ impl squall_scenario::workloads::Source for Source {
             0..4 => Op::Lease(LeaseOp::KeepAlive { lease }),
             4..7 => {
                 // Often one that hangs on it already.
-                let again = self.keys.iter().rev().find(|(on, _)| *on == lease).filter(|_| draws.ratio(1, 2));
-                let key = again.map_or_else(|| format!("{}{}-{}", self.prefix(), self.name, self.ordinal), |(_, key)| key.clone());
-                Op::Lease(LeaseOp::Attach { lease, key, value: format!("{}-{}", self.name, self.ordinal) })
+                let again = self
+                    .keys
+                    .iter()
+                    .rev()
+                    .find(|(on, _)| *on == lease)
+                    .filter(|_| draws.ratio(1, 2));
+                let key = again.map_or_else(
+                    || format!("{}{}-{}", self.prefix(), self.name, self.ordinal),
+                    |(_, key)| key.clone(),
+                );
+                Op::Lease(LeaseOp::Attach {
+                    lease,
+                    key,
+                    value: format!("{}-{}", self.name, self.ordinal),
+                })
             }
             7 => look(lease),
             8 if !self.others.is_empty() => look_back(&self.others, &mut draws),
-            8..11 if !self.keys.is_empty() => Op::Get { key: draws.pick(&self.keys).1.clone() },
+            8..11 if !self.keys.is_empty() => Op::Get {
+                key: draws.pick(&self.keys).1.clone(),
+            },
             8..11 => look(lease),
             _ => Op::Lease(LeaseOp::Revoke { lease }),
         };
@@ -135,7 +188,9 @@ impl squall_scenario::workloads::Source for Source {
     }
 
     fn probe(&self) -> Op {
-        Op::Get { key: format!("{}probe", self.prefixes[0]) }
+        Op::Get {
+            key: format!("{}probe", self.prefixes[0]),
+        }
     }
 
     fn answered(&mut self, op: &Op, answer: &Answer) {
@@ -147,9 +202,14 @@ impl squall_scenario::workloads::Source for Source {
                 let surplus = self.keys.len().saturating_sub(REMEMBERED);
                 self.keys.drain(..surplus);
             }
-            (Op::Lease(ask), Output::Lease(LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. } | LeaseOutput::Revoked))
-                if ask.lease() == self.mine =>
-            {
+            (
+                Op::Lease(ask),
+                Output::Lease(
+                    LeaseOutput::Renewed { ttl: 0 }
+                    | LeaseOutput::Left { ttl: -1, .. }
+                    | LeaseOutput::Revoked,
+                ),
+            ) if ask.lease() == self.mine => {
                 self.forget();
             }
             _ => {}
@@ -158,7 +218,10 @@ impl squall_scenario::workloads::Source for Source {
 
     fn unanswered(&mut self, op: &Op) {
         // Refused because the lease is gone, or ended for all that is known.
-        if matches!(op, Op::Lease(LeaseOp::Attach { .. } | LeaseOp::Revoke { .. })) {
+        if matches!(
+            op,
+            Op::Lease(LeaseOp::Attach { .. } | LeaseOp::Revoke { .. })
+        ) {
             self.forget();
         }
     }

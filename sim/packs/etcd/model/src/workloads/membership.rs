@@ -31,20 +31,35 @@ impl Kind for Membership {
 
     fn asks(&self) -> Vec<squall_history::Op> {
         let member = MemberId(1);
-        let all = [MemberOp::List, MemberOp::AddLearner { url: url(1, 1) }, MemberOp::Promote { member }, MemberOp::Remove { member }];
+        let all = [
+            MemberOp::List,
+            MemberOp::AddLearner { url: url(1, 1) },
+            MemberOp::Promote { member },
+            MemberOp::Remove { member },
+        ];
         asks(all.map(Op::Member))
     }
 }
 
 impl Asks for Administering {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        source(Source { workload: self.clone(), client, ordinal: 0, learners: vec![] })
+        source(Source {
+            workload: self.clone(),
+            client,
+            ordinal: 0,
+            learners: vec![],
+        })
     }
 }
 
 /// An address where nobody is, and nobody else's.
 fn url(client: u32, ordinal: u64) -> String {
-    format!("http://10.9.{}.{}:{}", client % 256, ordinal / 50_000 % 256, 10_000 + ordinal % 50_000)
+    format!(
+        "http://10.9.{}.{}:{}",
+        client % 256,
+        ordinal / 50_000 % 256,
+        10_000 + ordinal % 50_000
+    )
 }
 
 struct Source {
@@ -61,13 +76,22 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
         let op = match draws.below(8) {
             0..3 => MemberOp::List,
-            _ if self.learners.is_empty() => MemberOp::AddLearner { url: url(self.client, self.ordinal) },
-            3 => MemberOp::Promote { member: *draws.pick(&self.learners) },
-            _ => MemberOp::Remove { member: *draws.pick(&self.learners) },
+            _ if self.learners.is_empty() => MemberOp::AddLearner {
+                url: url(self.client, self.ordinal),
+            },
+            3 => MemberOp::Promote {
+                member: *draws.pick(&self.learners),
+            },
+            _ => MemberOp::Remove {
+                member: *draws.pick(&self.learners),
+            },
         };
         Some((pace, Op::Member(op)))
     }
@@ -79,7 +103,11 @@ impl squall_scenario::workloads::Source for Source {
     fn answered(&mut self, op: &Op, answer: &Answer) {
         match (op, &answer.output) {
             (_, Output::Member(MemberOutput::Members { members })) => {
-                self.learners = members.iter().filter(|m| m.learner).map(|m| m.member).collect();
+                self.learners = members
+                    .iter()
+                    .filter(|m| m.learner)
+                    .map(|m| m.member)
+                    .collect();
             }
             (_, Output::Member(MemberOutput::Added { member })) => self.learners.push(*member),
             (Op::Member(MemberOp::Remove { member }), _) => self.learners.retain(|m| m != member),

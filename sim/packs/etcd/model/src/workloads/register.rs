@@ -44,15 +44,28 @@ impl Kind for Register {
         let (key, value) = ("k1".to_string(), "v".to_string());
         asks(self.mix.used([
             Op::Get { key: key.clone() },
-            Op::Put { key: key.clone(), value: value.clone() },
-            Op::Cas { key, expect: None, value },
+            Op::Put {
+                key: key.clone(),
+                value: value.clone(),
+            },
+            Op::Cas {
+                key,
+                expect: None,
+                value,
+            },
         ]))
     }
 }
 
 impl Asks for Registering {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source { workload: self.clone(), name: name.to_string(), client, ordinal: 0, seen: Lookup::default() })
+        source(Source {
+            workload: self.clone(),
+            name: name.to_string(),
+            client,
+            ordinal: 0,
+            seen: Lookup::default(),
+        })
     }
 }
 
@@ -71,25 +84,41 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let key = format!("k{}", draws.in_range(1..=self.workload.keys.0));
         let value = || format!("{}-{}", self.name, self.ordinal);
         let op = match self.workload.mix.choose(&mut draws) {
             0 => Op::Get { key },
-            1 => Op::Put { key, value: value() },
-            _ => Op::Cas { expect: self.seen.get(&key).cloned().flatten(), key, value: value() },
+            1 => Op::Put {
+                key,
+                value: value(),
+            },
+            _ => Op::Cas {
+                expect: self.seen.get(&key).cloned().flatten(),
+                key,
+                value: value(),
+            },
         };
-        Some((self.workload.pace.pace(&mut draws, self.workload.clients.0), op))
+        Some((
+            self.workload.pace.pace(&mut draws, self.workload.clients.0),
+            op,
+        ))
     }
 
     fn probe(&self) -> Op {
-        Op::Get { key: "k1".to_string() }
+        Op::Get {
+            key: "k1".to_string(),
+        }
     }
 
     fn answered(&mut self, op: &Op, answer: &Answer) {
         let (key, now) = match (op, &answer.output) {
             (Op::Get { key }, Output::Got { value }) => (key, value.clone()),
-            (Op::Put { key, value }, Output::Done) | (Op::Cas { key, value, .. }, Output::Swapped { yes: true }) => {
+            (Op::Put { key, value }, Output::Done)
+            | (Op::Cas { key, value, .. }, Output::Swapped { yes: true }) => {
                 (key, Some(value.clone()))
             }
             _ => return,
@@ -105,15 +134,27 @@ mod tests {
     #[test]
     fn operations_depend_on_their_ordinal_alone_and_values_are_unique() {
         let pace = Loop::Rate(squall_scenario::values::PerSecond(100));
-        let workload = Registering { clients: Number(2), keys: Number(3), pace, mix: Mix::of(&[5, 3, 2]), seed: 7 };
+        let workload = Registering {
+            clients: Number(2),
+            keys: Number(3),
+            pace,
+            mix: Mix::of(&[5, 3, 2]),
+            seed: 7,
+        };
         let ops = |client: u32| {
             let mut source = workload.source(client, &format!("c{client}"));
-            (0..200).map(|_| source.next().unwrap().1.get::<Op>().unwrap().clone()).collect::<Vec<_>>()
+            (0..200)
+                .map(|_| source.next().unwrap().1.get::<Op>().unwrap().clone())
+                .collect::<Vec<_>>()
         };
         assert_eq!(ops(1), ops(1));
         assert_ne!(ops(1), ops(2));
         let all = [ops(1), ops(2)].concat();
-        let values: Vec<&str> = all.iter().flat_map(|op| op.changes(None)).filter_map(|change| change.value).collect();
+        let values: Vec<&str> = all
+            .iter()
+            .flat_map(|op| op.changes(None))
+            .filter_map(|change| change.value)
+            .collect();
         let unique: std::collections::BTreeSet<&&str> = values.iter().collect();
         assert_eq!(unique.len(), values.len());
     }

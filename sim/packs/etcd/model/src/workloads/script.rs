@@ -1,6 +1,8 @@
 //! The operations that a script may write down: each is a struct of its arguments.
 
-use super::steps::{Demand, List, Look, Looks, Past, Revision, Step, Stretch, Swap, Text, Transaction, Write};
+use super::steps::{
+    Demand, List, Look, Looks, Past, Revision, Step, Stretch, Swap, Text, Transaction, Write,
+};
 use crate::ops::{Act, Compare, Op, Put, Read};
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
@@ -14,7 +16,19 @@ use squall_scenario::{
 };
 
 /// The keys of which an operation has one.
-pub(crate) const KEYS: [&str; 11] = ["get", "put", "cas", "delete", "range", "past", "delete-range", "reads", "compact", "txn", "once"];
+pub(crate) const KEYS: [&str; 11] = [
+    "get",
+    "put",
+    "cas",
+    "delete",
+    "range",
+    "past",
+    "delete-range",
+    "reads",
+    "compact",
+    "txn",
+    "once",
+];
 
 /// How operations are written down.
 pub(super) static LINES: Lines = Lines {
@@ -29,10 +43,21 @@ pub(super) static LINES: Lines = Lines {
     write: |op| write(op.get()?),
     schemas,
     probe: &|ops| {
-        let first = ops.iter().filter_map(|op| op.get::<Op>()).flat_map(Op::keys).next();
-        squall_history::Op::new(Op::Get { key: first.unwrap_or("k1").to_string() })
+        let first = ops
+            .iter()
+            .filter_map(|op| op.get::<Op>())
+            .flat_map(Op::keys)
+            .next();
+        squall_history::Op::new(Op::Get {
+            key: first.unwrap_or("k1").to_string(),
+        })
     },
-    renamed: |op, rename| op.get().map_or_else(|| op.clone(), |op| squall_history::Op::new(renamed(op, rename))),
+    renamed: |op, rename| {
+        op.get().map_or_else(
+            || op.clone(),
+            |op| squall_history::Op::new(renamed(op, rename)),
+        )
+    },
 };
 
 arguments! {
@@ -58,13 +83,19 @@ impl Value for Insisted {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let mut fields = decoder.fields(node, "an operation")?;
-        let op = fields.one_of(decoder, &INSISTED).and_then(|(key, node)| read(decoder, key, node));
+        let op = fields
+            .one_of(decoder, &INSISTED)
+            .and_then(|(key, node)| read(decoder, key, node));
         fields.done(decoder);
         op.map(Insisted)
     }
 
     fn write(&self) -> Yaml {
-        write(&self.0).map(|(key, value)| (Yaml::from(key), value)).into_iter().collect::<Mapping>().into()
+        write(&self.0)
+            .map(|(key, value)| (Yaml::from(key), value))
+            .into_iter()
+            .collect::<Mapping>()
+            .into()
     }
 
     fn form() -> String {
@@ -72,7 +103,9 @@ impl Value for Insisted {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        let schemas = INSISTED.iter().map(|key| (key.to_string(), schema_of(key, vocabulary)));
+        let schemas = INSISTED
+            .iter()
+            .map(|key| (key.to_string(), schema_of(key, vocabulary)));
         let mut op = schema::closed(schemas.collect_tree(), &[]);
         op["allOf"] = json!([schema::one_of(INSISTED)]);
         op
@@ -98,46 +131,102 @@ fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
 
 /// The schema of each operation, by its key.
 pub(crate) fn schemas(vocabulary: &Vocabulary) -> Map<String, Json> {
-    KEYS.iter().map(|key| (key.to_string(), schema_of(key, vocabulary))).collect_tree()
+    KEYS.iter()
+        .map(|key| (key.to_string(), schema_of(key, vocabulary)))
+        .collect_tree()
 }
 
 /// Reads an operation that stands under this key.
 pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> {
     Some(match key {
-        "get" => Op::Get { key: Key::read(decoder, node)?.0 },
-        "delete" => Op::Delete { key: Key::read(decoder, node)?.0 },
-        "range" => Op::Range { prefix: Text::read(decoder, node)?.0, at: None },
-        "compact" => Op::Compact { revision: Revision::read(decoder, node)?.0 },
+        "get" => Op::Get {
+            key: Key::read(decoder, node)?.0,
+        },
+        "delete" => Op::Delete {
+            key: Key::read(decoder, node)?.0,
+        },
+        "range" => Op::Range {
+            prefix: Text::read(decoder, node)?.0,
+            at: None,
+        },
+        "compact" => Op::Compact {
+            revision: Revision::read(decoder, node)?.0,
+        },
         "put" => {
             let Write { key, value } = Value::read(decoder, node)?;
-            Op::Put { key: key.0, value: value.0 }
+            Op::Put {
+                key: key.0,
+                value: value.0,
+            }
         }
         "cas" => {
             let Swap { key, expect, value } = Value::read(decoder, node)?;
-            Op::Cas { key: key.0, expect: expect.map(|text| text.0), value: value.0 }
+            Op::Cas {
+                key: key.0,
+                expect: expect.map(|text| text.0),
+                value: value.0,
+            }
         }
         "past" => {
             let Past { prefix, revision } = Value::read(decoder, node)?;
-            Op::Range { prefix: prefix.0, at: Some(revision.0) }
+            Op::Range {
+                prefix: prefix.0,
+                at: Some(revision.0),
+            }
         }
         "delete-range" => {
             let Stretch { from, to } = Value::read(decoder, node)?;
-            Op::DeleteRange { from: from.0, to: to.0 }
+            Op::DeleteRange {
+                from: from.0,
+                to: to.0,
+            }
         }
         "reads" => {
-            let Looks { of, put, serializable } = Value::read(decoder, node)?;
-            let reads = of.0.into_iter().map(|look| Read { prefix: look.prefix.0, at: look.revision.map(|n| n.0) }).collect();
-            Op::Reads { reads, put: put.map(|put| Put { key: put.key.0, value: put.value.0 }), serializable }
+            let Looks {
+                of,
+                put,
+                serializable,
+            } = Value::read(decoder, node)?;
+            let reads =
+                of.0.into_iter()
+                    .map(|look| Read {
+                        prefix: look.prefix.0,
+                        at: look.revision.map(|n| n.0),
+                    })
+                    .collect();
+            Op::Reads {
+                reads,
+                put: put.map(|put| Put {
+                    key: put.key.0,
+                    value: put.value.0,
+                }),
+                serializable,
+            }
         }
         "txn" => {
-            let Transaction { compare, then, otherwise } = Value::read(decoder, node)?;
-            let compare = compare.0.into_iter().map(|demand| Compare { key: demand.key.0, holds: demand.holds.map(|text| text.0) });
+            let Transaction {
+                compare,
+                then,
+                otherwise,
+            } = Value::read(decoder, node)?;
+            let compare = compare.0.into_iter().map(|demand| Compare {
+                key: demand.key.0,
+                holds: demand.holds.map(|text| text.0),
+            });
             let acts = |steps: List<Step>| steps.0.into_iter().map(|step| step.0).collect();
-            Op::Txn { compare: compare.collect(), then: acts(then), otherwise: acts(otherwise) }
+            Op::Txn {
+                compare: compare.collect(),
+                then: acts(then),
+                otherwise: acts(otherwise),
+            }
         }
         "once" => {
             let Insistence { op, answers, anew } = Value::read(decoder, node)?;
-            Op::Once { op: Box::new(op.0), answers: answers.small(), anew }
+            Op::Once {
+                op: Box::new(op.0),
+                answers: answers.small(),
+                anew,
+            }
         }
         key => unreachable!("no operation has the key {key}"),
     })
@@ -151,27 +240,110 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
     Some(match op {
         Op::Get { key: of } => ("get", key(of).write()),
         Op::Delete { key: of } => ("delete", key(of).write()),
-        Op::Put { key: of, value } => ("put", Write { key: key(of), value: text(value) }.write()),
-        Op::Cas { key: of, expect, value } => ("cas", Swap { key: key(of), expect: optional(expect), value: text(value) }.write()),
+        Op::Put { key: of, value } => (
+            "put",
+            Write {
+                key: key(of),
+                value: text(value),
+            }
+            .write(),
+        ),
+        Op::Cas {
+            key: of,
+            expect,
+            value,
+        } => (
+            "cas",
+            Swap {
+                key: key(of),
+                expect: optional(expect),
+                value: text(value),
+            }
+            .write(),
+        ),
         Op::Range { prefix, at: None } => ("range", text(prefix).write()),
-        Op::Range { prefix, at: Some(revision) } => ("past", Past { prefix: text(prefix), revision: Number(*revision) }.write()),
-        Op::DeleteRange { from, to } => ("delete-range", Stretch { from: key(from), to: key(to) }.write()),
+        Op::Range {
+            prefix,
+            at: Some(revision),
+        } => (
+            "past",
+            Past {
+                prefix: text(prefix),
+                revision: Number(*revision),
+            }
+            .write(),
+        ),
+        Op::DeleteRange { from, to } => (
+            "delete-range",
+            Stretch {
+                from: key(from),
+                to: key(to),
+            }
+            .write(),
+        ),
         Op::Compact { revision } => ("compact", Number::<1, { u64::MAX >> 1 }>(*revision).write()),
-        Op::Reads { reads, put, serializable } => {
-            let of = reads.iter().map(|read| Look { prefix: text(&read.prefix), revision: read.at.map(Number) }).collect();
-            let put = put.as_ref().map(|put| Write { key: key(&put.key), value: text(&put.value) });
-            ("reads", Looks { of: List(of), put, serializable: *serializable }.write())
+        Op::Reads {
+            reads,
+            put,
+            serializable,
+        } => {
+            let of = reads
+                .iter()
+                .map(|read| Look {
+                    prefix: text(&read.prefix),
+                    revision: read.at.map(Number),
+                })
+                .collect();
+            let put = put.as_ref().map(|put| Write {
+                key: key(&put.key),
+                value: text(&put.value),
+            });
+            (
+                "reads",
+                Looks {
+                    of: List(of),
+                    put,
+                    serializable: *serializable,
+                }
+                .write(),
+            )
         }
-        Op::Txn { compare, then, otherwise } => {
-            let compare = compare.iter().map(|c| Demand { key: key(&c.key), holds: optional(&c.holds) }).collect();
+        Op::Txn {
+            compare,
+            then,
+            otherwise,
+        } => {
+            let compare = compare
+                .iter()
+                .map(|c| Demand {
+                    key: key(&c.key),
+                    holds: optional(&c.holds),
+                })
+                .collect();
             let steps = |acts: &[Act]| List(acts.iter().cloned().map(Step).collect());
-            ("txn", Transaction { compare: List(compare), then: steps(then), otherwise: steps(otherwise) }.write())
+            (
+                "txn",
+                Transaction {
+                    compare: List(compare),
+                    then: steps(then),
+                    otherwise: steps(otherwise),
+                }
+                .write(),
+            )
         }
-        Op::Once { op, answers, anew } => {
-            ("once", Insistence { op: Insisted((**op).clone()), answers: Number((*answers).into()), anew: *anew }.write())
-        }
+        Op::Once { op, answers, anew } => (
+            "once",
+            Insistence {
+                op: Insisted((**op).clone()),
+                answers: Number((*answers).into()),
+                anew: *anew,
+            }
+            .write(),
+        ),
         // A lease's or a place's number is the run's own.
-        Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => return None,
+        Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+            return None;
+        }
     })
 }
 
@@ -184,8 +356,15 @@ fn renamed(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
             expect.as_mut().into_iter().for_each(&mut rename);
             rename(value);
         }
-        Op::Txn { compare, then, otherwise } => {
-            compare.iter_mut().filter_map(|c| c.holds.as_mut()).for_each(&mut rename);
+        Op::Txn {
+            compare,
+            then,
+            otherwise,
+        } => {
+            compare
+                .iter_mut()
+                .filter_map(|c| c.holds.as_mut())
+                .for_each(&mut rename);
             for act in then.iter_mut().chain(otherwise) {
                 if let Act::Put { value, .. } = act {
                     rename(value);
@@ -194,7 +373,11 @@ fn renamed(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
         }
         Op::Once { op, .. } => **op = renamed(op, rename),
         Op::Reads { put, .. } => put.iter_mut().for_each(|put| rename(&mut put.value)),
-        Op::Get { .. } | Op::Delete { .. } | Op::Range { .. } | Op::DeleteRange { .. } | Op::Compact { .. } => {}
+        Op::Get { .. }
+        | Op::Delete { .. }
+        | Op::Range { .. }
+        | Op::DeleteRange { .. }
+        | Op::Compact { .. } => {}
         Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {}
     }
     op

@@ -33,8 +33,16 @@ impl Kind for Session {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        let put = Op::Put { key: format!("{PREFIX}1"), value: "v".to_string() };
-        asks([once(put, 1, false), Op::Get { key: format!("{PREFIX}1") }])
+        let put = Op::Put {
+            key: format!("{PREFIX}1"),
+            value: "v".to_string(),
+        };
+        asks([
+            once(put, 1, false),
+            Op::Get {
+                key: format!("{PREFIX}1"),
+            },
+        ])
     }
 }
 
@@ -45,7 +53,11 @@ impl Asks for Insisting {
 }
 
 fn once(op: Op, answers: u32, anew: bool) -> Op {
-    Op::Once { op: Box::new(op), answers, anew }
+    Op::Once {
+        op: Box::new(op),
+        answers,
+        anew,
+    }
 }
 
 pub(super) struct Source {
@@ -61,11 +73,22 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn new(workload: Insisting, (client, name): (u32, &str), prefix: &str) -> Source {
-        Source { prefix: prefix.to_string(), workload, name: name.to_string(), client, ordinal: 0, seen: Lookup::default() }
+        Source {
+            prefix: prefix.to_string(),
+            workload,
+            name: name.to_string(),
+            client,
+            ordinal: 0,
+            seen: Lookup::default(),
+        }
     }
 
     fn key(&self, draws: &mut SeededStream) -> String {
-        format!("{}{}", self.prefix, draws.in_range(1..=self.workload.keys.0))
+        format!(
+            "{}{}",
+            self.prefix,
+            draws.in_range(1..=self.workload.keys.0)
+        )
     }
 
     fn write(&self, draws: &mut SeededStream) -> Op {
@@ -78,9 +101,19 @@ impl Source {
             3..6 => Op::Cas { key, expect, value },
             6 => Op::Delete { key },
             _ => {
-                let then = vec![Act::Get { key: key.clone() }, Act::Put { key: key.clone(), value }];
+                let then = vec![
+                    Act::Get { key: key.clone() },
+                    Act::Put {
+                        key: key.clone(),
+                        value,
+                    },
+                ];
                 let otherwise = vec![Act::Get { key: key.clone() }];
-                Op::Txn { compare: vec![Compare { key, holds: expect }], then, otherwise }
+                Op::Txn {
+                    compare: vec![Compare { key, holds: expect }],
+                    then,
+                    otherwise,
+                }
             }
         }
     }
@@ -92,25 +125,38 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
         if draws.ratio(1, 6) {
-            return Some((pace, Op::Get { key: self.key(&mut draws) }));
+            return Some((
+                pace,
+                Op::Get {
+                    key: self.key(&mut draws),
+                },
+            ));
         }
         let (answers, anew) = (if draws.ratio(1, 3) { 2 } else { 1 }, draws.ratio(1, 30));
         Some((pace, once(self.write(&mut draws), answers, anew)))
     }
 
     fn probe(&self) -> Op {
-        Op::Get { key: format!("{}1", self.prefix) }
+        Op::Get {
+            key: format!("{}1", self.prefix),
+        }
     }
 
     fn answered(&mut self, op: &Op, answer: &Answer) {
         match (op, &answer.output) {
-            (Op::Get { key }, Output::Got { value }) => _ = self.seen.insert(key.clone(), value.clone()),
+            (Op::Get { key }, Output::Got { value }) => {
+                _ = self.seen.insert(key.clone(), value.clone())
+            }
             (op, output) => {
                 for change in op.changes(Some(output)) {
-                    self.seen.insert(change.key.to_string(), change.value.map(str::to_string));
+                    self.seen
+                        .insert(change.key.to_string(), change.value.map(str::to_string));
                 }
             }
         }
@@ -128,10 +174,20 @@ mod tests {
 
     #[test]
     fn most_is_asked_in_sessions_and_some_of_it_again() {
-        let workload =
-            nothing_given::<Session>().resolve(&Draws::new(3, "session".to_string(), Size { nodes: 3, clients: 5, sharded: false }));
+        let workload = nothing_given::<Session>().resolve(&Draws::new(
+            3,
+            "session".to_string(),
+            Size {
+                nodes: 3,
+                clients: 5,
+                sharded: false,
+            },
+        ));
         let mut source = Source::new(workload, (1, "c1"), PREFIX);
-        let ops: Vec<Op> = (0..300).filter_map(|_| source.next()).map(|(_, op)| op).collect();
+        let ops: Vec<Op> = (0..300)
+            .filter_map(|_| source.next())
+            .map(|(_, op)| op)
+            .collect();
         let count = |which: fn(&Op) -> bool| ops.iter().filter(|op| which(op)).count();
         assert!(count(|op| matches!(op, Op::Once { .. })) > 200);
         assert!(count(|op| matches!(op, Op::Once { answers: 2, .. })) > 50);

@@ -40,13 +40,33 @@ impl Kind for Shard {
 
     fn asks(&self) -> Vec<squall_history::Op> {
         let key = || "{t1}kv/1".to_string();
-        let put = Op::Put { key: key(), value: "v".to_string() };
-        let once = Op::Once { op: Box::new(put.clone()), answers: 1, anew: false };
-        let watch = Op::Watch { prefix: "{t1}kv/".to_string(), from: None, lasts_ms: 1, progress: true, single: false, without: None };
+        let put = Op::Put {
+            key: key(),
+            value: "v".to_string(),
+        };
+        let once = Op::Once {
+            op: Box::new(put.clone()),
+            answers: 1,
+            anew: false,
+        };
+        let watch = Op::Watch {
+            prefix: "{t1}kv/".to_string(),
+            from: None,
+            lasts_ms: 1,
+            progress: true,
+            single: false,
+            without: None,
+        };
         let all = [Op::Get { key: key() }, put, once, watch];
         let used = |role: usize| role < self.clients.0 as usize;
         let of_leases = lease::every().into_iter().filter(|_| used(3));
-        asks(all.into_iter().zip([0, 0, 2, 4]).filter(|(_, role)| used(*role)).map(|(op, _)| op).chain(of_leases))
+        asks(
+            all.into_iter()
+                .zip([0, 0, 2, 4])
+                .filter(|(_, role)| used(*role))
+                .map(|(op, _)| op)
+                .chain(of_leases),
+        )
     }
 }
 
@@ -54,17 +74,37 @@ type Asker = Box<dyn squall_scenario::workloads::Source<Ask = Op, Answer = Outpu
 
 impl Asks for Sharding {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        let Sharding { tags, keys, think, seed, .. } = self.clone();
+        let Sharding {
+            tags,
+            keys,
+            think,
+            seed,
+            ..
+        } = self.clone();
         let role = (client - 1) % 5;
-        let tagged = |kind: &str| (1..=tags.0).map(|tag| format!("{{t{tag}}}{kind}/")).collect::<Vec<_>>();
+        let tagged = |kind: &str| {
+            (1..=tags.0)
+                .map(|tag| format!("{{t{tag}}}{kind}/"))
+                .collect::<Vec<_>>()
+        };
         let one = |(nth, prefix): (u64, String)| -> Asker {
             // Whoever asks of several shards does not do the same in each.
             let (seed, name) = (seed ^ nth, format!("{name}t{nth}"));
             match role {
                 0 | 1 => {
                     let pace = Loop::Think(think);
-                    let crowd = Crowding { clients: self.clients, keys, pace };
-                    let writes = Writing { large: Probability { numerator: 1, denominator: 16 }, seed };
+                    let crowd = Crowding {
+                        clients: self.clients,
+                        keys,
+                        pace,
+                    };
+                    let writes = Writing {
+                        large: Probability {
+                            numerator: 1,
+                            denominator: 16,
+                        },
+                        seed,
+                    };
                     Box::new(kv::Source::new(
                         &crowd,
                         &Mix::<Ops>::of(&[40, 30, 10, 30, 20, 10, 6, 14, 0]),
@@ -74,24 +114,50 @@ impl Asks for Sharding {
                     ))
                 }
                 2 => {
-                    let workload = Insisting { clients: self.clients, keys, think, seed };
+                    let workload = Insisting {
+                        clients: self.clients,
+                        keys,
+                        think,
+                        seed,
+                    };
                     Box::new(session::Source::new(workload, (client, &name), &prefix))
                 }
                 _ => {
                     let lasts = Each(Span::millis(500, 3_000));
-                    let workload = Watching { clients: self.clients, prefix: Prefix(prefix), lasts, progress: true, seed };
+                    let workload = Watching {
+                        clients: self.clients,
+                        prefix: Prefix(prefix),
+                        lasts,
+                        progress: true,
+                        seed,
+                    };
                     Box::new(watch::Source::new(workload, client))
                 }
             }
         };
         let askers = match role {
             3 => {
-                let workload = Leasing { clients: self.clients, think, ttl: Seconds(3), seed };
-                vec![Box::new(lease::Source::new(workload, (client, name), tagged("lease"))) as Asker]
+                let workload = Leasing {
+                    clients: self.clients,
+                    think,
+                    ttl: Seconds(3),
+                    seed,
+                };
+                vec![Box::new(lease::Source::new(
+                    workload,
+                    (client, name),
+                    tagged("lease"),
+                )) as Asker]
             }
             _ => (1..).zip(tagged("kv")).map(one).collect(),
         };
-        source(Source { askers, seed, client, ordinal: 0, now: 0 })
+        source(Source {
+            askers,
+            seed,
+            client,
+            ordinal: 0,
+            now: 0,
+        })
     }
 }
 
@@ -141,7 +207,15 @@ mod tests {
 
     #[test]
     fn each_client_asks_of_several_shards() {
-        let workload = nothing_given::<Shard>().resolve(&Draws::new(3, "shard".to_string(), Size { nodes: 3, clients: 10, sharded: true }));
+        let workload = nothing_given::<Shard>().resolve(&Draws::new(
+            3,
+            "shard".to_string(),
+            Size {
+                nodes: 3,
+                clients: 10,
+                sharded: true,
+            },
+        ));
         for client in 1..=5 {
             let mut source = workload.source(client, "c");
             let mut shards = BTreeSet::new();
@@ -155,7 +229,10 @@ mod tests {
                 };
                 shards.extend(keys.into_iter().map(shard_of));
             }
-            assert!(client == 4 || shards.len() > 3, "client {client}: {shards:?}");
+            assert!(
+                client == 4 || shards.len() > 3,
+                "client {client}: {shards:?}"
+            );
         }
     }
 }

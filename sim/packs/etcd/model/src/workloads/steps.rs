@@ -22,7 +22,9 @@ impl Value for Text {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.text(node, "text").map(|text| Text(text.to_string()))
+        decoder
+            .text(node, "text")
+            .map(|text| Text(text.to_string()))
     }
 
     fn write(&self) -> Yaml {
@@ -46,7 +48,11 @@ impl<V: Value<Planned = V>> Value for List<V> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let all: Vec<Option<V>> = decoder.items(node)?.iter().map(|item| V::read(decoder, item)).collect();
+        let all: Vec<Option<V>> = decoder
+            .items(node)?
+            .iter()
+            .map(|item| V::read(decoder, item))
+            .collect();
         all.into_iter().collect::<Option<Vec<V>>>().map(List)
     }
 
@@ -185,11 +191,16 @@ impl Value for Step {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let mut fields = decoder.fields(node, "a step")?;
-        let act = fields.one_of(decoder, &STEPS).and_then(|(kind, node)| match kind {
-            "get" => Key::read(decoder, node).map(|key| Act::Get { key: key.0 }),
-            "put" => Write::read(decoder, node).map(|put| Act::Put { key: put.key.0, value: put.value.0 }),
-            _ => Key::read(decoder, node).map(|key| Act::Delete { key: key.0 }),
-        });
+        let act = fields
+            .one_of(decoder, &STEPS)
+            .and_then(|(kind, node)| match kind {
+                "get" => Key::read(decoder, node).map(|key| Act::Get { key: key.0 }),
+                "put" => Write::read(decoder, node).map(|put| Act::Put {
+                    key: put.key.0,
+                    value: put.value.0,
+                }),
+                _ => Key::read(decoder, node).map(|key| Act::Delete { key: key.0 }),
+            });
         fields.done(decoder);
         act.map(Step)
     }
@@ -197,10 +208,20 @@ impl Value for Step {
     fn write(&self) -> Yaml {
         let (name, value) = match &self.0 {
             Act::Get { key } => ("get", Key(key.clone()).write()),
-            Act::Put { key, value } => ("put", Write { key: Key(key.clone()), value: Text(value.clone()) }.write()),
+            Act::Put { key, value } => (
+                "put",
+                Write {
+                    key: Key(key.clone()),
+                    value: Text(value.clone()),
+                }
+                .write(),
+            ),
             Act::Delete { key } => ("delete", Key(key.clone()).write()),
         };
-        [(Yaml::from(name), value)].into_iter().collect::<Mapping>().into()
+        [(Yaml::from(name), value)]
+            .into_iter()
+            .collect::<Mapping>()
+            .into()
     }
 
     fn form() -> String {
@@ -208,8 +229,18 @@ impl Value for Step {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        let schemas = [("get", Key::schema(vocabulary)), ("put", Write::schema(vocabulary)), ("delete", Key::schema(vocabulary))];
-        let mut step = schema::closed(schemas.into_iter().map(|(key, schema)| (key.to_string(), schema)).collect_tree(), &[]);
+        let schemas = [
+            ("get", Key::schema(vocabulary)),
+            ("put", Write::schema(vocabulary)),
+            ("delete", Key::schema(vocabulary)),
+        ];
+        let mut step = schema::closed(
+            schemas
+                .into_iter()
+                .map(|(key, schema)| (key.to_string(), schema))
+                .collect_tree(),
+            &[],
+        );
         step["allOf"] = json!([schema::one_of(STEPS)]);
         step
     }

@@ -51,7 +51,14 @@ impl Kind for Watch {
 
     fn asks(&self) -> Vec<squall_history::Op> {
         let prefix = self.prefix.0.clone();
-        asks([Op::Watch { prefix, from: None, lasts_ms: 1, progress: self.progress, single: false, without: None }])
+        asks([Op::Watch {
+            prefix,
+            from: None,
+            lasts_ms: 1,
+            progress: self.progress,
+            single: false,
+            without: None,
+        }])
     }
 }
 
@@ -71,7 +78,12 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn new(workload: Watching, client: u32) -> Source {
-        Source { workload, client, ordinal: 0, next: None }
+        Source {
+            workload,
+            client,
+            ordinal: 0,
+            next: None,
+        }
     }
 }
 
@@ -81,15 +93,24 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.workload.seed, &format!("{} op {}", self.client, self.ordinal));
+        let mut draws = stream(
+            self.workload.seed,
+            &format!("{} op {}", self.client, self.ordinal),
+        );
         let from = match draws.below(10) {
             0 => None,
-            1 | 2 => self.next.map(|next| next.saturating_sub(draws.in_range(1..=PAST)).max(1)),
+            1 | 2 => self
+                .next
+                .map(|next| next.saturating_sub(draws.in_range(1..=PAST)).max(1)),
             _ => self.next,
         };
         let lasts_ms = self.workload.lasts.0.draw(&mut draws).as_millis() as u64;
         let pause = Duration::from_millis(draws.in_range(0..=100));
-        let Watching { prefix: Prefix(mut prefix), progress, .. } = self.workload.clone();
+        let Watching {
+            prefix: Prefix(mut prefix),
+            progress,
+            ..
+        } = self.workload.clone();
         let single = prefix == PREFIX && draws.ratio(1, 4);
         if single {
             prefix.push_str(&draws.in_range(1..=ONE_OF).to_string());
@@ -99,12 +120,29 @@ impl squall_scenario::workloads::Source for Source {
             1 => Some(EventKind::Deletes),
             _ => None,
         };
-        Some((Pace::AfterLast(pause), Op::Watch { prefix, from, lasts_ms: lasts_ms.max(1), progress, single, without }))
+        Some((
+            Pace::AfterLast(pause),
+            Op::Watch {
+                prefix,
+                from,
+                lasts_ms: lasts_ms.max(1),
+                progress,
+                single,
+                without,
+            },
+        ))
     }
 
     fn probe(&self) -> Op {
         let prefix = self.workload.prefix.0.clone();
-        Op::Watch { prefix, from: self.next, lasts_ms: 50, progress: true, single: false, without: None }
+        Op::Watch {
+            prefix,
+            from: self.next,
+            lasts_ms: 50,
+            progress: true,
+            single: false,
+            without: None,
+        }
     }
 
     fn answered(&mut self, _op: &Op, answer: &Answer) {

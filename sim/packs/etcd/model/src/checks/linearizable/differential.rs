@@ -10,7 +10,9 @@ use super::{
     store_calls,
 };
 use crate::checks::out_of_model::OutOfModel;
-use crate::ops::{Act, ClientId, Compare, CompletedOp, Op, OpEnd, OpId, Output, SeededStream, SimTime};
+use crate::ops::{
+    Act, ClientId, Compare, CompletedOp, Op, OpEnd, OpId, Output, SeededStream, SimTime,
+};
 use squall_linear::{CallId, Case, replay, unlimited};
 
 /// What a history was found to be.
@@ -30,20 +32,55 @@ pub(super) fn value(id: usize, part: usize) -> String {
 
 fn random_op(draws: &mut SeededStream, id: usize, values: &[String]) -> Op {
     let key = |draws: &mut SeededStream| format!("k{}", draws.in_range(1..=3));
-    let some_value =
-        |draws: &mut SeededStream| if values.is_empty() || draws.ratio(1, 3) { None } else { Some(draws.pick(values).clone()) };
+    let some_value = |draws: &mut SeededStream| {
+        if values.is_empty() || draws.ratio(1, 3) {
+            None
+        } else {
+            Some(draws.pick(values).clone())
+        }
+    };
     match draws.below(7) {
         0 => Op::Get { key: key(draws) },
-        1 => Op::Put { key: key(draws), value: value(id, 0) },
+        1 => Op::Put {
+            key: key(draws),
+            value: value(id, 0),
+        },
         2 => Op::Delete { key: key(draws) },
-        3 => Op::Cas { key: key(draws), expect: some_value(draws), value: value(id, 0) },
-        4 | 5 => Op::Range { prefix: "k".into(), at: None },
+        3 => Op::Cas {
+            key: key(draws),
+            expect: some_value(draws),
+            value: value(id, 0),
+        },
+        4 | 5 => Op::Range {
+            prefix: "k".into(),
+            at: None,
+        },
         _ => {
-            let compare = vec![Compare { key: key(draws), holds: some_value(draws) }];
-            let then =
-                vec![Act::Put { key: "k1".into(), value: value(id, 1) }, Act::Delete { key: "k2".into() }, Act::Get { key: "k1".into() }];
-            let otherwise = if draws.ratio(1, 2) { vec![Act::Put { key: "k3".into(), value: value(id, 2) }] } else { vec![] };
-            Op::Txn { compare, then, otherwise }
+            let compare = vec![Compare {
+                key: key(draws),
+                holds: some_value(draws),
+            }];
+            let then = vec![
+                Act::Put {
+                    key: "k1".into(),
+                    value: value(id, 1),
+                },
+                Act::Delete { key: "k2".into() },
+                Act::Get { key: "k1".into() },
+            ];
+            let otherwise = if draws.ratio(1, 2) {
+                vec![Act::Put {
+                    key: "k3".into(),
+                    value: value(id, 2),
+                }]
+            } else {
+                vec![]
+            };
+            Op::Txn {
+                compare,
+                then,
+                otherwise,
+            }
         }
     }
 }
@@ -64,7 +101,11 @@ fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
         match busy[client].take() {
             None => {
                 let ask = random_op(draws, ops.len(), &values);
-                values.extend(ask.changes(None).into_iter().filter_map(|c| c.value.map(str::to_string)));
+                values.extend(
+                    ask.changes(None)
+                        .into_iter()
+                        .filter_map(|c| c.value.map(str::to_string)),
+                );
                 let id = OpId(ops.len() as u64 + 1);
                 busy[client] = Some((ops.len(), None));
                 let (client, t) = (ClientId(client as u32 + 1), SimTime(place as u64));
@@ -115,30 +156,57 @@ fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
 
 /// Whether the generic search finds an order.
 pub(super) fn has_generic_order(ops: &[CompletedOp]) -> bool {
-    Case::new(&Store, store_calls(ops)).decide(false, &mut unlimited).is_linearizable()
+    Case::new(&Store, store_calls(ops))
+        .decide(false, &mut unlimited)
+        .is_linearizable()
 }
 
 /// The proof either way is one: an order that replays, or a part that has none either and nothing of which can be spared.
 fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
     match judge(ops, none, &mut unlimited) {
-        Ok(fills) => replay(&Store, &store_calls(ops), &order(ops, &fills).iter().map(|id| CallId(id.0)).collect::<Vec<_>>())
-            .map_err(|why| format!("the order does not replay: {why}")),
+        Ok(fills) => replay(
+            &Store,
+            &store_calls(ops),
+            &order(ops, &fills)
+                .iter()
+                .map(|id| CallId(id.0))
+                .collect::<Vec<_>>(),
+        )
+        .map_err(|why| format!("the order does not replay: {why}")),
         Err(Refused::Invalid(clash)) => {
-            let MinimalCore { calls: part, relaxed, one_minimal, .. } =
-                minimal(ops, none, &clash.witness.ops, Effort::MUCH, &mut unlimited);
+            let MinimalCore {
+                calls: part,
+                relaxed,
+                one_minimal,
+                ..
+            } = minimal(ops, none, &clash.witness.ops, Effort::MUCH, &mut unlimited);
             let relax = |op: &CompletedOp, kept: &[OpId]| match op.end {
                 OpEnd::Ok(..) if kept.contains(&op.id) => Some(op.clone()),
                 OpEnd::Ok(..) if !op.ask.may_write() => None,
-                _ => Some(CompletedOp { end: OpEnd::Open, ended_at: usize::MAX, position: None, ..op.clone() }),
+                _ => Some(CompletedOp {
+                    end: OpEnd::Open,
+                    ended_at: usize::MAX,
+                    position: None,
+                    ..op.clone()
+                }),
             };
             let has_order = |kept: &[OpId]| {
                 let some: Vec<CompletedOp> = ops.iter().filter_map(|op| relax(op, kept)).collect();
                 has_generic_order(&some)
             };
-            let spared = |id: &OpId| part.iter().copied().filter(|other| other != id).collect::<Vec<_>>();
+            let spared = |id: &OpId| {
+                part.iter()
+                    .copied()
+                    .filter(|other| other != id)
+                    .collect::<Vec<_>>()
+            };
             match part.iter().find(|id| !has_order(&spared(id))) {
-                _ if part.is_empty() || !one_minimal => Err("no minimal part was found".to_string()),
-                _ if has_order(&part) => Err(format!("the part {part:?} has an order (with {relaxed} others)")),
+                _ if part.is_empty() || !one_minimal => {
+                    Err("no minimal part was found".to_string())
+                }
+                _ if has_order(&part) => Err(format!(
+                    "the part {part:?} has an order (with {relaxed} others)"
+                )),
                 Some(id) => Err(format!("{id} can be spared in {part:?}")),
                 None => Ok(()),
             }
@@ -155,7 +223,9 @@ pub fn differential(draws: &mut SeededStream) -> Result<Round, String> {
     let ops = random_history(draws);
     let none = OutOfModel::default();
     let found = search(&ops, &none, false, &mut unlimited);
-    let quickly = Log::of(&ops).map_or(Err(ReplayFailure::Unsure), |log| witness(&log, &none, 0, &mut unlimited));
+    let quickly = Log::of(&ops).map_or(Err(ReplayFailure::Unsure), |log| {
+        witness(&log, &none, 0, &mut unlimited)
+    });
     let legal = has_generic_order(&ops);
     let fits = match (&found, &quickly) {
         (Ok(_), Ok(_) | Err(ReplayFailure::Unsure)) => legal,
@@ -170,7 +240,14 @@ pub fn differential(draws: &mut SeededStream) -> Result<Round, String> {
             "the generic search finds an order: {legal}; the exact one says {found:?}, the pass {quickly:?}; {proved:?}:\n{history}"
         ));
     }
-    let claimed = ops.iter().filter(|op| op.output().is_some_and(|o| modified(&op.ask, o))).count() as u64;
+    let claimed = ops
+        .iter()
+        .filter(|op| op.output().is_some_and(|o| modified(&op.ask, o)))
+        .count() as u64;
     let last = ops.iter().filter_map(|op| op.position).max().unwrap_or(1);
-    Ok(Round { legal, quickly: quickly != Err(ReplayFailure::Unsure), gaps: last.saturating_sub(claimed + 1) })
+    Ok(Round {
+        legal,
+        quickly: quickly != Err(ReplayFailure::Unsure),
+        gaps: last.saturating_sub(claimed + 1),
+    })
 }

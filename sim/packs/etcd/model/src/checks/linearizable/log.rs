@@ -48,7 +48,11 @@ impl Strings {
             hasher.finish()
         };
         let (bytes, ends) = (&mut self.bytes, &mut self.ends);
-        let known = self.ids.entry(hash(text), |id| bytes[Self::span(ends, *id)] == *text, |id| hash(&bytes[Self::span(ends, *id)]));
+        let known = self.ids.entry(
+            hash(text),
+            |id| bytes[Self::span(ends, *id)] == *text,
+            |id| hash(&bytes[Self::span(ends, *id)]),
+        );
         match known {
             Entry::Occupied(id) => Some(*id.get()),
             Entry::Vacant(slot) => {
@@ -150,7 +154,9 @@ pub struct DoesNotFit;
 
 impl Log {
     pub(super) fn value(&mut self, held: Option<&str>) -> Result<u32, DoesNotFit> {
-        held.map_or(Ok(NONE), |held| self.values.id(held.as_bytes()).ok_or(DoesNotFit))
+        held.map_or(Ok(NONE), |held| {
+            self.values.id(held.as_bytes()).ok_or(DoesNotFit)
+        })
     }
 
     pub(super) fn key(&mut self, key: &str) -> Result<u32, DoesNotFit> {
@@ -160,7 +166,10 @@ impl Log {
     /// The log of operations on keys and values of which every answered one carries a revision, in order of invocation.
     pub(super) fn of(ops: &[CompletedOp]) -> Result<Log, DoesNotFit> {
         let mut log = Log::default();
-        let mut ends: Vec<(usize, u64)> = ops.iter().filter_map(|op| Some((op.ended_at, op.position?))).collect();
+        let mut ends: Vec<(usize, u64)> = ops
+            .iter()
+            .filter_map(|op| Some((op.ended_at, op.position?)))
+            .collect();
         ends.sort_unstable();
         let (mut next, mut floor) = (0, 0);
         for (place, op) in ops.iter().enumerate() {
@@ -178,7 +187,13 @@ impl Log {
     }
 
     /// One operation on keys and values, and how it ended.
-    pub(super) fn push(&mut self, ask: &Op, end: &OpEnd, revision: Option<u64>, floor: u64) -> Result<(), DoesNotFit> {
+    pub(super) fn push(
+        &mut self,
+        ask: &Op,
+        end: &OpEnd,
+        revision: Option<u64>,
+        floor: u64,
+    ) -> Result<(), DoesNotFit> {
         let output = match (end, revision) {
             (OpEnd::Fail(_), _) => return Ok(()),
             (OpEnd::Open, _) if !ask.may_write() => return Ok(()),
@@ -189,14 +204,27 @@ impl Log {
         let revision = output.map_or(0, |(_, revision)| revision);
         let answer = output.map(|(output, _)| output);
         let changed = answer.is_some_and(|answer| modified(ask, answer));
-        let mut row = Row { revision, floor, key: 0, value: NONE, extra: NONE, kind: Kind::Get, yes: true, changed };
+        let mut row = Row {
+            revision,
+            floor,
+            key: 0,
+            value: NONE,
+            extra: NONE,
+            kind: Kind::Get,
+            yes: true,
+            changed,
+        };
         match (ask, answer) {
-            (Op::Get { key }, Some(Output::Got { value })) => (row.key, row.value) = (self.key(key)?, self.value(value.as_deref())?),
+            (Op::Get { key }, Some(Output::Got { value })) => {
+                (row.key, row.value) = (self.key(key)?, self.value(value.as_deref())?)
+            }
             (Op::Put { key, value }, Some(Output::Done) | None) => {
-                (row.kind, row.key, row.value) = (Kind::Put, self.key(key)?, self.value(Some(value))?);
+                (row.kind, row.key, row.value) =
+                    (Kind::Put, self.key(key)?, self.value(Some(value))?);
             }
             (Op::Cas { key, expect, value }, Some(Output::Swapped { .. }) | None) => {
-                (row.kind, row.key, row.value) = (Kind::Swap, self.key(key)?, self.value(Some(value))?);
+                (row.kind, row.key, row.value) =
+                    (Kind::Swap, self.key(key)?, self.value(Some(value))?);
                 row.extra = self.value(expect.as_deref())?;
                 row.yes = matches!(answer, Some(Output::Swapped { yes: true }));
             }
@@ -208,24 +236,53 @@ impl Log {
                 let from = self.shown.len() as u32;
                 for kv in kvs {
                     let (key, value) = (self.key(&kv.key)?, self.value(Some(&kv.value))?);
-                    self.shown.push(Shown { key, value, written: kv.revision.unwrap_or(0) });
+                    self.shown.push(Shown {
+                        key,
+                        value,
+                        written: kv.revision.unwrap_or(0),
+                    });
                 }
                 row.kind = Kind::Range;
                 row.key = self.prefixes.id(prefix.as_bytes()).ok_or(DoesNotFit)?;
                 row.extra = self.ranges.len() as u32;
-                self.ranges.push(Ranged { at: *at, shown: from..u32::try_from(self.shown.len()).map_err(|_| DoesNotFit)? });
+                self.ranges.push(Ranged {
+                    at: *at,
+                    shown: from..u32::try_from(self.shown.len()).map_err(|_| DoesNotFit)?,
+                });
             }
-            (Op::Txn { compare, then, otherwise }, answer) => {
+            (
+                Op::Txn {
+                    compare,
+                    then,
+                    otherwise,
+                },
+                answer,
+            ) => {
                 let (yes, results) = match answer {
                     None => (true, &[][..]),
                     Some(Output::Txn { succeeded, results }) => (*succeeded, &results[..]),
                     Some(_) => return Err(DoesNotFit),
                 };
-                let compare = compare.iter().map(|c| Ok((self.key(&c.key)?, self.value(c.holds.as_deref())?))).collect::<Result<_, _>>()?;
-                let then = self.steps(then, if yes { results } else { &[] }, answer.is_some() && yes)?;
-                let otherwise = self.steps(otherwise, if yes { &[] } else { results }, answer.is_some() && !yes)?;
+                let compare = compare
+                    .iter()
+                    .map(|c| Ok((self.key(&c.key)?, self.value(c.holds.as_deref())?)))
+                    .collect::<Result<_, _>>()?;
+                let then = self.steps(
+                    then,
+                    if yes { results } else { &[] },
+                    answer.is_some() && yes,
+                )?;
+                let otherwise = self.steps(
+                    otherwise,
+                    if yes { &[] } else { results },
+                    answer.is_some() && !yes,
+                )?;
                 (row.kind, row.yes, row.extra) = (Kind::Txn, yes, self.txns.len() as u32);
-                self.txns.push(Txn { compare, then, otherwise });
+                self.txns.push(Txn {
+                    compare,
+                    then,
+                    otherwise,
+                });
             }
             _ => return Err(DoesNotFit),
         }
@@ -234,7 +291,12 @@ impl Log {
         Ok(())
     }
 
-    fn steps(&mut self, acts: &[Act], results: &[Output], answered: bool) -> Result<Vec<Step>, DoesNotFit> {
+    fn steps(
+        &mut self,
+        acts: &[Act],
+        results: &[Output],
+        answered: bool,
+    ) -> Result<Vec<Step>, DoesNotFit> {
         if answered && results.len() != acts.len() {
             return Err(DoesNotFit);
         }
@@ -242,17 +304,36 @@ impl Log {
         for (i, act) in acts.iter().enumerate() {
             let key = self.key(act.key())?;
             let step = match (act, results.get(i)) {
-                (Act::Get { .. }, Some(Output::Got { value })) => {
-                    Step { kind: Kind::Get, key, value: NONE, answer: self.value(value.as_deref())? }
-                }
-                (Act::Get { .. }, None) => Step { kind: Kind::Get, key, value: NONE, answer: NONE },
-                (Act::Put { value, .. }, Some(Output::Done) | None) => {
-                    Step { kind: Kind::Put, key, value: self.value(Some(value))?, answer: NONE }
-                }
-                (Act::Delete { .. }, Some(Output::Deleted { count })) => {
-                    Step { kind: Kind::Delete, key, value: NONE, answer: u32::try_from(*count).map_err(|_| DoesNotFit)? }
-                }
-                (Act::Delete { .. }, None) => Step { kind: Kind::Delete, key, value: NONE, answer: NONE },
+                (Act::Get { .. }, Some(Output::Got { value })) => Step {
+                    kind: Kind::Get,
+                    key,
+                    value: NONE,
+                    answer: self.value(value.as_deref())?,
+                },
+                (Act::Get { .. }, None) => Step {
+                    kind: Kind::Get,
+                    key,
+                    value: NONE,
+                    answer: NONE,
+                },
+                (Act::Put { value, .. }, Some(Output::Done) | None) => Step {
+                    kind: Kind::Put,
+                    key,
+                    value: self.value(Some(value))?,
+                    answer: NONE,
+                },
+                (Act::Delete { .. }, Some(Output::Deleted { count })) => Step {
+                    kind: Kind::Delete,
+                    key,
+                    value: NONE,
+                    answer: u32::try_from(*count).map_err(|_| DoesNotFit)?,
+                },
+                (Act::Delete { .. }, None) => Step {
+                    kind: Kind::Delete,
+                    key,
+                    value: NONE,
+                    answer: NONE,
+                },
                 _ => return Err(DoesNotFit),
             };
             steps.push(step);

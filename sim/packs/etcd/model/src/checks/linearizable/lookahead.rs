@@ -21,7 +21,10 @@ use std::{
 enum Seen<'o> {
     Absent,
     Present,
-    Holds { value: &'o str, written: Option<u64> },
+    Holds {
+        value: &'o str,
+        written: Option<u64>,
+    },
 }
 
 /// What the answered operations tell, key by key.
@@ -37,13 +40,24 @@ pub(super) struct Lookahead<'o> {
 
 impl<'o> Lookahead<'o> {
     pub(super) fn new(ops: &'o [CompletedOp], claimed: impl Fn(u64) -> bool, last: u64) -> Self {
-        let mut lookahead = Lookahead { holes: (2..=last).filter(|r| !claimed(*r)).collect_tree(), ..Default::default() };
-        let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.changes()).map(|c| c.key).collect_tree();
+        let mut lookahead = Lookahead {
+            holes: (2..=last).filter(|r| !claimed(*r)).collect_tree(),
+            ..Default::default()
+        };
+        let keys: BTreeSet<&str> = ops
+            .iter()
+            .flat_map(|op| op.changes())
+            .map(|c| c.key)
+            .collect_tree();
         for op in ops {
-            let (Some(output), Some(revision)) = (op.output(), op.position) else { continue };
+            let (Some(output), Some(revision)) = (op.output(), op.position) else {
+                continue;
+            };
             let changes = modified(&op.ask, output);
             if changes {
-                op.changes().iter().for_each(|c| _ = lookahead.written.entry(c.key).or_default().insert(revision));
+                op.changes()
+                    .iter()
+                    .for_each(|c| _ = lookahead.written.entry(c.key).or_default().insert(revision));
             }
             // What a change tells, it tells of the store before itself.
             let at = if changes { revision - 1 } else { revision };
@@ -57,29 +71,58 @@ impl<'o> Lookahead<'o> {
             (Op::Get { key }, Output::Got { value }) => self.holds(key, at, value.as_deref()),
             (Op::Delete { key }, Output::Deleted { count: 0 }) => self.saw(key, at, Seen::Absent),
             (Op::Delete { key }, Output::Deleted { .. }) => self.saw(key, at, Seen::Present),
-            (Op::Cas { key, expect, .. }, Output::Swapped { yes: true }) => self.holds(key, at, expect.as_deref()),
+            (Op::Cas { key, expect, .. }, Output::Swapped { yes: true }) => {
+                self.holds(key, at, expect.as_deref())
+            }
             (Op::Range { prefix, at: past }, Output::Ranged { kvs }) => {
                 let at = past.unwrap_or(at);
                 for kv in kvs {
-                    self.saw(&kv.key, at, Seen::Holds { value: &kv.value, written: kv.revision });
+                    self.saw(
+                        &kv.key,
+                        at,
+                        Seen::Holds {
+                            value: &kv.value,
+                            written: kv.revision,
+                        },
+                    );
                 }
                 let shown: LookupSet<&str> = kvs.iter().map(|kv| kv.key.as_str()).collect();
-                keys.iter().filter(|k| k.starts_with(prefix.as_str()) && !shown.contains(*k)).for_each(|k| self.saw(k, at, Seen::Absent));
+                keys.iter()
+                    .filter(|k| k.starts_with(prefix.as_str()) && !shown.contains(*k))
+                    .for_each(|k| self.saw(k, at, Seen::Absent));
             }
-            (Op::Txn { compare, then, otherwise }, Output::Txn { succeeded, results }) => {
+            (
+                Op::Txn {
+                    compare,
+                    then,
+                    otherwise,
+                },
+                Output::Txn { succeeded, results },
+            ) => {
                 if *succeeded {
-                    compare.iter().for_each(|c| self.holds(&c.key, at, c.holds.as_deref()));
+                    compare
+                        .iter()
+                        .for_each(|c| self.holds(&c.key, at, c.holds.as_deref()));
                 }
                 let mut touched = LookupSet::default();
-                for (act, result) in if *succeeded { then } else { otherwise }.iter().zip(results) {
+                for (act, result) in if *succeeded { then } else { otherwise }
+                    .iter()
+                    .zip(results)
+                {
                     // Of a key that it touched before, a transaction tells its own doing.
                     if !touched.insert(act.key()) {
                         continue;
                     }
                     match (act, result) {
-                        (Act::Get { key }, Output::Got { value }) => self.holds(key, at, value.as_deref()),
-                        (Act::Delete { key }, Output::Deleted { count: 0 }) => self.saw(key, at, Seen::Absent),
-                        (Act::Delete { key }, Output::Deleted { .. }) => self.saw(key, at, Seen::Present),
+                        (Act::Get { key }, Output::Got { value }) => {
+                            self.holds(key, at, value.as_deref())
+                        }
+                        (Act::Delete { key }, Output::Deleted { count: 0 }) => {
+                            self.saw(key, at, Seen::Absent)
+                        }
+                        (Act::Delete { key }, Output::Deleted { .. }) => {
+                            self.saw(key, at, Seen::Present)
+                        }
                         _ => {}
                     }
                 }
@@ -89,7 +132,14 @@ impl<'o> Lookahead<'o> {
     }
 
     fn holds(&mut self, key: &'o str, at: u64, value: Option<&'o str>) {
-        self.saw(key, at, value.map_or(Seen::Absent, |value| Seen::Holds { value, written: None }));
+        self.saw(
+            key,
+            at,
+            value.map_or(Seen::Absent, |value| Seen::Holds {
+                value,
+                written: None,
+            }),
+        );
     }
 
     /// Of several that tell of the same, the one that tells most is kept: whether they contradict each
@@ -98,7 +148,9 @@ impl<'o> Lookahead<'o> {
         let tells = |seen: &Seen<'_>| match seen {
             Seen::Present => 0,
             Seen::Absent | Seen::Holds { written: None, .. } => 1,
-            Seen::Holds { written: Some(_), .. } => 2,
+            Seen::Holds {
+                written: Some(_), ..
+            } => 2,
         };
         let known = self.seen.entry(key).or_default().entry(at).or_insert(seen);
         if tells(&seen) > tells(known) {
@@ -121,19 +173,34 @@ impl<'o> Lookahead<'o> {
                 Seen::Absent => (holds.is_none(), Leaves::Nothing, None),
                 Seen::Present => (holds.is_some(), Leaves::Something, None),
                 Seen::Holds { value, written } => {
-                    let fits = holds.is_some_and(|(v, r)| &**v == *value && written.is_none_or(|w| w == *r));
+                    let fits = holds
+                        .is_some_and(|(v, r)| &**v == *value && written.is_none_or(|w| w == *r));
                     (fits, Leaves::Value(value), *written)
                 }
             };
-            Some(Next { key, at, fits, leaves, written })
+            Some(Next {
+                key,
+                at,
+                fits,
+                leaves,
+                written,
+            })
         })
     }
 
     /// What is seen of a key first from a revision on, unless somebody known writes it in between.
-    fn seen_from<'s>(&'s self, key: &str, seen: &'s BTreeMap<u64, Seen<'o>>, now: u64) -> Option<(u64, &'s Seen<'o>)> {
+    fn seen_from<'s>(
+        &'s self,
+        key: &str,
+        seen: &'s BTreeMap<u64, Seen<'o>>,
+        now: u64,
+    ) -> Option<(u64, &'s Seen<'o>)> {
         let (&at, seen) = seen.range(now..).next()?;
         let later = (Bound::Excluded(now), Bound::Excluded(at.saturating_add(1)));
-        let is_written = self.written.get(key).is_some_and(|w| w.range(later).next().is_some());
+        let is_written = self
+            .written
+            .get(key)
+            .is_some_and(|w| w.range(later).next().is_some());
         (!is_written).then_some((at, seen))
     }
 
@@ -150,15 +217,30 @@ impl<'o> Lookahead<'o> {
     /// Whether what will be seen can still come about from this store. `may_leave` says whether somebody
     /// of unknown outcome is left who may write the key at a revision, so that it holds the value, or is
     /// absent; any value will do where none is asked for. `width`: how many keys may be written by one of those.
-    pub(super) fn allows(&self, store: &State, width: usize, may_leave: impl Fn(&str, u64, Leaves<'_>) -> bool) -> bool {
+    pub(super) fn allows(
+        &self,
+        store: &State,
+        width: usize,
+        may_leave: impl Fn(&str, u64, Leaves<'_>) -> bool,
+    ) -> bool {
         let now = store.revision;
         // Until when somebody must write: each key once.
         let mut needed: Vec<u64> = vec![];
-        let each = self.next(store).filter(|next| !next.fits).all(|Next { key, at, leaves, written, .. }| {
-            needed.push(at);
-            let later = (Bound::Excluded(now), Bound::Excluded(at.saturating_add(1)));
-            self.holes.range(later).any(|hole| written.is_none_or(|w| w == *hole) && may_leave(key, *hole, leaves))
-        });
+        let each = self.next(store).filter(|next| !next.fits).all(
+            |Next {
+                 key,
+                 at,
+                 leaves,
+                 written,
+                 ..
+             }| {
+                needed.push(at);
+                let later = (Bound::Excluded(now), Bound::Excluded(at.saturating_add(1)));
+                self.holes
+                    .range(later)
+                    .any(|hole| written.is_none_or(|w| w == *hole) && may_leave(key, *hole, leaves))
+            },
+        );
         needed.tiny_sort();
         let (mut holes, mut number) = (self.holes.range(now + 1..).peekable(), 0);
         each && needed.iter().enumerate().all(|(before, until)| {

@@ -29,9 +29,17 @@ pub(super) struct Effort {
 
 impl Effort {
     /// Milliseconds: for each of many histories.
-    pub(super) const LITTLE: Effort = Effort { operations: 200_000, visits: 10_000, thorough: false };
+    pub(super) const LITTLE: Effort = Effort {
+        operations: 200_000,
+        visits: 10_000,
+        thorough: false,
+    };
     /// About a second: for one history that somebody asks about.
-    pub(super) const MUCH: Effort = Effort { operations: 2_000_000, visits: 400_000, thorough: true };
+    pub(super) const MUCH: Effort = Effort {
+        operations: 2_000_000,
+        visits: 400_000,
+        thorough: true,
+    };
 }
 
 /// In one part no more revisions are replayed.
@@ -51,22 +59,43 @@ pub(super) struct MinimalCore {
 }
 
 /// Looks for a small part, within bounds and as long as it may. `clash`: those that are known to clash.
-pub(super) fn minimal(ops: &[CompletedOp], out_of_model: &OutOfModel, clash: &[OpId], effort: Effort, go_on: Watchdog<'_>) -> MinimalCore {
+pub(super) fn minimal(
+    ops: &[CompletedOp],
+    out_of_model: &OutOfModel,
+    clash: &[OpId],
+    effort: Effort,
+    go_on: Watchdog<'_>,
+) -> MinimalCore {
     if ops.len() > PROJECTED_FROM
         && let Some(projected) = Projected::of(ops, out_of_model, clash)
     {
-        let mut small = minimal(&projected.ops, &projected.out_of_model, clash, effort, go_on);
+        let mut small = minimal(
+            &projected.ops,
+            &projected.out_of_model,
+            clash,
+            effort,
+            go_on,
+        );
         small.relaxed += projected.left_out;
         // It may take the other keys, too, that there is none.
         if !small.calls.is_empty() || !effort.thorough {
             return small;
         }
     }
-    let mut parts = Parts { ops, out_of_model, left: effort, go_on };
+    let mut parts = Parts {
+        ops,
+        out_of_model,
+        left: effort,
+        go_on,
+    };
     let clash: LookupSet<OpId> = clash.iter().copied().collect();
     let answered = |i: &usize| matches!(ops[*i].end, OpEnd::Ok(..));
     let all: Vec<usize> = (0..ops.len()).filter(answered).collect();
-    let mut kept: Vec<usize> = all.iter().copied().filter(|i| clash.contains(&ops[*i].id)).collect();
+    let mut kept: Vec<usize> = all
+        .iter()
+        .copied()
+        .filter(|i| clash.contains(&ops[*i].id))
+        .collect();
     if !parts.has_no_order(&kept) {
         if !effort.thorough || !parts.has_no_order(&all) {
             return MinimalCore::default();
@@ -78,7 +107,11 @@ pub(super) fn minimal(ops: &[CompletedOp], out_of_model: &OutOfModel, clash: &[O
     loop {
         let (before, mut at) = (kept.len(), 0);
         while at < kept.len() && kept.len() > 1 {
-            let rest: Vec<usize> = kept[..at].iter().chain(&kept[(at + chunk).min(kept.len())..]).copied().collect();
+            let rest: Vec<usize> = kept[..at]
+                .iter()
+                .chain(&kept[(at + chunk).min(kept.len())..])
+                .copied()
+                .collect();
             match parts.has_no_order(&rest) {
                 true => kept = rest,
                 false => at += chunk,
@@ -142,10 +175,18 @@ impl Projected {
                 break;
             }
         }
-        let mut projected = Projected { ops: vec![], out_of_model: out_of_model.clone(), left_out: 0 };
+        let mut projected = Projected {
+            ops: vec![],
+            out_of_model: out_of_model.clone(),
+            left_out: 0,
+        };
         for op in ops.iter().filter(|op| !matches!(op.end, OpEnd::Fail(_))) {
             let mut op = match &op.ask {
-                Op::Range { prefix, .. } if keys.iter().any(|key| key.starts_with(prefix.as_str())) => op.clone(),
+                Op::Range { prefix, .. }
+                    if keys.iter().any(|key| key.starts_with(prefix.as_str())) =>
+                {
+                    op.clone()
+                }
                 Op::Range { .. } => continue,
                 ask if ask.keys().iter().any(|key| keys.contains(key)) => op.clone(),
                 ask if ask.may_write() => {
@@ -177,12 +218,21 @@ impl Parts<'_, '_> {
     /// These operations, and what may have happened beside them. What was invoked after all of them had returned makes no
     /// difference.
     fn relaxed(&self, kept: &[usize]) -> Vec<CompletedOp> {
-        let end = kept.iter().map(|i| self.ops[*i].ended_at).max().unwrap_or(0);
+        let end = kept
+            .iter()
+            .map(|i| self.ops[*i].ended_at)
+            .max()
+            .unwrap_or(0);
         let kept: LookupSet<usize> = kept.iter().copied().collect();
         let relaxed = |(i, op): (usize, &CompletedOp)| match op.end {
             OpEnd::Ok(..) if kept.contains(&i) => Some(op.clone()),
             OpEnd::Ok(..) | OpEnd::Open if op.ask.may_write() && op.invoked_at < end => {
-                Some(CompletedOp { end: OpEnd::Open, ended_at: usize::MAX, position: None, ..op.clone() })
+                Some(CompletedOp {
+                    end: OpEnd::Open,
+                    ended_at: usize::MAX,
+                    position: None,
+                    ..op.clone()
+                })
             }
             _ => None,
         };
@@ -204,24 +254,41 @@ impl Parts<'_, '_> {
         judge(&ops, self.out_of_model, &mut bounded).ok()?;
         let answered: Vec<CompletedOp> = others.iter().map(|i| self.ops[*i].clone()).collect();
         let revision = answered.iter().filter_map(|op| op.position).max()?;
-        let order = order(&answered, &vec![]).into_iter().map(|id| CallId(id.0)).collect();
-        Some(Surviving { order, leaves: format!("revision {revision}") })
+        let order = order(&answered, &vec![])
+            .into_iter()
+            .map(|id| CallId(id.0))
+            .collect();
+        Some(Surviving {
+            order,
+            leaves: format!("revision {revision}"),
+        })
     }
 
     fn has_no_order(&mut self, kept: &[usize]) -> bool {
         if kept.is_empty() {
             return false;
         }
-        let may = self.left.visits > 0 && (self.go_on)(Progress { visits: 0, bytes: 0, events: 0 });
-        self.left.operations = self.left.operations.saturating_sub(self.ops.len()) * usize::from(may);
+        let may = self.left.visits > 0
+            && (self.go_on)(Progress {
+                visits: 0,
+                bytes: 0,
+                events: 0,
+            });
+        self.left.operations =
+            self.left.operations.saturating_sub(self.ops.len()) * usize::from(may);
         if self.left.operations == 0 {
             return false;
         }
         let ops = self.relaxed(kept);
         let log = Log::of(&ops);
-        match log
-            .map_or(Err(ReplayFailure::Unsure), |log| witness(&log, self.out_of_model, foreign_floor(&ops, self.out_of_model), self.go_on))
-        {
+        match log.map_or(Err(ReplayFailure::Unsure), |log| {
+            witness(
+                &log,
+                self.out_of_model,
+                foreign_floor(&ops, self.out_of_model),
+                self.go_on,
+            )
+        }) {
             Ok(_) => false,
             Err(ReplayFailure::Impossible(_)) => true,
             Err(ReplayFailure::Stopped(_)) => {

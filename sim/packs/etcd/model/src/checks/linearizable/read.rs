@@ -30,7 +30,13 @@ pub struct Columns {
 /// # Errors
 /// When the bytes cannot be had.
 pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
-    let mut columns = Columns { log: Log::default(), open: HashMap::default(), open_large: HashMap::default(), floor: 0, ended: false };
+    let mut columns = Columns {
+        log: Log::default(),
+        open: HashMap::default(),
+        open_large: HashMap::default(),
+        floor: 0,
+        ended: false,
+    };
     let mut buffer = vec![0u8; 1 << 18];
     let (mut filled, mut first) = (0, true);
     loop {
@@ -45,7 +51,9 @@ pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
             from += length + 1;
             if std::mem::take(&mut first) {
                 let mut header = Cursor(line);
-                let format = header.word(b"{\"squall_history\":").and_then(|()| header.number());
+                let format = header
+                    .word(b"{\"squall_history\":")
+                    .and_then(|()| header.number());
                 if format.is_none_or(|format| format > u64::from(squall_history::FORMAT)) {
                     return Ok(None);
                 }
@@ -70,8 +78,14 @@ impl Columns {
     /// Looks for a witness, as long as it may.
     pub fn decide(&self, go_on: Watchdog<'_>) -> StreamingVerdict {
         match witness(&self.log, &OutOfModel::default(), 0, go_on) {
-            Ok(_) => StreamingVerdict::Valid { ops: self.log.rows.len(), ended: self.ended },
-            Err(ReplayFailure::Stopped(at)) => StreamingVerdict::Stopped { ops: self.log.rows.len(), at },
+            Ok(_) => StreamingVerdict::Valid {
+                ops: self.log.rows.len(),
+                ended: self.ended,
+            },
+            Err(ReplayFailure::Stopped(at)) => StreamingVerdict::Stopped {
+                ops: self.log.rows.len(),
+                at,
+            },
             Err(_) => StreamingVerdict::Undecided,
         }
     }
@@ -133,8 +147,15 @@ impl Columns {
         at.word(b",\"op\":")?;
         let id = at.number()?;
         at.word(b",\"ask\":{\"")?;
-        let kind = [(&b"get"[..], Kind::Get), (b"put", Kind::Put), (b"cas", Kind::Swap), (b"delete", Kind::Delete)];
-        let kind = kind.into_iter().find_map(|(word, kind)| at.word(word).map(|()| kind))?;
+        let kind = [
+            (&b"get"[..], Kind::Get),
+            (b"put", Kind::Put),
+            (b"cas", Kind::Swap),
+            (b"delete", Kind::Delete),
+        ];
+        let kind = kind
+            .into_iter()
+            .find_map(|(word, kind)| at.word(word).map(|()| kind))?;
         at.word(b"\":{\"key\":\"")?;
         let key = at.text()?;
         let expect = if kind == Kind::Swap {
@@ -153,15 +174,34 @@ impl Columns {
         Some(self.invoke(id, kind, key, expect, value))
     }
 
-    fn invoke(&mut self, id: u64, kind: Kind, key: &[u8], expect: Option<&[u8]>, value: Option<&[u8]>) -> Result<(), DoesNotFit> {
-        let mut number = |text: Option<&[u8]>| text.map_or(Some(NONE), |text| self.log.values.id(text)).ok_or(DoesNotFit);
+    fn invoke(
+        &mut self,
+        id: u64,
+        kind: Kind,
+        key: &[u8],
+        expect: Option<&[u8]>,
+        value: Option<&[u8]>,
+    ) -> Result<(), DoesNotFit> {
+        let mut number = |text: Option<&[u8]>| {
+            text.map_or(Some(NONE), |text| self.log.values.id(text))
+                .ok_or(DoesNotFit)
+        };
         let (extra, value) = (number(expect)?, number(value)?);
         let key = self.log.keys.id(key).ok_or(DoesNotFit)?;
         if self.log.rows.len() >= NONE as usize {
             return Err(DoesNotFit);
         }
         self.open.insert(id, self.log.rows.len() as u32);
-        self.log.rows.push(Row { revision: 0, floor: self.floor, key, value, extra, kind, yes: true, changed: false });
+        self.log.rows.push(Row {
+            revision: 0,
+            floor: self.floor,
+            key,
+            value,
+            extra,
+            kind,
+            yes: true,
+            changed: false,
+        });
         Ok(())
     }
 
@@ -179,29 +219,58 @@ impl Columns {
             EntryKind::Invoke { op, ask, .. } => {
                 match &ask {
                     Op::Get { key } => self.invoke(op.0, Kind::Get, key.as_bytes(), None, None)?,
-                    Op::Put { key, value } => self.invoke(op.0, Kind::Put, key.as_bytes(), None, Some(value.as_bytes()))?,
-                    Op::Delete { key } => self.invoke(op.0, Kind::Delete, key.as_bytes(), None, None)?,
-                    Op::Cas { key, expect, value } => {
-                        self.invoke(op.0, Kind::Swap, key.as_bytes(), expect.as_ref().map(String::as_bytes), Some(value.as_bytes()))?;
+                    Op::Put { key, value } => self.invoke(
+                        op.0,
+                        Kind::Put,
+                        key.as_bytes(),
+                        None,
+                        Some(value.as_bytes()),
+                    )?,
+                    Op::Delete { key } => {
+                        self.invoke(op.0, Kind::Delete, key.as_bytes(), None, None)?
                     }
-                    Op::Range { .. } | Op::Txn { .. } => _ = self.open_large.insert(op.0, (ask, self.floor)),
+                    Op::Cas { key, expect, value } => {
+                        self.invoke(
+                            op.0,
+                            Kind::Swap,
+                            key.as_bytes(),
+                            expect.as_ref().map(String::as_bytes),
+                            Some(value.as_bytes()),
+                        )?;
+                    }
+                    Op::Range { .. } | Op::Txn { .. } => {
+                        _ = self.open_large.insert(op.0, (ask, self.floor))
+                    }
                     // These are told key by key, of keys that are known at the end.
-                    Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => return Err(DoesNotFit),
+                    Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
+                        return Err(DoesNotFit);
+                    }
                     // Leases and lines take revisions of their own.
-                    Op::Once { .. } | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+                    Op::Once { .. }
+                    | Op::Watch { .. }
+                    | Op::Lease(_)
+                    | Op::Line(_)
+                    | Op::Member(_)
+                    | Op::Hello { .. } => {
                         return Err(DoesNotFit);
                     }
                 }
             }
-            EntryKind::Ok { op, output, position: revision } => {
+            EntryKind::Ok {
+                op,
+                output,
+                position: revision,
+            } => {
                 if let Some((ask, floor)) = self.open_large.remove(&op.0) {
-                    self.log.push(&ask, &OpEnd::Ok(entry.t, output), revision, floor)?;
+                    self.log
+                        .push(&ask, &OpEnd::Ok(entry.t, output), revision, floor)?;
                 } else {
                     let row = self.open.remove(&op.0).ok_or(DoesNotFit)?;
                     let row = std::mem::replace(&mut self.log.rows[row as usize], dropped());
                     // What it was is told again, as an operation, and put at the end.
                     let ask = self.ask_of(&row);
-                    self.log.push(&ask, &OpEnd::Ok(entry.t, output), revision, row.floor)?;
+                    self.log
+                        .push(&ask, &OpEnd::Ok(entry.t, output), revision, row.floor)?;
                 }
                 self.seen(revision.ok_or(DoesNotFit)?);
             }
@@ -219,7 +288,10 @@ impl Columns {
                 }
             }
             EntryKind::End => self.ended = true,
-            EntryKind::Heard { .. } | EntryKind::Effect(_) | EntryKind::Event { .. } | EntryKind::Node { .. } => {}
+            EntryKind::Heard { .. }
+            | EntryKind::Effect(_)
+            | EntryKind::Event { .. }
+            | EntryKind::Node { .. } => {}
             EntryKind::Asks { .. } | EntryKind::Available { .. } | EntryKind::Healed { .. } => {}
             EntryKind::Calm { .. } | EntryKind::FinalReads => {}
         }
@@ -227,11 +299,24 @@ impl Columns {
     }
 
     fn ask_of(&self, row: &Row) -> Op {
-        let text = |id: u32| if id == NONE { None } else { Some(self.log.values.text(id)) };
+        let text = |id: u32| {
+            if id == NONE {
+                None
+            } else {
+                Some(self.log.values.text(id))
+            }
+        };
         let key = self.log.keys.text(row.key);
         match row.kind {
-            Kind::Put => Op::Put { key, value: text(row.value).unwrap_or_default() },
-            Kind::Swap => Op::Cas { key, expect: text(row.extra), value: text(row.value).unwrap_or_default() },
+            Kind::Put => Op::Put {
+                key,
+                value: text(row.value).unwrap_or_default(),
+            },
+            Kind::Swap => Op::Cas {
+                key,
+                expect: text(row.extra),
+                value: text(row.value).unwrap_or_default(),
+            },
             Kind::Delete => Op::Delete { key },
             Kind::Get | Kind::Range | Kind::Txn => Op::Get { key },
         }
@@ -247,7 +332,16 @@ impl Columns {
 
 /// What stands for an operation that did not happen: a get that nobody answered.
 fn dropped() -> Row {
-    Row { revision: 0, floor: 0, key: 0, value: NONE, extra: NONE, kind: Kind::Get, yes: true, changed: false }
+    Row {
+        revision: 0,
+        floor: 0,
+        key: 0,
+        value: NONE,
+        extra: NONE,
+        kind: Kind::Get,
+        yes: true,
+        changed: false,
+    }
 }
 
 /// What is left of a line.
@@ -272,7 +366,11 @@ impl<'l> Cursor<'l> {
         }
         let (number, rest) = self.0.split_at(digits);
         self.0 = rest;
-        Some(number.iter().fold(0, |n, digit| n * 10 + u64::from(digit - b'0')))
+        Some(
+            number
+                .iter()
+                .fold(0, |n, digit| n * 10 + u64::from(digit - b'0')),
+        )
     }
 
     /// Up to the quote; `None` when something is escaped.
@@ -309,13 +407,24 @@ mod tests {
     use squall_judge::check_all;
 
     fn spec(seed: u64, unknown_per_mille: u64) -> generate::Spec {
-        generate::Spec { ops: 2_000, clients: 7, keys: 9, unknown_per_mille, ranges_per_mille: 20, seed }
+        generate::Spec {
+            ops: 2_000,
+            clients: 7,
+            keys: 9,
+            unknown_per_mille,
+            ranges_per_mille: 20,
+            seed,
+        }
     }
 
     fn go(history: &[Entry]) -> StreamingVerdict {
         let mut bytes = Vec::new();
         write_jsonl(untyped(history), &mut bytes).unwrap();
-        read_columns(&bytes[..]).unwrap().map_or(StreamingVerdict::Undecided, |columns| columns.decide(&mut squall_linear::unlimited))
+        read_columns(&bytes[..])
+            .unwrap()
+            .map_or(StreamingVerdict::Undecided, |columns| {
+                columns.decide(&mut squall_linear::unlimited)
+            })
     }
 
     #[test]
@@ -336,19 +445,31 @@ mod tests {
             if seed % 3 == 2 {
                 // A stale answer.
                 let gets = history.iter_mut().filter_map(|e| match &mut e.what {
-                    EntryKind::Ok { output: Output::Got { value: Some(value) }, .. } => Some(value),
+                    EntryKind::Ok {
+                        output: Output::Got { value: Some(value) },
+                        ..
+                    } => Some(value),
                     _ => None,
                 });
                 *gets.last().unwrap() = "v1".into();
             }
-            let told = check_all(&View::new(&untyped(&history)), &["linearizable".to_string()], ALL).remove(0).1;
+            let told = check_all(
+                &View::new(&untyped(&history)),
+                &["linearizable".to_string()],
+                ALL,
+            )
+            .remove(0)
+            .1;
             match go(&history) {
                 StreamingVerdict::Valid { ended, .. } => {
                     assert!(ended && told == Verdict::Valid, "seed {seed}: {told:?}");
                     decided += 1;
                 }
                 StreamingVerdict::Stopped { .. } => panic!("nobody stops it"),
-                StreamingVerdict::Undecided => assert!(seed % 3 == 2 || told != Verdict::Valid, "seed {seed}: the columns miss it"),
+                StreamingVerdict::Undecided => assert!(
+                    seed % 3 == 2 || told != Verdict::Valid,
+                    "seed {seed}: the columns miss it"
+                ),
             }
         }
         assert_eq!(decided, seeds.filter(|seed| seed % 3 != 2).count());
@@ -356,7 +477,11 @@ mod tests {
 
     #[test]
     fn a_newer_format_is_not_read() {
-        let is_read = |format: u32| read_columns(format!("{{\"squall_history\":{format}}}\n").as_bytes()).unwrap().is_some();
+        let is_read = |format: u32| {
+            read_columns(format!("{{\"squall_history\":{format}}}\n").as_bytes())
+                .unwrap()
+                .is_some()
+        };
         assert!(is_read(squall_history::FORMAT));
         assert!(!is_read(squall_history::FORMAT + 1));
     }
@@ -365,7 +490,11 @@ mod tests {
     fn what_does_not_fit_is_left_to_others() {
         let undecided = |text: &str| {
             let columns = read_columns(text.as_bytes()).unwrap();
-            assert!(columns.is_none_or(|columns| columns.decide(&mut squall_linear::unlimited) == StreamingVerdict::Undecided), "{text}");
+            assert!(
+                columns.is_none_or(|columns| columns.decide(&mut squall_linear::unlimited)
+                    == StreamingVerdict::Undecided),
+                "{text}"
+            );
         };
         let head = "{\"squall_history\":3}\n";
         undecided("");

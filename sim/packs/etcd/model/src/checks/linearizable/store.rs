@@ -29,7 +29,10 @@ pub struct State {
 
 impl Default for State {
     fn default() -> State {
-        State { revision: 1, keys: BTreeMap::new() }
+        State {
+            revision: 1,
+            keys: BTreeMap::new(),
+        }
     }
 }
 
@@ -41,7 +44,10 @@ impl State {
 
     /// What a range answers.
     pub(super) fn range(&self, prefix: &str) -> Vec<KeyValue> {
-        let from = self.keys.range::<str, _>((Bound::Included(prefix), Bound::Unbounded)).take_while(|(key, _)| key.starts_with(prefix));
+        let from = self
+            .keys
+            .range::<str, _>((Bound::Included(prefix), Bound::Unbounded))
+            .take_while(|(key, _)| key.starts_with(prefix));
         from.map(|(key, (value, revision))| KeyValue {
             key: key.to_string(),
             value: value.to_string(),
@@ -54,11 +60,22 @@ impl State {
     /// What a plain read answers; `None` for what may change something.
     pub(super) fn look(&self, op: &Op) -> Option<Output> {
         match op {
-            Op::Get { key } => Some(Output::Got { value: self.get(key).map(str::to_string) }),
-            Op::Range { prefix, .. } => Some(Output::Ranged { kvs: self.range(prefix) }),
+            Op::Get { key } => Some(Output::Got {
+                value: self.get(key).map(str::to_string),
+            }),
+            Op::Range { prefix, .. } => Some(Output::Ranged {
+                kvs: self.range(prefix),
+            }),
             Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Txn { .. } => None,
-            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => panic!("`{op}` is told key by key"),
-            Op::Once { .. } | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
+                panic!("`{op}` is told key by key")
+            }
+            Op::Once { .. }
+            | Op::Watch { .. }
+            | Op::Lease(_)
+            | Op::Line(_)
+            | Op::Member(_)
+            | Op::Hello { .. } => {
                 panic!("a store is not asked `{op}`")
             }
         }
@@ -69,25 +86,62 @@ impl State {
         let next = self.revision + 1;
         let mut changed = false;
         let output = match op {
-            Op::Get { key } => Output::Got { value: self.get(key).map(str::to_string) },
-            Op::Range { prefix, .. } => Output::Ranged { kvs: self.range(prefix) },
-            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => panic!("`{op}` is told key by key"),
-            Op::Once { .. } | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+            Op::Get { key } => Output::Got {
+                value: self.get(key).map(str::to_string),
+            },
+            Op::Range { prefix, .. } => Output::Ranged {
+                kvs: self.range(prefix),
+            },
+            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
+                panic!("`{op}` is told key by key")
+            }
+            Op::Once { .. }
+            | Op::Watch { .. }
+            | Op::Lease(_)
+            | Op::Line(_)
+            | Op::Member(_)
+            | Op::Hello { .. } => {
                 panic!("a store is not asked `{op}`")
             }
-            Op::Put { key, value } => self.act(&Act::Put { key: key.clone(), value: value.clone() }, next, &mut changed),
+            Op::Put { key, value } => self.act(
+                &Act::Put {
+                    key: key.clone(),
+                    value: value.clone(),
+                },
+                next,
+                &mut changed,
+            ),
             Op::Delete { key } => self.act(&Act::Delete { key: key.clone() }, next, &mut changed),
             Op::Cas { key, expect, value } => {
                 let yes = self.get(key) == expect.as_deref();
                 if yes {
-                    self.act(&Act::Put { key: key.clone(), value: value.clone() }, next, &mut changed);
+                    self.act(
+                        &Act::Put {
+                            key: key.clone(),
+                            value: value.clone(),
+                        },
+                        next,
+                        &mut changed,
+                    );
                 }
                 Output::Swapped { yes }
             }
-            Op::Txn { compare, then, otherwise } => {
-                let succeeded = compare.iter().all(|c| self.get(&c.key) == c.holds.as_deref());
+            Op::Txn {
+                compare,
+                then,
+                otherwise,
+            } => {
+                let succeeded = compare
+                    .iter()
+                    .all(|c| self.get(&c.key) == c.holds.as_deref());
                 let acts = if succeeded { then } else { otherwise };
-                Output::Txn { succeeded, results: acts.iter().map(|act| self.act(act, next, &mut changed)).collect() }
+                Output::Txn {
+                    succeeded,
+                    results: acts
+                        .iter()
+                        .map(|act| self.act(act, next, &mut changed))
+                        .collect(),
+                }
             }
         };
         if changed {
@@ -98,16 +152,21 @@ impl State {
 
     fn act(&mut self, act: &Act, revision: u64, changed: &mut bool) -> Output {
         match act {
-            Act::Get { key } => Output::Got { value: self.get(key).map(str::to_string) },
+            Act::Get { key } => Output::Got {
+                value: self.get(key).map(str::to_string),
+            },
             Act::Put { key, value } => {
-                self.keys.insert(key.as_str().into(), (value.as_str().into(), revision));
+                self.keys
+                    .insert(key.as_str().into(), (value.as_str().into(), revision));
                 *changed = true;
                 Output::Done
             }
             Act::Delete { key } => {
                 let gone = self.keys.remove(key.as_str()).is_some();
                 *changed |= gone;
-                Output::Deleted { count: u64::from(gone) }
+                Output::Deleted {
+                    count: u64::from(gone),
+                }
             }
         }
     }
@@ -118,7 +177,9 @@ pub(super) fn agrees(expected: &Output, answered: &Output) -> bool {
     match (expected, answered) {
         (Output::Ranged { kvs: a }, Output::Ranged { kvs: b }) => {
             let same = |(a, b): (&KeyValue, &KeyValue)| {
-                a.key == b.key && a.value == b.value && (a.revision == b.revision || a.revision.is_none() || b.revision.is_none())
+                a.key == b.key
+                    && a.value == b.value
+                    && (a.revision == b.revision || a.revision.is_none() || b.revision.is_none())
             };
             a.len() == b.len() && a.iter().zip(b).all(same)
         }
@@ -132,12 +193,20 @@ pub(super) fn modified(op: &Op, output: &Output) -> bool {
         (Op::Get { .. } | Op::Range { .. }, _) => false,
         (_, Output::Swapped { yes }) => *yes,
         (_, Output::Deleted { count }) => *count > 0,
-        (Op::Txn { .. }, Output::Txn { results, .. }) => {
-            results.iter().any(|r| matches!(r, Output::Done) || matches!(r, Output::Deleted { count } if *count > 0))
-        }
+        (Op::Txn { .. }, Output::Txn { results, .. }) => results.iter().any(|r| {
+            matches!(r, Output::Done) || matches!(r, Output::Deleted { count } if *count > 0)
+        }),
         (Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Txn { .. }, _) => true,
         (Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. }, _) => false,
-        (Op::Once { .. } | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. }, _) => false,
+        (
+            Op::Once { .. }
+            | Op::Watch { .. }
+            | Op::Lease(_)
+            | Op::Line(_)
+            | Op::Member(_)
+            | Op::Hello { .. },
+            _,
+        ) => false,
     }
 }
 
@@ -161,7 +230,9 @@ impl Model for Store {
         let mut after = state.clone();
         let expected = after.apply(input);
         let past = matches!(input, Op::Range { at: Some(_), .. });
-        let right = answer.is_none_or(|a| (past || agrees(&expected, &a.output)) && a.position.is_none_or(|r| r == after.revision));
+        let right = answer.is_none_or(|a| {
+            (past || agrees(&expected, &a.output)) && a.position.is_none_or(|r| r == after.revision)
+        });
         right.then_some(after)
     }
 
@@ -170,19 +241,41 @@ impl Model for Store {
             None => input.may_write(),
             Some(answer) => modified(input, &answer.output),
         };
-        if changes { Nature::Changes } else { Nature::Observes }
+        if changes {
+            Nature::Changes
+        } else {
+            Nature::Observes
+        }
     }
 
     fn show_state(&self, state: &State) -> String {
-        let keys: Vec<String> = state.keys.iter().map(|(key, (value, _))| format!("{key} = {value}")).collect();
-        format!("revision {}: {}", state.revision, if keys.is_empty() { "nothing".into() } else { keys.join(", ") })
+        let keys: Vec<String> = state
+            .keys
+            .iter()
+            .map(|(key, (value, _))| format!("{key} = {value}"))
+            .collect();
+        format!(
+            "revision {}: {}",
+            state.revision,
+            if keys.is_empty() {
+                "nothing".into()
+            } else {
+                keys.join(", ")
+            }
+        )
     }
 
     fn show_call(&self, input: &Op, answer: Option<&Answer>) -> String {
         match answer {
             None => input.to_string(),
-            Some(Answer { output, position: revision }) => {
-                format!("{input}: {output}{}", revision.map_or(String::new(), |r| format!(" at revision {r}")))
+            Some(Answer {
+                output,
+                position: revision,
+            }) => {
+                format!(
+                    "{input}: {output}{}",
+                    revision.map_or(String::new(), |r| format!(" at revision {r}"))
+                )
             }
         }
     }

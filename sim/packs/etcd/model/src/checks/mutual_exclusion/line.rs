@@ -32,22 +32,41 @@ pub(super) struct LockQueue {
 }
 
 /// A witness of what is not as promised.
-pub(super) fn broken(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> Option<Witness> {
-    Some(Witness { kind, summary, details: vec![], at, ops: ops.to_vec(), surviving: vec![] })
+pub(super) fn broken(
+    kind: &'static str,
+    at: SimTime,
+    ops: &[OpId],
+    summary: String,
+) -> Option<Witness> {
+    Some(Witness {
+        kind,
+        summary,
+        details: vec![],
+        at,
+        ops: ops.to_vec(),
+        surviving: vec![],
+    })
 }
 
 impl LockQueue {
     /// Whether one at a time held it.
     pub(super) fn judge(&self, name: &str) -> Option<Witness> {
-        self.one_holder(name).or_else(|| self.ordered_work(name)).or_else(|| self.nothing_returns(name))
+        self.one_holder(name)
+            .or_else(|| self.ordered_work(name))
+            .or_else(|| self.nothing_returns(name))
     }
 
     fn ordered_work(&self, name: &str) -> Option<Witness> {
         // The highest token up to each revision, of work and of those who were told that they hold.
         let mut highest: Option<(u64, OpId, &str)> = None;
-        let told = self.held.iter().filter_map(|(shown, revision, _)| Some((((*revision)?, 1), shown, "was told to hold it")));
+        let told = self.held.iter().filter_map(|(shown, revision, _)| {
+            Some((((*revision)?, 1), shown, "was told to hold it"))
+        });
         // At the same revision, whoever was told it may have been so after the work.
-        let worked = self.work.iter().map(|(revision, shown)| ((*revision, 0), shown, "worked"));
+        let worked = self
+            .work
+            .iter()
+            .map(|(revision, shown)| ((*revision, 0), shown, "worked"));
         let mut steps: Vec<((u64, u8), &Shown, &str)> = told.chain(worked).collect();
         steps.tiny_sort_by_key(|(place, shown, _)| (*place, shown.token));
         for ((revision, is_told), shown, how) in steps {
@@ -56,7 +75,16 @@ impl LockQueue {
                     "{} {how} ({name}) at revision {revision} with token {}, after {by} {earlier} with token {token}",
                     shown.op, shown.token
                 );
-                return broken(if is_told == 1 { "held-too-late" } else { "stale-work" }, shown.at, &[by, shown.op], text);
+                return broken(
+                    if is_told == 1 {
+                        "held-too-late"
+                    } else {
+                        "stale-work"
+                    },
+                    shown.at,
+                    &[by, shown.op],
+                    text,
+                );
             }
             if highest.is_none_or(|(token, ..)| shown.token >= token) {
                 highest = Some((shown.token, shown.op, how));
@@ -66,16 +94,24 @@ impl LockQueue {
     }
 
     fn one_holder(&self, name: &str) -> Option<Witness> {
-        if let Some((shown, revision, key)) = self.held.iter().find(|(shown, ..)| shown.token == 0) {
-            let when = revision.map_or(String::new(), |revision| format!(" at revision {revision}"));
-            let text = format!("{} was told to hold {name}{when}, and its place {key} was not there then", shown.op);
+        if let Some((shown, revision, key)) = self.held.iter().find(|(shown, ..)| shown.token == 0)
+        {
+            let when =
+                revision.map_or(String::new(), |revision| format!(" at revision {revision}"));
+            let text = format!(
+                "{} was told to hold {name}{when}, and its place {key} was not there then",
+                shown.op
+            );
             return broken("held-without-place", shown.at, &[shown.op], text);
         }
         let mut keys: Lookup<u64, (&str, OpId)> = Lookup::default();
         for (shown, _, key) in &self.held {
             let (other, by) = *keys.entry(shown.token).or_insert((key, shown.op));
             if other != key {
-                let text = format!("{by} and {} both hold {name} with token {}, as {other} and as {key}", shown.op, shown.token);
+                let text = format!(
+                    "{by} and {} both hold {name} with token {}, as {other} and as {key}",
+                    shown.op, shown.token
+                );
                 return broken("two-holders", shown.at, &[by, shown.op], text);
             }
         }
@@ -84,28 +120,62 @@ impl LockQueue {
 
     fn nothing_returns(&self, name: &str) -> Option<Witness> {
         let work = self.work.values().map(|shown| (shown, "worked"));
-        let leaders = self.leaders.iter().map(|shown| (shown, "was shown that leader"));
-        let held = self.held.iter().map(|(shown, ..)| (shown, "was told to hold it"));
+        let leaders = self
+            .leaders
+            .iter()
+            .map(|shown| (shown, "was shown that leader"));
+        let held = self
+            .held
+            .iter()
+            .map(|(shown, ..)| (shown, "was told to hold it"));
         for (shown, how) in work.chain(leaders).chain(held) {
-            if let Some(released) = self.released.get(&shown.token).filter(|released| released.told_at < shown.asked_at) {
-                let text = format!("{} had given {name} up, token {}, and then {} {how}", released.op, shown.token, shown.op);
+            if let Some(released) = self
+                .released
+                .get(&shown.token)
+                .filter(|released| released.told_at < shown.asked_at)
+            {
+                let text = format!(
+                    "{} had given {name} up, token {}, and then {} {how}",
+                    released.op, shown.token, shown.op
+                );
                 return broken("returns", shown.at, &[released.op, shown.op], text);
             }
         }
         let work = self.work.values().map(|shown| (shown, "worked"));
-        let held = self.held.iter().map(|(shown, ..)| (shown, "was told to hold it"));
-        let leaders = self.leaders.iter().map(|shown| (shown, "was shown that leader"));
+        let held = self
+            .held
+            .iter()
+            .map(|(shown, ..)| (shown, "was told to hold it"));
+        let leaders = self
+            .leaders
+            .iter()
+            .map(|shown| (shown, "was shown that leader"));
         for (shown, how) in work.chain(held).chain(leaders) {
-            if let Some(refused) = self.refused.get(&shown.token).filter(|refused| refused.told_at < shown.asked_at) {
-                let text = format!("{} was refused: token {} of {name} was gone; and then {} {how}", refused.op, shown.token, shown.op);
+            if let Some(refused) = self
+                .refused
+                .get(&shown.token)
+                .filter(|refused| refused.told_at < shown.asked_at)
+            {
+                let text = format!(
+                    "{} was refused: token {} of {name} was gone; and then {} {how}",
+                    refused.op, shown.token, shown.op
+                );
                 return broken("returns", shown.at, &[refused.op, shown.op], text);
             }
         }
         // Who was told to hold it did so alone, and nobody before them ever again.
-        let mut told: Vec<&Shown> = self.held.iter().map(|(shown, ..)| shown).chain(&self.leaders).collect();
+        let mut told: Vec<&Shown> = self
+            .held
+            .iter()
+            .map(|(shown, ..)| shown)
+            .chain(&self.leaders)
+            .collect();
         told.tiny_sort_by_key(|shown| shown.told_at);
-        let works =
-            self.work.values().map(|shown| (shown, "worked")).chain(self.held.iter().map(|(shown, ..)| (shown, "was told to hold it")));
+        let works = self.work.values().map(|shown| (shown, "worked")).chain(
+            self.held
+                .iter()
+                .map(|(shown, ..)| (shown, "was told to hold it")),
+        );
         let mut works: Vec<(&Shown, &str)> = works.collect();
         works.tiny_sort_by_key(|(shown, _)| shown.asked_at);
         let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
@@ -123,7 +193,11 @@ impl LockQueue {
             }
         }
         // Who leads only ever becomes later: both those who are told that they do, and those who ask.
-        let mut ends: Vec<&Shown> = self.leaders.iter().chain(self.held.iter().map(|(shown, ..)| shown)).collect();
+        let mut ends: Vec<&Shown> = self
+            .leaders
+            .iter()
+            .chain(self.held.iter().map(|(shown, ..)| shown))
+            .collect();
         ends.tiny_sort_by_key(|shown| shown.told_at);
         let mut asks: Vec<&Shown> = self.leaders.iter().collect();
         asks.tiny_sort_by_key(|shown| shown.asked_at);

@@ -19,7 +19,11 @@ pub(super) fn in_order(
         for pair in shown.windows(2) {
             let ((_, before), (at, now)) = (pair[0], pair[1]);
             if (now.token, now.revision) < (before.token, before.revision) {
-                let text = format!("{op}, which observes {name}, was shown {} after {}", show(now), show(before));
+                let text = format!(
+                    "{op}, which observes {name}, was shown {} after {}",
+                    show(now),
+                    show(before)
+                );
                 return broken("observed-backwards", at, &[*op], text);
             }
         }
@@ -28,20 +32,35 @@ pub(super) fn in_order(
     let stood: LookupSet<(&str, &str)> = ops
         .iter()
         .filter_map(|op| match &op.ask {
-            Op::Line(LineOp::Acquire { name, value, .. } | LineOp::Proclaim { name, value, .. }) => Some((name.as_str(), value.as_str())),
+            Op::Line(
+                LineOp::Acquire { name, value, .. } | LineOp::Proclaim { name, value, .. },
+            ) => Some((name.as_str(), value.as_str())),
             _ => None,
         })
         .collect();
     observed.iter().find_map(|(op, shown)| {
         let name = observing.get(op)?;
-        let (at, led) = shown.iter().find(|(_, led)| !stood.contains(&(*name, led.value.as_str())))?;
-        broken("invented-leader", *at, &[*op], format!("{op}, which observes {name}, was shown {}, which nobody said", show(led)))
+        let (at, led) = shown
+            .iter()
+            .find(|(_, led)| !stood.contains(&(*name, led.value.as_str())))?;
+        broken(
+            "invented-leader",
+            *at,
+            &[*op],
+            format!(
+                "{op}, which observes {name}, was shown {}, which nobody said",
+                show(led)
+            ),
+        )
     })
 }
 
 /// A leader as it was shown, in words.
 fn show(led: &Led) -> String {
-    format!("token {} saying \"{}\" at revision {}", led.token, led.value, led.revision)
+    format!(
+        "token {} saying \"{}\" at revision {}",
+        led.token, led.value, led.revision
+    )
 }
 
 /// An observer that is at most so far behind has everything before it.
@@ -67,23 +86,48 @@ pub(super) fn skipped(
     // When each token was last known to lead: asked then, and acknowledged.
     let mut led: Lookup<(&str, u64), SimTime> = Lookup::default();
     for op in ops {
-        let (Op::Line(ask), Some(Output::Line(output))) = (&op.ask, op.output()) else { continue };
+        let (Op::Line(ask), Some(Output::Line(output))) = (&op.ask, op.output()) else {
+            continue;
+        };
         let (token, revision, value) = match (ask, output) {
-            (LineOp::Proclaim { place, value, .. }, LineOutput::Proclaimed) => (place.token, op.position, value.as_str()),
-            (LineOp::Acquire { value, .. }, LineOutput::Held { place }) => (place.token, None, value.as_str()),
-            (LineOp::Work { place, fenced: true, .. }, LineOutput::Worked { yes: true }) => {
-                led.entry((ask.name(), place.token)).and_modify(|at| *at = op.invoked.max(*at)).or_insert(op.invoked);
+            (LineOp::Proclaim { place, value, .. }, LineOutput::Proclaimed) => {
+                (place.token, op.position, value.as_str())
+            }
+            (LineOp::Acquire { value, .. }, LineOutput::Held { place }) => {
+                (place.token, None, value.as_str())
+            }
+            (
+                LineOp::Work {
+                    place,
+                    fenced: true,
+                    ..
+                },
+                LineOutput::Worked { yes: true },
+            ) => {
+                led.entry((ask.name(), place.token))
+                    .and_modify(|at| *at = op.invoked.max(*at))
+                    .or_insert(op.invoked);
                 continue;
             }
             _ => continue,
         };
-        said.entry(ask.name()).or_default().push(Said { op, token, revision, value });
+        said.entry(ask.name()).or_default().push(Said {
+            op,
+            token,
+            revision,
+            value,
+        });
     }
     // A real etcd, of whose nodes nothing is told, looks again when a leader goes: it may miss one that led for a moment.
     let in_order = view.observations().next().is_some();
     let begun_again: Vec<SimTime> = view
         .observations()
-        .filter(|(_, _, saw)| matches!(saw, Observation::SnapshotInstalled { .. } | Observation::Forgot { .. }))
+        .filter(|(_, _, saw)| {
+            matches!(
+                saw,
+                Observation::SnapshotInstalled { .. } | Observation::Forgot { .. }
+            )
+        })
         .map(|(at, ..)| at)
         .collect();
     observed.iter().find_map(|(op, shown)| {

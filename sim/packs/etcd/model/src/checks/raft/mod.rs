@@ -25,7 +25,9 @@ mod node;
 use crate::checks::{Checker, Verdict};
 use node::{Log, NodeState, Removed};
 use squall_collections::Lookup;
-use squall_history::{BootData, DiskHealth, EntryKind, LogMark, NodeId, Observation, Role, SimTime, View};
+use squall_history::{
+    BootData, DiskHealth, EntryKind, LogMark, NodeId, Observation, Role, SimTime, View,
+};
 use squall_judge::ByIndex;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -35,19 +37,32 @@ pub(crate) const CHECKER: Checker = Checker {
     prefix: true,
     about: "election safety, log matching, leader completeness, state-machine safety, quorums, joint consensus",
     applies: &|view| {
-        view.observations()
-            .any(|(_, _, saw)| matches!(saw, Observation::Vote { .. } | Observation::Append { .. } | Observation::Role { .. }))
+        view.observations().any(|(_, _, saw)| {
+            matches!(
+                saw,
+                Observation::Vote { .. } | Observation::Append { .. } | Observation::Role { .. }
+            )
+        })
     },
     check: &check,
 };
 
 fn check(view: &View<'_>) -> Verdict {
-    view.groups().into_iter().find_map(|group| check_group(view, group)).unwrap_or(Verdict::Valid)
+    view.groups()
+        .into_iter()
+        .find_map(|group| check_group(view, group))
+        .unwrap_or(Verdict::Valid)
 }
 
 fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
     let mut raft = Raft::default();
-    let named = |summary| if group == 0 { summary } else { format!("group {group}: {summary}") };
+    let named = |summary| {
+        if group == 0 {
+            summary
+        } else {
+            format!("group {group}: {summary}")
+        }
+    };
     for (at, node, saw) in view.observations_of(group) {
         raft.now = at;
         if let Err((kind, summary)) = raft.observe(node, saw) {
@@ -55,7 +70,11 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
         }
     }
     let (since, text) = never_made_good(view, &raft)?;
-    Some(Verdict::invalid("truncated-without-conflict", since, named(text)))
+    Some(Verdict::invalid(
+        "truncated-without-conflict",
+        since,
+        named(text),
+    ))
 }
 
 /// How long after the faults a snapshot that was to come has come.
@@ -63,10 +82,19 @@ const SETTLED: Duration = Duration::from_secs(5);
 
 /// A node that is up, and has removed what its leader has, to the end of the run: no snapshot took its place.
 fn never_made_good(view: &View<'_>, raft: &Raft) -> Option<(SimTime, String)> {
-    let healed = view.entries().find(|(_, e)| matches!(e.what, EntryKind::Healed { .. })).map(|(_, e)| e.t)?;
-    let end = view.entries().last().filter(|_| view.ended()).map(|(_, e)| e.t)?;
+    let healed = view
+        .entries()
+        .find(|(_, e)| matches!(e.what, EntryKind::Healed { .. }))
+        .map(|(_, e)| e.t)?;
+    let end = view
+        .entries()
+        .last()
+        .filter(|_| view.ended())
+        .map(|(_, e)| e.t)?;
     let pending = |state: &NodeState| {
-        let since = state.needless_since.filter(|since| state.is_up && (*since).max(healed) + SETTLED <= end)?;
+        let since = state
+            .needless_since
+            .filter(|since| state.is_up && (*since).max(healed) + SETTLED <= end)?;
         Some((since, state.needless.clone()?))
     };
     raft.nodes.values().find_map(pending)
@@ -125,8 +153,16 @@ impl Raft {
                 }
                 Ok(())
             }
-            Observation::Vote { term, voted_for, granted } => node.vote(id, *term, *voted_for, *granted),
-            Observation::Role { term, role: Role::Leader, .. } => {
+            Observation::Vote {
+                term,
+                voted_for,
+                granted,
+            } => node.vote(id, *term, *voted_for, *granted),
+            Observation::Role {
+                term,
+                role: Role::Leader,
+                ..
+            } => {
                 node.leads = Some(*term);
                 self.leads(id, *term)
             }
@@ -136,12 +172,24 @@ impl Raft {
                 let (needless, now) = (self.needless(id, from), self.now);
                 let node = self.nodes.entry(id).or_default();
                 (node.needless_since, node.needless) = (needless.as_ref().map(|_| now), needless);
-                let committed = |LogMark(index, term, _)| Some((index, *self.committed.get(index).filter(|first| first.0 == term)?));
+                let committed = |LogMark(index, term, _)| {
+                    Some((
+                        index,
+                        *self.committed.get(index).filter(|first| first.0 == term)?,
+                    ))
+                };
                 let gone = node.log.from(from).find_map(committed);
                 if let Some((index, (term, by))) = gone {
                     // A leader's snapshot may follow, which has it: openraft makes room for that first.
-                    let text = format!("{id} truncated its entry of term {term} at index {index}, which {by} had committed");
-                    node.removed = Some(Removed { index, term, durable: node.durable >= Some(index), text });
+                    let text = format!(
+                        "{id} truncated its entry of term {term} at index {index}, which {by} had committed"
+                    );
+                    node.removed = Some(Removed {
+                        index,
+                        term,
+                        durable: node.durable >= Some(index),
+                        text,
+                    });
                 }
                 node.truncate(id, *after)
             }
@@ -155,19 +203,34 @@ impl Raft {
                 node.found(id)?;
                 node.apply(id, *first, state.len() as u64)
             }
-            Observation::SnapshotInstalled { index, term, .. } | Observation::Restored { index, term, .. } => {
+            Observation::SnapshotInstalled { index, term, .. }
+            | Observation::Restored { index, term, .. } => {
                 if matches!(saw, Observation::SnapshotInstalled { .. })
                     && let Some(missing) = node.missing.take()
                 {
-                    return Err(("committed-lost", format!("{}; it loaded a snapshot in its place", missing.text)));
+                    return Err((
+                        "committed-lost",
+                        format!("{}; it loaded a snapshot in its place", missing.text),
+                    ));
                 }
                 node.jump(id, *index)?;
-                let committed = |at: &(u64, u64)| self.committed.get(at.0).is_some_and(|(term, _)| *term == at.1);
-                let known = self.memberships.range(..=(*index, u64::MAX)).rev().find(|(at, _)| committed(at));
+                let committed = |at: &(u64, u64)| {
+                    self.committed
+                        .get(at.0)
+                        .is_some_and(|(term, _)| *term == at.1)
+                };
+                let known = self
+                    .memberships
+                    .range(..=(*index, u64::MAX))
+                    .rev()
+                    .find(|(at, _)| committed(at));
                 node.jump_membership(*index, known.map(|((at, _), voters)| (*at, voters.clone())));
                 self.agree(id, *index, *term)
             }
-            Observation::Role { role: Role::Follower | Role::Candidate | Role::Learner, .. } => {
+            Observation::Role {
+                role: Role::Follower | Role::Candidate | Role::Learner,
+                ..
+            } => {
                 node.leads = None;
                 Ok(())
             }
@@ -199,7 +262,10 @@ impl Raft {
     fn needless(&self, id: NodeId, from: u64) -> Option<String> {
         let node = &self.nodes[&id];
         let (term, leader) = node.follows()?;
-        let theirs = self.nodes.get(&leader).filter(|theirs| theirs.leads == Some(term))?;
+        let theirs = self
+            .nodes
+            .get(&leader)
+            .filter(|theirs| theirs.leads == Some(term))?;
         let of = node.log.at(from)?.1;
         (theirs.log.at(from)?.1 == of).then(|| match leader == id {
             true => format!("{id}, the leader of term {term}, truncated its own log from index {from}"),
@@ -212,17 +278,24 @@ impl Raft {
     fn leads(&mut self, id: NodeId, term: u64) -> Result<(), Broken> {
         let first = *self.leaders.entry(term).or_insert(id);
         if first != id {
-            return Err(("election-safety", format!("{first} and {id} both became leader of term {term}")));
+            return Err((
+                "election-safety",
+                format!("{first} and {id} both became leader of term {term}"),
+            ));
         }
         let log: &Log = &self.nodes[&id].log;
         if let Some(&(index, (committed, by))) = self.committed.last()
             && committed < term
             && !log.covers(index, committed)
         {
-            let has = log.term_at(index).map_or("nothing".to_string(), |t| format!("an entry of term {t}"));
+            let has = log
+                .term_at(index)
+                .map_or("nothing".to_string(), |t| format!("an entry of term {t}"));
             return Err((
                 "leader-completeness",
-                format!("{id} became leader of term {term} with {has} at index {index}, where {by} committed an entry of term {committed}"),
+                format!(
+                    "{id} became leader of term {term} with {has} at index {index}, where {by} committed an entry of term {committed}"
+                ),
             ));
         }
         Ok(())
@@ -236,30 +309,62 @@ impl Raft {
         if let Some(text) = node.needless.take() {
             return Err(("truncated-without-conflict", text));
         }
-        if let Some(missing) = node.missing.take_if(|missing| entries.iter().any(|mark| (mark.0, mark.1) == (missing.index, missing.term)))
-        {
+        if let Some(missing) = node.missing.take_if(|missing| {
+            entries
+                .iter()
+                .any(|mark| (mark.0, mark.1) == (missing.index, missing.term))
+        }) {
             // What it finds at its start is told first, from the beginning.
-            if node.log.last().is_some_and(|last| last + 1 == entries[0].0) && node.log.at(entries[0].0 - 1).is_some() {
-                return Err(("committed-lost", format!("{}; it restarted without the entry and received it again", missing.text)));
+            if node.log.last().is_some_and(|last| last + 1 == entries[0].0)
+                && node.log.at(entries[0].0 - 1).is_some()
+            {
+                return Err((
+                    "committed-lost",
+                    format!(
+                        "{}; it restarted without the entry and received it again",
+                        missing.text
+                    ),
+                ));
             }
         }
         let log = &mut node.log;
         for mark in entries {
-            if let Some(&(term, by)) = self.committed.get(mark.0).filter(|(term, by)| *by == id && *term != mark.1) {
-                let text =
-                    format!("{by} committed an entry of term {term} at index {}, then overwrote it with one of term {}", mark.0, mark.1);
+            if let Some(&(term, by)) = self
+                .committed
+                .get(mark.0)
+                .filter(|(term, by)| *by == id && *term != mark.1)
+            {
+                let text = format!(
+                    "{by} committed an entry of term {term} at index {}, then overwrote it with one of term {}",
+                    mark.0, mark.1
+                );
                 return Err(("committed-overwritten", text));
             }
             if let Some(last) = log.last().filter(|last| mark.0 > last.saturating_add(1)) {
-                return Err(("log-gap", format!("{id} appended index {} to its log, which ends at index {last}", mark.0)));
+                return Err((
+                    "log-gap",
+                    format!(
+                        "{id} appended index {} to its log, which ends at index {last}",
+                        mark.0
+                    ),
+                ));
             }
             log.put(*mark);
         }
         // The one behind the last, too: it has a new predecessor if nothing was truncated.
-        let behind = entries.last().and_then(|last| log.at(last.0.saturating_add(1)));
+        let behind = entries
+            .last()
+            .and_then(|last| log.at(last.0.saturating_add(1)));
         for LogMark(index, term, hash) in entries.iter().copied().chain(behind) {
             let before = index.checked_sub(1).and_then(|i| log.term_at(i));
-            let known = self.entries.entry(term).or_default().get_or_insert(index, Known { hash, before, by: id });
+            let known = self.entries.entry(term).or_default().get_or_insert(
+                index,
+                Known {
+                    hash,
+                    before,
+                    by: id,
+                },
+            );
             if known.hash != hash {
                 let who = both(known.by, id);
                 let text = format!("{who} different entries of term {term} at index {index}");
@@ -268,7 +373,14 @@ impl Raft {
             match (known.before, before) {
                 (Some(theirs), Some(ours)) if theirs != ours => {
                     let by = known.by;
-                    let (who, first) = (both(by, id), if by == id { format!("{by} had") } else { format!("{by} has") });
+                    let (who, first) = (
+                        both(by, id),
+                        if by == id {
+                            format!("{by} had")
+                        } else {
+                            format!("{by} has")
+                        },
+                    );
                     let text = format!(
                         "{who} the same entry of term {term} at index {index}, but before it {first} term {theirs} and {id} has term {ours}"
                     );
@@ -307,28 +419,52 @@ impl Raft {
     /// Somebody says first that an entry is committed: a majority has it, in every set of voters that counts.
     fn quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
         let has = |member: &u64| {
-            let node = u32::try_from(*member).ok().and_then(|member| self.nodes.get(&NodeId(member)));
+            let node = u32::try_from(*member)
+                .ok()
+                .and_then(|member| self.nodes.get(&NodeId(member)));
             node.is_some_and(|node| node.has_durable(index, term))
         };
-        let counting = self.nodes.iter().filter(|(other, node)| **other == id || node.leads.is_some());
+        let counting = self
+            .nodes
+            .iter()
+            .filter(|(other, node)| **other == id || node.leads.is_some());
         let mut lacking = None;
         for voters in counting.filter_map(|(_, node)| node.voters()) {
-            let short = voters.iter().find(|set| 2 * set.iter().filter(|member| has(member)).count() <= set.len());
+            let short = voters
+                .iter()
+                .find(|set| 2 * set.iter().filter(|member| has(member)).count() <= set.len());
             let Some(set) = short else { return Ok(()) };
             lacking = Some(set);
         }
         let Some(set) = lacking else { return Ok(()) };
-        let with: Vec<String> = set.iter().filter(|member| has(member)).map(|member| format!("n{member}")).collect();
-        let with = if with.is_empty() { "on none".to_string() } else { format!("only on {}", with.join(" ")) };
-        let text = format!("{id} committed index {index} of term {term}, which is durable {with} of {} voters", set.len());
+        let with: Vec<String> = set
+            .iter()
+            .filter(|member| has(member))
+            .map(|member| format!("n{member}"))
+            .collect();
+        let with = if with.is_empty() {
+            "on none".to_string()
+        } else {
+            format!("only on {}", with.join(" "))
+        };
+        let text = format!(
+            "{id} committed index {index} of term {term}, which is durable {with} of {} voters",
+            set.len()
+        );
         Err(("no-quorum", text))
     }
 
     fn agree(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
         let (first, by) = *self.committed.get_or_insert(index, (term, id));
         if first != term {
-            let (then, whose) = if by == id { (" before", "now".to_string()) } else { ("", id.to_string()) };
-            let text = format!("at index {index}, {by} committed an entry of term {first}{then} and {whose} one of term {term}");
+            let (then, whose) = if by == id {
+                (" before", "now".to_string())
+            } else {
+                ("", id.to_string())
+            };
+            let text = format!(
+                "at index {index}, {by} committed an entry of term {first}{then} and {whose} one of term {term}"
+            );
             return Err(("state-machine-safety", text));
         }
         Ok(())
@@ -337,7 +473,11 @@ impl Raft {
 
 /// Who holds something: two nodes, or one at two times.
 fn both(first: NodeId, second: NodeId) -> String {
-    if first == second { format!("{second} held before, and holds now,") } else { format!("{first} and {second} hold") }
+    if first == second {
+        format!("{second} held before, and holds now,")
+    } else {
+        format!("{first} and {second} hold")
+    }
 }
 
 #[cfg(test)]

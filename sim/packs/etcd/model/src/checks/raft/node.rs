@@ -20,7 +20,10 @@ impl Log {
 
     /// The last index, of an entry or of what was purged.
     pub(super) fn last(&self) -> Option<u64> {
-        self.entries.last().map(|(index, _)| *index).max(self.purged.map(|(upto, _)| upto))
+        self.entries
+            .last()
+            .map(|(index, _)| *index)
+            .max(self.purged.map(|(upto, _)| upto))
     }
 
     pub(super) fn at(&self, index: u64) -> Option<LogMark> {
@@ -28,7 +31,10 @@ impl Log {
     }
 
     pub(super) fn term_at(&self, index: u64) -> Option<u64> {
-        let purged = self.purged.filter(|(upto, _)| *upto == index).map(|(_, term)| term);
+        let purged = self
+            .purged
+            .filter(|(upto, _)| *upto == index)
+            .map(|(_, term)| term);
         self.entries.get(index).map(|mark| mark.1).or(purged)
     }
 
@@ -73,8 +79,11 @@ struct Durable {
 
 impl Durable {
     fn has(log: &Log, upto: Option<u64>, snapshot: Option<u64>, index: u64, term: u64) -> bool {
-        let in_log = upto.is_some_and(|durable| durable >= index) && log.term_at(index) == Some(term);
-        in_log || snapshot.is_some_and(|snapshot| snapshot >= index) || log.purged.is_some_and(|(upto, _)| upto >= index)
+        let in_log =
+            upto.is_some_and(|durable| durable >= index) && log.term_at(index) == Some(term);
+        in_log
+            || snapshot.is_some_and(|snapshot| snapshot >= index)
+            || log.purged.is_some_and(|(upto, _)| upto >= index)
     }
 }
 
@@ -120,11 +129,18 @@ impl NodeState {
         let (upto, snapshot) = (self.durable.take(), self.snapshot.take());
         // One that starts twice in a row without a word found the same both times.
         if self.earlier.is_none() || upto.is_some() {
-            self.earlier = Some(Box::new(Durable { log, upto, snapshot }));
+            self.earlier = Some(Box::new(Durable {
+                log,
+                upto,
+                snapshot,
+            }));
         }
         // What of them is still there is told again.
         self.memberships.clear();
-        let removed = self.removed.take().filter(|removed| removed.durable && !self.damaged);
+        let removed = self
+            .removed
+            .take()
+            .filter(|removed| removed.durable && !self.damaged);
         self.missing = removed.or(self.missing.take());
         self.needless = None;
         self.is_up = true;
@@ -139,17 +155,39 @@ impl NodeState {
         if !std::mem::take(&mut self.starting) || self.damaged || self.began_anew {
             return Ok(());
         }
-        let Some(Durable { log, upto: Some(upto), .. }) = self.earlier.as_deref() else { return Ok(()) };
+        let Some(Durable {
+            log,
+            upto: Some(upto),
+            ..
+        }) = self.earlier.as_deref()
+        else {
+            return Ok(());
+        };
         // A log in which a snapshot's last entry is another one is replaced by the snapshot, whole.
-        if self.log.purged.is_some_and(|(index, term)| log.term_at(index).is_some_and(|had| had != term)) {
+        if self
+            .log
+            .purged
+            .is_some_and(|(index, term)| log.term_at(index).is_some_and(|had| had != term))
+        {
             return Ok(());
         }
         let kept = |index: u64, mark: &LogMark| {
-            self.log.purged.is_some_and(|(purged, _)| index <= purged) || self.log.term_at(index) == Some(mark.1)
+            self.log.purged.is_some_and(|(purged, _)| index <= purged)
+                || self.log.term_at(index) == Some(mark.1)
         };
-        let lost = log.from(0).take_while(|mark| mark.0 <= *upto).find(|mark| !kept(mark.0, mark));
-        let Some(mark @ LogMark(index, ..)) = lost else { return Ok(()) };
-        let now = self.log.term_at(index).map_or("nothing".to_string(), |term| format!("an entry of term {term}"));
+        let lost = log
+            .from(0)
+            .take_while(|mark| mark.0 <= *upto)
+            .find(|mark| !kept(mark.0, mark));
+        let Some(mark @ LogMark(index, ..)) = lost else {
+            return Ok(());
+        };
+        let now = self
+            .log
+            .term_at(index)
+            .map_or("nothing".to_string(), |term| {
+                format!("an entry of term {term}")
+            });
         let text = format!(
             "{id} had synced its log up to index {upto}, but after a restart it had {now} at index {index} instead of an entry of term {}",
             mark.1
@@ -159,11 +197,18 @@ impl NodeState {
 
     /// The sets of voters of the last membership that it knows; `None`: it told of none.
     pub(super) fn voters(&self) -> Option<&[Vec<u64>]> {
-        self.memberships.last_key_value().map(|(_, voters)| &voters[..])
+        self.memberships
+            .last_key_value()
+            .map(|(_, voters)| &voters[..])
     }
 
     /// An entry of its log is a membership.
-    pub(super) fn membership(&mut self, id: NodeId, index: u64, voters: &[Vec<u64>]) -> Result<(), Broken> {
+    pub(super) fn membership(
+        &mut self,
+        id: NodeId,
+        index: u64,
+        voters: &[Vec<u64>],
+    ) -> Result<(), Broken> {
         drop(self.memberships.split_off(&index));
         if let Some((before, old)) = self.memberships.last_key_value()
             && !voters.iter().any(|set| old.contains(set))
@@ -183,14 +228,28 @@ impl NodeState {
     pub(super) fn has_durable(&self, index: u64, term: u64) -> bool {
         let earlier = self.earlier.as_ref();
         Durable::has(&self.log, self.durable, self.snapshot, index, term)
-            || earlier.is_some_and(|found| Durable::has(&found.log, found.upto, found.snapshot, index, term))
+            || earlier.is_some_and(|found| {
+                Durable::has(&found.log, found.upto, found.snapshot, index, term)
+            })
     }
 
     /// Its disk is new. What it had acknowledged may have been counted already.
     pub(super) fn replaced(&mut self) {
         let (log, upto, snapshot) = (std::mem::take(&mut self.log), self.durable, self.snapshot);
-        let had = if upto.is_some() { Some(Box::new(Durable { log, upto, snapshot })) } else { self.earlier.take() };
-        *self = NodeState { earlier: had, began_anew: true, ..NodeState::default() };
+        let had = if upto.is_some() {
+            Some(Box::new(Durable {
+                log,
+                upto,
+                snapshot,
+            }))
+        } else {
+            self.earlier.take()
+        };
+        *self = NodeState {
+            earlier: had,
+            began_anew: true,
+            ..NodeState::default()
+        };
     }
 
     /// Its log is durable up to here: it told what it found at its start, too.
@@ -226,8 +285,13 @@ impl NodeState {
 
     pub(super) fn snapshot_built(&mut self, id: NodeId, index: u64) -> Result<(), Broken> {
         if self.applied.is_none_or(|applied| index > applied) {
-            let applied = self.applied.map_or("nothing".to_string(), |i| format!("index {i}"));
-            return Err(("snapshot-ahead", format!("{id} wrote a snapshot up to index {index}, having applied {applied}")));
+            let applied = self
+                .applied
+                .map_or("nothing".to_string(), |i| format!("index {i}"));
+            return Err((
+                "snapshot-ahead",
+                format!("{id} wrote a snapshot up to index {index}, having applied {applied}"),
+            ));
         }
         self.snapshot = self.snapshot.max(Some(index));
         Ok(())
@@ -235,20 +299,44 @@ impl NodeState {
 
     /// `granted`: a quorum voted for it, so it leads. A node that voted for another in that term, or
     /// stood for election itself, then follows: that is no second vote.
-    pub(super) fn vote(&mut self, id: NodeId, term: u64, whom: Option<NodeId>, granted: bool) -> Result<(), Broken> {
-        let fresh = TermVote { term, voted_for: None, leader: None };
+    pub(super) fn vote(
+        &mut self,
+        id: NodeId,
+        term: u64,
+        whom: Option<NodeId>,
+        granted: bool,
+    ) -> Result<(), Broken> {
+        let fresh = TermVote {
+            term,
+            voted_for: None,
+            leader: None,
+        };
         let mut vote = match self.vote {
             Some(before) if term < before.term => {
-                return Err(("monotonic-term", format!("{id}'s term decreased from {} to {term}", before.term)));
+                return Err((
+                    "monotonic-term",
+                    format!("{id}'s term decreased from {} to {term}", before.term),
+                ));
             }
             Some(before) if term == before.term => before,
             _ => fresh,
         };
-        let earlier = if granted { vote.leader } else { vote.voted_for.or(vote.leader) };
+        let earlier = if granted {
+            vote.leader
+        } else {
+            vote.voted_for.or(vote.leader)
+        };
         if earlier.is_some() && earlier != whom {
             let name = |n: Option<NodeId>| n.map_or("nobody".to_string(), |n| n.to_string());
             let how = if granted { "followed" } else { "voted for" };
-            return Err(("one-vote-a-term", format!("{id} {how} {} and then {}, both in term {term}", name(earlier), name(whom))));
+            return Err((
+                "one-vote-a-term",
+                format!(
+                    "{id} {how} {} and then {}, both in term {term}",
+                    name(earlier),
+                    name(whom)
+                ),
+            ));
         }
         match granted {
             true => vote.leader = whom,
@@ -261,7 +349,12 @@ impl NodeState {
     pub(super) fn truncate(&mut self, id: NodeId, after: Option<u64>) -> Result<(), Broken> {
         let from = after.map_or(0, |i| i + 1);
         if let Some(committed) = self.committed.filter(|c| from <= *c) {
-            return Err(("committed-truncated", format!("{id} truncated its log from index {from}, but had committed up to {committed}")));
+            return Err((
+                "committed-truncated",
+                format!(
+                    "{id} truncated its log from index {from}, but had committed up to {committed}"
+                ),
+            ));
         }
         self.log.entries.truncate(from);
         drop(self.memberships.split_off(&from));
@@ -274,11 +367,17 @@ impl NodeState {
         if let Some(last) = self.log.last().max(self.snapshot)
             && index > last
         {
-            return Err(("committed-beyond-log", format!("{id} committed index {index}, but its log ends at index {last}")));
+            return Err((
+                "committed-beyond-log",
+                format!("{id} committed index {index}, but its log ends at index {last}"),
+            ));
         }
         let from = match self.committed {
             Some(before) if index < before => {
-                return Err(("monotonic-commit", format!("{id}'s commit index decreased from {before} to {index}")));
+                return Err((
+                    "monotonic-commit",
+                    format!("{id}'s commit index decreased from {before} to {index}"),
+                ));
             }
             Some(before) => before + 1,
             None => index,
@@ -292,16 +391,35 @@ impl NodeState {
         if let Some(applied) = self.applied
             && first != applied + 1
         {
-            return Err(("monotonic-applied", format!("{id} applied index {first} right after index {applied}")));
+            return Err((
+                "monotonic-applied",
+                format!("{id} applied index {first} right after index {applied}"),
+            ));
         }
         if self.committed.is_none_or(|committed| last > committed) {
-            let committed = self.committed.map_or("nothing".to_string(), |c| c.to_string());
-            return Err(("applied-uncommitted", format!("{id} applied index {last}, having committed {committed}")));
+            let committed = self
+                .committed
+                .map_or("nothing".to_string(), |c| c.to_string());
+            return Err((
+                "applied-uncommitted",
+                format!("{id} applied index {last}, having committed {committed}"),
+            ));
         }
         // A log whose head is gone is covered by a snapshot, before it is used.
-        if let Some((upto, _)) = self.log.purged.filter(|(upto, _)| self.snapshot.is_none_or(|snapshot| *upto > snapshot)) {
-            let snapshot = self.snapshot.map_or("nothing".to_string(), |i| format!("index {i}"));
-            return Err(("purged-ahead", format!("{id} purged its log up to index {upto}, but its snapshot ends at {snapshot}")));
+        if let Some((upto, _)) = self
+            .log
+            .purged
+            .filter(|(upto, _)| self.snapshot.is_none_or(|snapshot| *upto > snapshot))
+        {
+            let snapshot = self
+                .snapshot
+                .map_or("nothing".to_string(), |i| format!("index {i}"));
+            return Err((
+                "purged-ahead",
+                format!(
+                    "{id} purged its log up to index {upto}, but its snapshot ends at {snapshot}"
+                ),
+            ));
         }
         self.applied = Some(last);
         Ok(())
@@ -310,7 +428,12 @@ impl NodeState {
     /// A snapshot replaced the state.
     pub(super) fn jump(&mut self, id: NodeId, index: u64) -> Result<(), Broken> {
         if let Some(applied) = self.applied.filter(|applied| *applied > index) {
-            return Err(("monotonic-applied", format!("{id} went back from index {applied} to a snapshot that ends at index {index}")));
+            return Err((
+                "monotonic-applied",
+                format!(
+                    "{id} went back from index {applied} to a snapshot that ends at index {index}"
+                ),
+            ));
         }
         self.covered(index);
         self.applied = Some(index);
@@ -322,6 +445,14 @@ impl NodeState {
 
 /// Sets of voters in words.
 fn sets(voters: &[Vec<u64>]) -> String {
-    let set = |set: &Vec<u64>| format!("the voters {}", set.iter().map(|n| format!("n{n}")).collect::<Vec<_>>().join(" "));
+    let set = |set: &Vec<u64>| {
+        format!(
+            "the voters {}",
+            set.iter()
+                .map(|n| format!("n{n}"))
+                .collect::<Vec<_>>()
+                .join(" ")
+        )
+    };
     voters.iter().map(set).collect::<Vec<_>>().join(" and ")
 }

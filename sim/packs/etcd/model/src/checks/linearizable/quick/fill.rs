@@ -30,7 +30,9 @@ impl Replay<'_> {
             Kind::Txn => {
                 let mut keys = Vec::new();
                 self.may_leave(&row, |key, _| keys.push(key));
-                keys.into_iter().map(|key| (key, self.cells[key as usize])).collect()
+                keys.into_iter()
+                    .map(|key| (key, self.cells[key as usize]))
+                    .collect()
             }
             _ => vec![],
         };
@@ -38,14 +40,28 @@ impl Replay<'_> {
             return false;
         }
         if row.kind == Kind::Txn {
-            let after: Vec<(u32, Cell)> = before.iter().map(|(key, _)| (*key, self.cells[*key as usize])).collect();
-            before.iter().rev().for_each(|(key, cell)| self.set(*key, cell.value, cell.written));
+            let after: Vec<(u32, Cell)> = before
+                .iter()
+                .map(|(key, _)| (*key, self.cells[*key as usize]))
+                .collect();
+            before
+                .iter()
+                .rev()
+                .for_each(|(key, cell)| self.set(*key, cell.value, cell.written));
             self.changes.clear();
-            let changed: Vec<(u32, Cell)> = after.into_iter().filter(|(_, cell)| cell.written == revision).collect();
-            if !changed.iter().all(|(key, cell)| self.permits(*key, cell.value, revision)) {
+            let changed: Vec<(u32, Cell)> = after
+                .into_iter()
+                .filter(|(_, cell)| cell.written == revision)
+                .collect();
+            if !changed
+                .iter()
+                .all(|(key, cell)| self.permits(*key, cell.value, revision))
+            {
                 return false;
             }
-            changed.iter().for_each(|(key, cell)| self.set(*key, cell.value, revision));
+            changed
+                .iter()
+                .for_each(|(key, cell)| self.set(*key, cell.value, revision));
         }
         self.used[i as usize] = true;
         self.journal.push(Undo::Used(i, false));
@@ -53,10 +69,21 @@ impl Replay<'_> {
     }
 
     /// A write that leaves this in the key is done; if it cannot be yet, one that makes it possible.
-    pub(super) fn take_for(&mut self, key: u32, value: u32, revision: u64, depth: usize) -> Option<u32> {
+    pub(super) fn take_for(
+        &mut self,
+        key: u32,
+        value: u32,
+        revision: u64,
+        depth: usize,
+    ) -> Option<u32> {
         let writers = self.writers.get(&(key, value))?;
         // Those that are used are mostly at the beginning.
-        let some: Vec<u32> = writers.iter().copied().filter(|i| !self.used[*i as usize]).take(8).collect();
+        let some: Vec<u32> = writers
+            .iter()
+            .copied()
+            .filter(|i| !self.used[*i as usize])
+            .take(8)
+            .collect();
         for &i in &some {
             if self.take(i, revision) {
                 return Some(i);
@@ -72,7 +99,11 @@ impl Replay<'_> {
             };
             self.chained = true;
             let done = expects.into_iter().find_map(|(key, holds)| {
-                if self.cells[key as usize].value == holds { None } else { self.take_for(key, holds, revision, depth - 1) }
+                if self.cells[key as usize].value == holds {
+                    None
+                } else {
+                    self.take_for(key, holds, revision, depth - 1)
+                }
             });
             self.chained = false;
             done
@@ -82,25 +113,45 @@ impl Replay<'_> {
     /// What must be in a key, and is not, so that the one lost swap that leaves a value there can do it.
     pub(super) fn expected(&self, key: u32, value: u32) -> Option<u32> {
         let writers = self.writers.get(&(key, value))?;
-        let mut left = writers.iter().filter(|i| !self.used[**i as usize]).map(|i| &self.log.rows[*i as usize]);
-        let only = left.next().filter(|row| row.kind == Kind::Swap && row.extra != self.cells[key as usize].value)?;
+        let mut left = writers
+            .iter()
+            .filter(|i| !self.used[**i as usize])
+            .map(|i| &self.log.rows[*i as usize]);
+        let only = left
+            .next()
+            .filter(|row| row.kind == Kind::Swap && row.extra != self.cells[key as usize].value)?;
         left.next().is_none().then_some(only.extra)
     }
 
     /// Any lost write of a key.
     pub(super) fn take_any_of(&mut self, key: u32, revision: u64) -> Option<u32> {
         let writers = self.of_key.get(&key)?;
-        let some: Vec<u32> = writers.iter().copied().filter(|i| !self.used[*i as usize]).take(TRIES).collect();
+        let some: Vec<u32> = writers
+            .iter()
+            .copied()
+            .filter(|i| !self.used[*i as usize])
+            .take(TRIES)
+            .collect();
         some.into_iter().find(|i| self.take(*i, revision))
     }
 
     /// Nobody claims this revision: one of the lost writes is done.
-    pub(super) fn fill(&mut self, revision: u64, foreign_floor: u64, unseen_first: bool) -> Option<()> {
+    pub(super) fn fill(
+        &mut self,
+        revision: u64,
+        foreign_floor: u64,
+        unseen_first: bool,
+    ) -> Option<()> {
         if let Some(given) = &self.given {
-            let at = given.binary_search_by_key(&revision, |fill| fill.revision).ok()?;
+            let at = given
+                .binary_search_by_key(&revision, |fill| fill.revision)
+                .ok()?;
             let op = given[at].op;
             if op == NONE {
-                self.foreign_left = self.foreign_left.checked_sub(1).filter(|_| foreign_floor < revision)?;
+                self.foreign_left = self
+                    .foreign_left
+                    .checked_sub(1)
+                    .filter(|_| foreign_floor < revision)?;
                 return Some(());
             }
             let row = self.log.rows[op as usize];
@@ -113,14 +164,22 @@ impl Replay<'_> {
             self.fills.push(fill(op, u64::MAX));
             return Some(());
         }
-        let urgent = self.required.peek().is_some_and(|Reverse((by, _))| *by <= revision.saturating_add(self.slack));
+        let urgent = self
+            .required
+            .peek()
+            .is_some_and(|Reverse((by, _))| *by <= revision.saturating_add(self.slack));
         // Where what is out of the model may have taken every gap that is left, nothing of the others need have happened but what is required.
         let gaps_left = self.gaps.len() - self.gaps.partition_point(|gap| *gap < revision);
         let out_of_model = foreign_floor < revision && self.foreign_left >= gaps_left;
         if (unseen_first || !urgent)
-            && let Some(op) = if out_of_model { self.take_foreign() } else { self.take_unseen(revision) }
+            && let Some(op) = if out_of_model {
+                self.take_foreign()
+            } else {
+                self.take_unseen(revision)
+            }
         {
-            self.fills.push(fill(op, if out_of_model { u64::MAX } else { 0 }));
+            self.fills
+                .push(fill(op, if out_of_model { u64::MAX } else { 0 }));
             return Some(());
         }
         let journal = self.journal.len();
@@ -131,16 +190,18 @@ impl Replay<'_> {
             let done = match self.needed(key, revision) {
                 Some((_, still)) if still != by => continue,
                 // Told when it was written, it is that revision's.
-                Some((Known::Holds(value, written), _)) if written > revision => match self.expected(key, value) {
-                    // But what it expects must be there by then.
-                    Some(holds) => {
-                        self.chained = true;
-                        let done = self.take_for(key, holds, revision, 3);
-                        self.chained = false;
-                        done
+                Some((Known::Holds(value, written), _)) if written > revision => {
+                    match self.expected(key, value) {
+                        // But what it expects must be there by then.
+                        Some(holds) => {
+                            self.chained = true;
+                            let done = self.take_for(key, holds, revision, 3);
+                            self.chained = false;
+                            done
+                        }
+                        None => None,
                     }
-                    None => None,
-                },
+                }
                 Some((Known::Holds(value, _), _)) => self.take_for(key, value, revision, 4),
                 Some(_) => self.take_any_of(key, revision),
                 // It is not required any more.
@@ -149,12 +210,17 @@ impl Replay<'_> {
             if let Some(op) = done {
                 taken = Some(op);
                 if by > revision && !unseen_first {
-                    self.marks.push(Mark { revision, by, journal });
+                    self.marks.push(Mark {
+                        revision,
+                        by,
+                        journal,
+                    });
                 }
                 // One that another one needs stays where it is.
                 let simple = matches!(self.log.rows[op as usize].kind, Kind::Put | Kind::Delete);
                 let movable = simple && self.needed(key, revision).is_none();
-                self.fills.push(fill(op, if movable { by } else { u64::MAX }));
+                self.fills
+                    .push(fill(op, if movable { by } else { u64::MAX }));
                 break;
             }
             later.push(Reverse((by, key)));
@@ -174,7 +240,13 @@ impl Replay<'_> {
             self.fills.push(fill(op, 0));
             return Some(());
         }
-        let some: Vec<u32> = self.delicate.iter().copied().filter(|i| !self.used[*i as usize]).take(TRIES).collect();
+        let some: Vec<u32> = self
+            .delicate
+            .iter()
+            .copied()
+            .filter(|i| !self.used[*i as usize])
+            .take(TRIES)
+            .collect();
         if let Some(op) = some.into_iter().find(|i| self.take(*i, revision)) {
             let row = &self.log.rows[op as usize];
             let unseen = row.kind == Kind::Delete && self.may_hold(row.key, NONE, revision);
@@ -203,7 +275,9 @@ impl Replay<'_> {
         for turn in 0..keys {
             let at = (self.unseen_at + turn) % keys;
             let (key, waiting, head) = &self.unseen[at];
-            let (key, head, Some(&i)) = (*key, *head, waiting.get(*head)) else { continue };
+            let (key, head, Some(&i)) = (*key, *head, waiting.get(*head)) else {
+                continue;
+            };
             let row = self.log.rows[i as usize];
             // With a floor too high, those behind it are no better.
             if row.floor < revision && self.permits(key, row.value, revision) {
@@ -215,7 +289,14 @@ impl Replay<'_> {
                 }
             }
         }
-        let some: Vec<u32> = self.returned.iter().rev().copied().filter(|i| !self.used[*i as usize]).take(TRIES).collect();
+        let some: Vec<u32> = self
+            .returned
+            .iter()
+            .rev()
+            .copied()
+            .filter(|i| !self.used[*i as usize])
+            .take(TRIES)
+            .collect();
         some.into_iter().find(|i| self.take(*i, revision))
     }
 }

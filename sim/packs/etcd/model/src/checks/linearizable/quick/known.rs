@@ -15,7 +15,12 @@ impl Replay<'_> {
             Kind::Delete => each(row.key, NONE),
             Kind::Txn => {
                 let txn = &self.log.txns[row.extra as usize];
-                for step in txn.then.iter().chain(&txn.otherwise).filter(|s| s.kind != Kind::Get) {
+                for step in txn
+                    .then
+                    .iter()
+                    .chain(&txn.otherwise)
+                    .filter(|s| s.kind != Kind::Get)
+                {
                     each(step.key, step.value);
                 }
             }
@@ -26,7 +31,9 @@ impl Replay<'_> {
     pub(super) fn file_lost(&mut self, lost: &[u32]) {
         for &i in lost {
             let mut leaves = Vec::new();
-            self.may_leave(&self.log.rows[i as usize], |key, value| leaves.push((key, value)));
+            self.may_leave(&self.log.rows[i as usize], |key, value| {
+                leaves.push((key, value))
+            });
             for (key, value) in leaves {
                 self.known.entry(key).or_default();
                 let writers = self.writers.entry((key, value)).or_default();
@@ -74,7 +81,9 @@ impl Replay<'_> {
                     }
                     let prefix = row.key;
                     for &key in &self.changeable {
-                        if self.prefixes_of[key as usize].contains(&prefix) && !shown.contains_key(&key) {
+                        if self.prefixes_of[key as usize].contains(&prefix)
+                            && !shown.contains_key(&key)
+                        {
                             tell(key, at, Known::Holds(NONE, 0));
                         }
                     }
@@ -82,14 +91,23 @@ impl Replay<'_> {
                 Kind::Txn => {
                     let txn = &log.txns[row.extra as usize];
                     if row.yes {
-                        txn.compare.iter().for_each(|(key, holds)| tell(*key, before, Known::Holds(*holds, 0)));
+                        txn.compare
+                            .iter()
+                            .for_each(|(key, holds)| tell(*key, before, Known::Holds(*holds, 0)));
                     }
-                    for (i, step) in if row.yes { &txn.then } else { &txn.otherwise }.iter().enumerate() {
+                    for (i, step) in if row.yes { &txn.then } else { &txn.otherwise }
+                        .iter()
+                        .enumerate()
+                    {
                         let steps = if row.yes { &txn.then } else { &txn.otherwise };
                         // Of a key that it changed before, it tells its own doing.
-                        let own = steps[..i].iter().any(|s| s.key == step.key && s.kind != Kind::Get);
+                        let own = steps[..i]
+                            .iter()
+                            .any(|s| s.key == step.key && s.kind != Kind::Get);
                         match step.kind {
-                            Kind::Get if !own => tell(step.key, before, Known::Holds(step.answer, 0)),
+                            Kind::Get if !own => {
+                                tell(step.key, before, Known::Holds(step.answer, 0))
+                            }
                             Kind::Put => tell(step.key, row.revision, Known::Written),
                             Kind::Delete if step.answer == 1 => {
                                 if !own {
@@ -139,11 +157,16 @@ impl Replay<'_> {
             for &i in lost.iter().rev() {
                 let row = &self.log.rows[i as usize];
                 let mut was_seen = false;
-                self.may_leave(row, |key, value| was_seen |= value != NONE && seen.contains_key(&(key, value)));
+                self.may_leave(row, |key, value| {
+                    was_seen |= value != NONE && seen.contains_key(&(key, value))
+                });
                 match row.kind {
                     _ if !was_seen => {}
                     Kind::Swap => _ = seen.insert((row.key, row.extra), ()),
-                    Kind::Txn => self.log.txns[row.extra as usize].compare.iter().for_each(|c| _ = seen.insert(*c, ())),
+                    Kind::Txn => self.log.txns[row.extra as usize]
+                        .compare
+                        .iter()
+                        .for_each(|c| _ = seen.insert(*c, ())),
                     _ => {}
                 }
             }
@@ -157,12 +180,15 @@ impl Replay<'_> {
             let mut was_seen = false;
             // What several may have left is not tied to one of them; that something is absent, neither.
             self.may_leave(row, |key, value| {
-                was_seen |= value != NONE && seen.contains_key(&(key, value)) && self.writers[&(key, value)].len() == 1;
+                was_seen |= value != NONE
+                    && seen.contains_key(&(key, value))
+                    && self.writers[&(key, value)].len() == 1;
             });
             if !was_seen {
                 let mut keys = Vec::new();
                 self.may_leave(row, |key, _| keys.push(key));
-                keys.into_iter().for_each(|key| self.of_key.entry(key).or_default().push(i));
+                keys.into_iter()
+                    .for_each(|key| self.of_key.entry(key).or_default().push(i));
             }
             match row.kind {
                 _ if was_seen => {}
@@ -175,12 +201,25 @@ impl Replay<'_> {
     }
 
     /// What a row that does not fit tells: whether that is impossible, whoever filled the gaps.
-    pub(super) fn missed(&self, i: u32, revision: u64, claims: &[u32], out_of_model: &OutOfModel) -> ReplayFailure {
+    pub(super) fn missed(
+        &self,
+        i: u32,
+        revision: u64,
+        claims: &[u32],
+        out_of_model: &OutOfModel,
+    ) -> ReplayFailure {
         let mut told: Vec<(u32, u32, u64)> = Vec::new();
         self.tells(i, |key, value, written| told.push((key, value, written)));
         let impossible = told.into_iter().find_map(|(key, value, written)| {
             let since = self.cannot_hold(key, value, written, revision, claims, out_of_model)?;
-            Some(ReplayFailure::Impossible(Box::new(Impossible { row: i, key, value, revision, since, filled: None })))
+            Some(ReplayFailure::Impossible(Box::new(Impossible {
+                row: i,
+                key,
+                value,
+                revision,
+                since,
+                filled: None,
+            })))
         });
         impossible.unwrap_or(ReplayFailure::Unsure)
     }
@@ -189,19 +228,45 @@ impl Replay<'_> {
     pub(super) fn nobody_wrote(&self, order: &InOrder<'_>) -> Option<Impossible> {
         let log = self.log;
         let mut first: Option<Impossible> = None;
-        for (i, row) in log.rows.iter().enumerate().filter(|(_, row)| row.revision > 0) {
-            let past = if row.kind == Kind::Range { log.ranges[row.extra as usize].at } else { None };
+        for (i, row) in log
+            .rows
+            .iter()
+            .enumerate()
+            .filter(|(_, row)| row.revision > 0)
+        {
+            let past = if row.kind == Kind::Range {
+                log.ranges[row.extra as usize].at
+            } else {
+                None
+            };
             let revision = past.unwrap_or(row.revision).max(1) - u64::from(row.changed);
-            if first.as_ref().is_some_and(|first| first.revision <= revision) {
+            if first
+                .as_ref()
+                .is_some_and(|first| first.revision <= revision)
+            {
                 continue;
             }
             self.tells(i as u32, |key, value, written| {
                 // Of other keys it depends on what was there.
                 if self.known.contains_key(&key)
                     && first.as_ref().is_none_or(|first| first.revision > revision)
-                    && let Some(since) = self.cannot_hold(key, value, written, revision, &order.claims, order.out_of_model)
+                    && let Some(since) = self.cannot_hold(
+                        key,
+                        value,
+                        written,
+                        revision,
+                        &order.claims,
+                        order.out_of_model,
+                    )
                 {
-                    first = Some(Impossible { row: i as u32, key, value, revision, since, filled: None });
+                    first = Some(Impossible {
+                        row: i as u32,
+                        key,
+                        value,
+                        revision,
+                        since,
+                        filled: None,
+                    });
                 }
             });
         }
@@ -219,13 +284,19 @@ impl Replay<'_> {
             Kind::Range => {
                 let range = &log.ranges[row.extra as usize];
                 let shown = &log.shown[range.shown.start as usize..range.shown.end as usize];
-                shown.iter().for_each(|kv| each(kv.key, kv.value, kv.written));
+                shown
+                    .iter()
+                    .for_each(|kv| each(kv.key, kv.value, kv.written));
                 let is_shown = |key: u32| shown.iter().any(|kv| kv.key == key);
-                let missing =
-                    (0..self.cells.len() as u32).filter(|key| self.prefixes_of[*key as usize].contains(&row.key) && !is_shown(*key));
+                let missing = (0..self.cells.len() as u32).filter(|key| {
+                    self.prefixes_of[*key as usize].contains(&row.key) && !is_shown(*key)
+                });
                 missing.for_each(|key| each(key, NONE, 0));
             }
-            Kind::Txn if row.yes => log.txns[row.extra as usize].compare.iter().for_each(|(key, holds)| each(*key, *holds, 0)),
+            Kind::Txn if row.yes => log.txns[row.extra as usize]
+                .compare
+                .iter()
+                .for_each(|(key, holds)| each(*key, *holds, 0)),
             _ => {}
         }
     }
@@ -243,7 +314,8 @@ impl Replay<'_> {
         let Some((all, _)) = self.known.get(&key) else {
             // Nobody of unknown outcome could change it: it holds what it holds.
             let cell = self.cells[key as usize];
-            return (cell.value != value || (written != 0 && written != cell.written)).then_some(cell.written.max(1));
+            return (cell.value != value || (written != 0 && written != cell.written))
+                .then_some(cell.written.max(1));
         };
         let end = all.partition_point(|(r, _)| *r <= revision);
         let mut since = 1;
@@ -258,7 +330,9 @@ impl Replay<'_> {
                     left?;
                     true
                 }
-                Known::Holds(other, told) => *other != value || (written != 0 && *told != 0 && *told != written),
+                Known::Holds(other, told) => {
+                    *other != value || (written != 0 && *told != 0 && *told != written)
+                }
                 Known::There => value == NONE,
                 Known::HoldsNot(not) => *not == value,
             };
@@ -272,10 +346,18 @@ impl Replay<'_> {
             return None;
         }
         let gap = |r: u64| claims[r as usize] == NONE && !out_of_model.claims.contains_key(&r);
-        let (from, to) = if written > 0 { (written, written) } else { (since + 1, revision) };
-        let latest = (from.max(since + 1).max(2)..=to.min(revision)).rev().find(|r| gap(*r));
+        let (from, to) = if written > 0 {
+            (written, written)
+        } else {
+            (since + 1, revision)
+        };
+        let latest = (from.max(since + 1).max(2)..=to.min(revision))
+            .rev()
+            .find(|r| gap(*r));
         let by_lost = latest.is_some_and(|latest| {
-            self.writers.get(&(key, value)).is_some_and(|w| w.iter().any(|i| self.log.rows[*i as usize].floor < latest))
+            self.writers
+                .get(&(key, value))
+                .is_some_and(|w| w.iter().any(|i| self.log.rows[*i as usize].floor < latest))
         });
         (!by_lost).then_some(since)
     }
@@ -289,7 +371,11 @@ impl Replay<'_> {
             Kind::Txn => {
                 let txn = &self.log.txns[row.extra as usize];
                 let steps = if row.yes { &txn.then } else { &txn.otherwise };
-                steps.iter().rev().find(|s| s.key == key && s.kind != Kind::Get).map(|s| s.value)
+                steps
+                    .iter()
+                    .rev()
+                    .find(|s| s.key == key && s.kind != Kind::Get)
+                    .map(|s| s.value)
             }
             Kind::Get | Kind::Range => None,
         }
@@ -297,7 +383,9 @@ impl Replay<'_> {
 
     /// What is known of a key from a revision on, the next first.
     pub(super) fn ahead(&mut self, key: u32, from: u64) -> &[(u64, Known)] {
-        let Some((all, past)) = self.known.get_mut(&key) else { return &[] };
+        let Some((all, past)) = self.known.get_mut(&key) else {
+            return &[];
+        };
         while all.get(*past).is_some_and(|(revision, _)| *revision < from) {
             *past += 1;
         }
@@ -311,7 +399,11 @@ impl Replay<'_> {
         for (by, known) in self.ahead(key, from) {
             match *known {
                 Known::Written => break,
-                Known::Holds(value, written) if cell.value == value && (written == 0 || written == cell.written) => break,
+                Known::Holds(value, written)
+                    if cell.value == value && (written == 0 || written == cell.written) =>
+                {
+                    break;
+                }
                 // Told when it was written, it must be then; and what is told before that may be true of it.
                 Known::Holds(_, written) => {
                     let by = if written >= from { written } else { *by };
@@ -334,10 +426,16 @@ impl Replay<'_> {
 
     /// Whether a lost put or delete is left that leaves this in a key, and a gap for it behind a revision.
     pub(super) fn comes_anyhow(&self, key: u32, value: u32, revision: u64, by: u64) -> bool {
-        let gaps = self.gaps.partition_point(|gap| *gap <= revision)..self.gaps.partition_point(|gap| *gap <= by);
-        let Some(last) = self.gaps[gaps.start.min(gaps.end)..gaps.end].last() else { return false };
+        let gaps = self.gaps.partition_point(|gap| *gap <= revision)
+            ..self.gaps.partition_point(|gap| *gap <= by);
+        let Some(last) = self.gaps[gaps.start.min(gaps.end)..gaps.end].last() else {
+            return false;
+        };
         // What is put before it can be deleted by it.
-        let puts = |i: &u32| !self.used[*i as usize] && matches!(self.log.rows[*i as usize].kind, Kind::Put | Kind::Delete);
+        let puts = |i: &u32| {
+            !self.used[*i as usize]
+                && matches!(self.log.rows[*i as usize].kind, Kind::Put | Kind::Delete)
+        };
         // They are in order of their floors, and those that are used are mostly at the beginning.
         self.writers.get(&(key, value)).is_some_and(|writers| {
             let in_time = writers.partition_point(|i| self.log.rows[*i as usize].floor < *last);
@@ -370,7 +468,9 @@ impl Replay<'_> {
 
     /// Whether a key may hold this from a revision on, until it is written over: nobody tells otherwise before.
     pub(super) fn may_hold(&self, key: u32, value: u32, revision: u64) -> bool {
-        let Some((all, _)) = self.known.get(&key) else { return true };
+        let Some((all, _)) = self.known.get(&key) else {
+            return true;
+        };
         let next = all.partition_point(|(at, _)| *at < revision);
         for (_, known) in &all[next..] {
             match *known {
@@ -386,8 +486,14 @@ impl Replay<'_> {
 
     /// The last revision before one at which somebody told what a key holds.
     pub(super) fn since(&self, key: u32, revision: u64) -> u64 {
-        let Some((all, _)) = self.known.get(&key) else { return 0 };
+        let Some((all, _)) = self.known.get(&key) else {
+            return 0;
+        };
         let before = all.partition_point(|(at, _)| *at < revision);
-        all[..before].iter().rev().find(|(_, known)| *known != Known::Written).map_or(0, |(at, _)| *at)
+        all[..before]
+            .iter()
+            .rev()
+            .find(|(_, known)| *known != Known::Written)
+            .map_or(0, |(at, _)| *at)
     }
 }

@@ -38,12 +38,30 @@ const LITTLE: usize = 256;
 const ASKED_EVERY: u64 = 1 << 14;
 
 /// Replays the history to a witness, or says where it found none.
-pub(super) fn witness(log: &Log, out_of_model: &OutOfModel, foreign_floor: u64, go_on: Watchdog<'_>) -> Result<Filled, ReplayFailure> {
+pub(super) fn witness(
+    log: &Log,
+    out_of_model: &OutOfModel,
+    foreign_floor: u64,
+    go_on: Watchdog<'_>,
+) -> Result<Filled, ReplayFailure> {
     let last = log.last as usize;
-    if log.last > 4 * log.rows.len() as u64 + 1_000_000 || log.last > u64::from(u32::MAX - 1) || log.rows.len() >= NONE as usize {
+    if log.last > 4 * log.rows.len() as u64 + 1_000_000
+        || log.last > u64::from(u32::MAX - 1)
+        || log.rows.len() >= NONE as usize
+    {
         return Err(ReplayFailure::Unsure);
     }
-    let mut ready = || if go_on(Progress { visits: 0, bytes: 0, events: 0 }) { Ok(()) } else { Err(ReplayFailure::Stopped(1)) };
+    let mut ready = || {
+        if go_on(Progress {
+            visits: 0,
+            bytes: 0,
+            events: 0,
+        }) {
+            Ok(())
+        } else {
+            Err(ReplayFailure::Stopped(1))
+        }
+    };
     ready()?;
     // Who claims each revision; and, in order of revision, who saw it.
     let mut claims = vec![NONE; last + 2];
@@ -92,13 +110,27 @@ pub(super) fn witness(log: &Log, out_of_model: &OutOfModel, foreign_floor: u64, 
             file(row.revision as usize, i as u32);
         }
     }
-    past_ranges.iter().for_each(|(revision, i)| file(*revision as usize, *i));
+    past_ranges
+        .iter()
+        .for_each(|(revision, i)| file(*revision as usize, *i));
     drop(next);
     ready()?;
-    lost.retain(|i| matches!(log.rows[*i as usize].kind, Kind::Put | Kind::Swap | Kind::Delete | Kind::Txn));
+    lost.retain(|i| {
+        matches!(
+            log.rows[*i as usize].kind,
+            Kind::Put | Kind::Swap | Kind::Delete | Kind::Txn
+        )
+    });
     lost.tiny_sort_by_key(|i| log.rows[*i as usize].floor);
 
-    let order = InOrder { claims, first, readers, out_of_model, foreign_floor, has_lost: !lost.is_empty() };
+    let order = InOrder {
+        claims,
+        first,
+        readers,
+        out_of_model,
+        foreign_floor,
+        has_lost: !lost.is_empty(),
+    };
     // Where little was answered, what nobody can have written is found sooner than a way.
     let answered = log.rows.len() - lost.len();
     if order.has_lost
@@ -123,12 +155,19 @@ pub(super) fn witness(log: &Log, out_of_model: &OutOfModel, foreign_floor: u64, 
 const SLACK: &[u64] = &[u64::MAX, 16, 4, 64, 8, 1, 32, 256];
 
 /// One way through the history.
-fn attempt(log: &Log, order: &InOrder<'_>, lost: &[u32], slack: u64, go_on: Watchdog<'_>) -> Result<Filled, ReplayFailure> {
+fn attempt(
+    log: &Log,
+    order: &InOrder<'_>,
+    lost: &[u32],
+    slack: u64,
+    go_on: Watchdog<'_>,
+) -> Result<Filled, ReplayFailure> {
     let out_of_model = order.out_of_model;
     let mut replay = Replay::new(log, lost, out_of_model.unclaimed);
     replay.slack = slack;
     if order.has_lost {
-        let gap = |r: &u64| order.claims[*r as usize] == NONE && !out_of_model.claims.contains_key(r);
+        let gap =
+            |r: &u64| order.claims[*r as usize] == NONE && !out_of_model.claims.contains_key(r);
         replay.gaps = (2..=log.last).filter(gap).collect();
     }
     // Each turn back costs what it undoes. In a short history the exact search finds its way sooner than many turns.
@@ -139,7 +178,11 @@ fn attempt(log: &Log, order: &InOrder<'_>, lost: &[u32], slack: u64, go_on: Watc
         asked -= 1;
         if asked == 0 {
             asked = ASKED_EVERY;
-            if !go_on(Progress { visits: 0, bytes: 0, events: revision as usize }) {
+            if !go_on(Progress {
+                visits: 0,
+                bytes: 0,
+                events: revision as usize,
+            }) {
                 return Err(ReplayFailure::Stopped(revision));
             }
         }
@@ -147,14 +190,22 @@ fn attempt(log: &Log, order: &InOrder<'_>, lost: &[u32], slack: u64, go_on: Watc
             Ok(()) => revision += 1,
             Err(ReplayFailure::Impossible(mut why)) => {
                 // What was repaired is a guess.
-                let filled = || replay.fills.iter().map(|fill| (fill.revision, fill.op)).collect();
+                let filled = || {
+                    replay
+                        .fills
+                        .iter()
+                        .map(|fill| (fill.revision, fill.op))
+                        .collect()
+                };
                 why.filled = (!replay.repaired).then(filled);
                 return Err(ReplayFailure::Impossible(why));
             }
             Err(stopped @ ReplayFailure::Stopped(_)) => return Err(stopped),
             Err(ReplayFailure::Unsure) => {
                 let back = replay.turn_back(revision).ok_or(ReplayFailure::Unsure)?;
-                steps_left = steps_left.checked_sub(revision - back).ok_or(ReplayFailure::Unsure)?;
+                steps_left = steps_left
+                    .checked_sub(revision - back)
+                    .ok_or(ReplayFailure::Unsure)?;
                 (revision, unseen_first) = (back, true);
             }
         }
@@ -166,10 +217,18 @@ fn attempt(log: &Log, order: &InOrder<'_>, lost: &[u32], slack: u64, go_on: Watc
         let mut again = Replay::new(log, lost, out_of_model.unclaimed);
         again.given = Some(fills);
         for revision in 1..=log.last {
-            if revision % ASKED_EVERY == 0 && !go_on(Progress { visits: 0, bytes: 0, events: revision as usize }) {
+            if revision % ASKED_EVERY == 0
+                && !go_on(Progress {
+                    visits: 0,
+                    bytes: 0,
+                    events: revision as usize,
+                })
+            {
                 return Err(ReplayFailure::Stopped(revision));
             }
-            again.revision(order, revision, false).map_err(|_| ReplayFailure::Unsure)?;
+            again
+                .revision(order, revision, false)
+                .map_err(|_| ReplayFailure::Unsure)?;
         }
     }
     Ok(filled)

@@ -41,7 +41,14 @@ impl Replay<'_> {
                 if met[at - from] || revision >= gap || op == NONE || by == u64::MAX {
                     continue;
                 }
-                if by >= gap || (by == 0 && self.may_hold(self.log.rows[op as usize].key, self.log.rows[op as usize].value, gap)) {
+                if by >= gap
+                    || (by == 0
+                        && self.may_hold(
+                            self.log.rows[op as usize].key,
+                            self.log.rows[op as usize].value,
+                            gap,
+                        ))
+                {
                     met[at - from] = true;
                     nodes.push((revision, Some(at), turn));
                 }
@@ -52,11 +59,20 @@ impl Replay<'_> {
     }
 
     /// Moves along a path: what fills its first gap in the end.
-    pub(super) fn shift(&mut self, nodes: &[(u64, Option<usize>, usize)], last: usize, op: u32) -> Fill {
+    pub(super) fn shift(
+        &mut self,
+        nodes: &[(u64, Option<usize>, usize)],
+        last: usize,
+        op: u32,
+    ) -> Fill {
         let (mut comes, mut at) = ((op, 0), last);
         loop {
             let (gap, filled, parent) = nodes[at];
-            let fill = Fill { revision: gap, op: comes.0, by: comes.1 };
+            let fill = Fill {
+                revision: gap,
+                op: comes.0,
+                by: comes.1,
+            };
             let row = self.log.rows[fill.op as usize];
             if self.cells[row.key as usize].written <= gap {
                 self.set(row.key, row.value, gap);
@@ -76,15 +92,21 @@ impl Replay<'_> {
     pub(super) fn unseen_for(&mut self, gap: u64, not: u32) -> Option<u32> {
         for at in 0..self.unseen.len() {
             let (key, waiting, head) = &self.unseen[at];
-            let fits = |i: &&u32| !self.used[**i as usize] && self.log.rows[**i as usize].floor < gap;
-            let (key, Some(&i)) = (*key, waiting[*head..].iter().take(4).find(fits)) else { continue };
+            let fits =
+                |i: &&u32| !self.used[**i as usize] && self.log.rows[**i as usize].floor < gap;
+            let (key, Some(&i)) = (*key, waiting[*head..].iter().take(4).find(fits)) else {
+                continue;
+            };
             if key != not && self.may_hold(key, self.log.rows[i as usize].value, gap) {
                 return Some(i);
             }
         }
         let fits = |i: &&u32| {
             let row = &self.log.rows[**i as usize];
-            !self.used[**i as usize] && row.floor < gap && row.key != not && self.may_hold(row.key, row.value, gap)
+            !self.used[**i as usize]
+                && row.floor < gap
+                && row.key != not
+                && self.may_hold(row.key, row.value, gap)
         };
         self.returned.iter().find(fits).copied()
     }
@@ -103,7 +125,11 @@ impl Replay<'_> {
             self.returned.push(fill.op);
         }
         self.use_it(instead, true);
-        self.fills[at] = Fill { op: instead, by, ..fill };
+        self.fills[at] = Fill {
+            op: instead,
+            by,
+            ..fill
+        };
         self.repaired = true;
         let row = self.log.rows[instead as usize];
         if self.cells[row.key as usize].written <= fill.revision {
@@ -118,16 +144,26 @@ impl Replay<'_> {
         }
         let keys: Vec<u32> = match row.kind {
             Kind::Range => self.changeable.clone(),
-            Kind::Txn => self.log.txns[row.extra as usize].compare.iter().map(|(key, _)| *key).collect(),
+            Kind::Txn => self.log.txns[row.extra as usize]
+                .compare
+                .iter()
+                .map(|(key, _)| *key)
+                .collect(),
             _ => vec![row.key],
         };
         keys.into_iter().any(|key| {
             // Only what is told of this very revision.
-            let Some((known, _)) = self.needed(key, revision) else { return false };
+            let Some((known, _)) = self.needed(key, revision) else {
+                return false;
+            };
             let cell = self.cells[key as usize];
             let writers: Vec<u32> = match known {
-                Known::Holds(value, 0) => self.writers.get(&(key, value)).cloned().unwrap_or_default(),
-                Known::There | Known::HoldsNot(_) => self.of_key.get(&key).cloned().unwrap_or_default(),
+                Known::Holds(value, 0) => {
+                    self.writers.get(&(key, value)).cloned().unwrap_or_default()
+                }
+                Known::There | Known::HoldsNot(_) => {
+                    self.of_key.get(&key).cloned().unwrap_or_default()
+                }
                 _ => vec![],
             };
             let removes = matches!(known, Known::HoldsNot(not) if not != NONE);
@@ -137,8 +173,14 @@ impl Replay<'_> {
             };
             let writers: Vec<u32> = writers.into_iter().filter(fits).collect();
             let since = self.since(key, revision);
-            let first = writers.iter().map(|i| self.log.rows[*i as usize].floor).min();
-            let Some(first) = first else { return !matches!(known, Known::Holds(..)) && self.bring_back(key, revision, since, removes) };
+            let first = writers
+                .iter()
+                .map(|i| self.log.rows[*i as usize].floor)
+                .min();
+            let Some(first) = first else {
+                return !matches!(known, Known::Holds(..))
+                    && self.bring_back(key, revision, since, removes);
+            };
             for at in (self.fills.len().saturating_sub(LOOK_BACK)..self.fills.len()).rev() {
                 let fill = self.fills[at];
                 if fill.revision <= first.max(since) || fill.revision < cell.written {
@@ -151,7 +193,10 @@ impl Replay<'_> {
                 if fill.revision == cell.written && self.log.rows[fill.op as usize].key != key {
                     continue;
                 }
-                let instead = writers.iter().copied().find(|i| self.log.rows[*i as usize].floor < fill.revision);
+                let instead = writers
+                    .iter()
+                    .copied()
+                    .find(|i| self.log.rows[*i as usize].floor < fill.revision);
                 let Some(instead) = instead else { continue };
                 self.replace(at, instead, u64::MAX);
                 return true;
@@ -161,12 +206,23 @@ impl Replay<'_> {
     }
 
     /// A lost put of this key that fills an earlier gap comes behind what the key holds: another one goes there.
-    pub(super) fn bring_back(&mut self, key: u32, revision: u64, since: u64, removes: bool) -> bool {
+    pub(super) fn bring_back(
+        &mut self,
+        key: u32,
+        revision: u64,
+        since: u64,
+        removes: bool,
+    ) -> bool {
         let from = self.fills.len().saturating_sub(LOOK_FAR_BACK);
         let since = since.max(self.cells[key as usize].written);
         let unseen = |fill: &Fill| fill.by == 0 && fill.op != NONE;
         let goes = |fill: &Fill| unseen(fill) && fill.revision > since && fill.revision <= revision;
-        let Some(goes) = (from..self.fills.len()).rev().find(|at| goes(&self.fills[*at])) else { return false };
+        let Some(goes) = (from..self.fills.len())
+            .rev()
+            .find(|at| goes(&self.fills[*at]))
+        else {
+            return false;
+        };
         for at in (from..goes).rev() {
             let fill = self.fills[at];
             if !unseen(&fill) || fill.revision > since {
@@ -176,7 +232,9 @@ impl Replay<'_> {
             if row.key != key || !(row.kind == Kind::Put || (removes && row.kind == Kind::Delete)) {
                 continue;
             }
-            let Some(instead) = self.augment(fill.revision, Some(at)) else { continue };
+            let Some(instead) = self.augment(fill.revision, Some(at)) else {
+                continue;
+            };
             self.journal.push(Undo::Filled(at, fill));
             self.fills[at] = instead;
             self.replace(goes, fill.op, u64::MAX);

@@ -149,11 +149,21 @@ impl<'l> Replay<'l> {
         let keys = log.keys.len();
         let mut replay = Replay {
             log,
-            cells: vec![Cell { value: NONE, written: 0 }; keys],
+            cells: vec![
+                Cell {
+                    value: NONE,
+                    written: 0
+                };
+                keys
+            ],
             prefixes_of: vec![vec![]; if log.prefixes.len() > 0 { keys } else { 0 }],
             there: vec![0; log.prefixes.len()],
             known: FxMap::default(),
-            used: if lost.is_empty() { vec![] } else { vec![false; log.rows.len()] },
+            used: if lost.is_empty() {
+                vec![]
+            } else {
+                vec![false; log.rows.len()]
+            },
             writers: FxMap::default(),
             of_key: FxMap::default(),
             slack: u64::MAX,

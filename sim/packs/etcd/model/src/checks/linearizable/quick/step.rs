@@ -10,20 +10,32 @@ const REPAIRS: usize = 12;
 
 impl Replay<'_> {
     /// One revision: who wrote it, and who saw it.
-    pub(super) fn revision(&mut self, order: &InOrder<'_>, revision: u64, unseen_first: bool) -> Result<(), ReplayFailure> {
+    pub(super) fn revision(
+        &mut self,
+        order: &InOrder<'_>,
+        revision: u64,
+        unseen_first: bool,
+    ) -> Result<(), ReplayFailure> {
         let (log, at) = (self.log, revision as usize);
         self.changes.clear();
         if revision > 1 {
             match order.claims[at] {
                 NONE if order.out_of_model.claims.contains_key(&revision) => {}
-                NONE => self.fill(revision, order.foreign_floor, unseen_first).ok_or(ReplayFailure::Unsure)?,
+                NONE => self
+                    .fill(revision, order.foreign_floor, unseen_first)
+                    .ok_or(ReplayFailure::Unsure)?,
                 claim => {
                     let row = &log.rows[claim as usize];
                     let mut tries = REPAIRS;
                     while !self.apply(row, revision, true) {
                         tries -= 1;
                         if tries == 0 || !self.repair(row, revision - 1) {
-                            return Err(self.missed(claim, revision - 1, &order.claims, order.out_of_model));
+                            return Err(self.missed(
+                                claim,
+                                revision - 1,
+                                &order.claims,
+                                order.out_of_model,
+                            ));
                         }
                     }
                 }
@@ -31,7 +43,10 @@ impl Replay<'_> {
         }
         let readers = &order.readers[order.first[at] as usize..order.first[at + 1] as usize];
         let mut tries = REPAIRS;
-        while let Some(&wrong) = readers.iter().find(|i| !self.agrees(&log.rows[**i as usize], revision)) {
+        while let Some(&wrong) = readers
+            .iter()
+            .find(|i| !self.agrees(&log.rows[**i as usize], revision))
+        {
             tries -= 1;
             if tries == 0 || !self.repair(&log.rows[wrong as usize], revision) {
                 return Err(self.missed(wrong, revision, &order.claims, order.out_of_model));
@@ -48,7 +63,10 @@ impl Replay<'_> {
             let row = &log.rows[i as usize];
             match row.kind {
                 Kind::Range => everything = true,
-                Kind::Txn => log.txns[row.extra as usize].compare.iter().for_each(|(key, _)| self.require(*key, revision + 1)),
+                Kind::Txn => log.txns[row.extra as usize]
+                    .compare
+                    .iter()
+                    .for_each(|(key, _)| self.require(*key, revision + 1)),
                 _ => self.require(row.key, revision + 1),
             }
         }
@@ -81,7 +99,9 @@ impl Replay<'_> {
         for (all, past) in self.known.values_mut() {
             *past = all.partition_point(|(at, _)| *at < mark.revision);
         }
-        let filled = self.fills.partition_point(|fill| fill.revision < mark.revision);
+        let filled = self
+            .fills
+            .partition_point(|fill| fill.revision < mark.revision);
         self.fills.truncate(filled);
         self.required.clear();
         for at in 0..self.changeable.len() {

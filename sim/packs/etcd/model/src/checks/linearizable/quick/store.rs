@@ -10,7 +10,13 @@ impl Replay<'_> {
         if !self.used.is_empty() {
             self.journal.push(Undo::Cell(key, self.cells[key as usize]));
         }
-        self.put_cell(key, Cell { value, written: revision });
+        self.put_cell(
+            key,
+            Cell {
+                value,
+                written: revision,
+            },
+        );
         self.changes.push((key, value));
     }
 
@@ -22,7 +28,11 @@ impl Replay<'_> {
         {
             for prefix in prefixes {
                 let there = &mut self.there[*prefix as usize];
-                *there = if value == NONE { *there - 1 } else { *there + 1 };
+                *there = if value == NONE {
+                    *there - 1
+                } else {
+                    *there + 1
+                };
             }
         }
         *cell = new;
@@ -34,20 +44,32 @@ impl Replay<'_> {
         let cell = self.cells[row.key as usize % self.cells.len().max(1)];
         match row.kind {
             Kind::Put => self.set(row.key, row.value, revision),
-            Kind::Swap if cell.value == row.extra && (row.yes || !answered) => self.set(row.key, row.value, revision),
-            Kind::Delete if cell.value != NONE && (row.yes || !answered) => self.set(row.key, NONE, revision),
+            Kind::Swap if cell.value == row.extra && (row.yes || !answered) => {
+                self.set(row.key, row.value, revision)
+            }
+            Kind::Delete if cell.value != NONE && (row.yes || !answered) => {
+                self.set(row.key, NONE, revision)
+            }
             Kind::Txn => {
                 let log = self.log;
                 let txn = &log.txns[row.extra as usize];
-                let yes = txn.compare.iter().all(|(key, holds)| self.cells[*key as usize].value == *holds);
+                let yes = txn
+                    .compare
+                    .iter()
+                    .all(|(key, holds)| self.cells[*key as usize].value == *holds);
                 if answered && yes != row.yes {
                     return false;
                 }
                 let steps = if yes { &txn.then } else { &txn.otherwise };
-                let undo: Vec<(u32, Cell)> =
-                    steps.iter().filter(|s| s.kind != Kind::Get).map(|s| (s.key, self.cells[s.key as usize])).collect();
+                let undo: Vec<(u32, Cell)> = steps
+                    .iter()
+                    .filter(|s| s.kind != Kind::Get)
+                    .map(|s| (s.key, self.cells[s.key as usize]))
+                    .collect();
                 let before = self.changes.len();
-                let right = steps.iter().all(|step| self.step(step, revision) || !answered);
+                let right = steps
+                    .iter()
+                    .all(|step| self.step(step, revision) || !answered);
                 if right && self.changes.len() > before {
                     return true;
                 }

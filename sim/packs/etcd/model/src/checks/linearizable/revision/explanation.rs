@@ -31,26 +31,50 @@ pub(in super::super) struct Scene {
 }
 
 /// Looks at where it ends.
-pub(in super::super) fn explanation(ops: &[CompletedOp], out_of_model: &OutOfModel, clash: &Contradiction) -> Scene {
+pub(in super::super) fn explanation(
+    ops: &[CompletedOp],
+    out_of_model: &OutOfModel,
+    clash: &Contradiction,
+) -> Scene {
     let culprit = &ops[clash.culprit];
     let was_open = |(i, op): &(usize, &CompletedOp)| {
         let meets = op.invoked_at < culprit.ended_at && op.ended_at > culprit.invoked_at;
         *i != clash.culprit && meets && op.ask.may_write() && !matches!(op.end, OpEnd::Fail(_))
     };
-    let open: Vec<usize> = ops.iter().enumerate().filter(was_open).map(|(i, _)| i).collect();
-    let mut explanation = Scene { open: open.iter().map(|i| ops[*i].id).collect(), states_in_all: clash.ways_in_all, ..Scene::default() };
+    let open: Vec<usize> = ops
+        .iter()
+        .enumerate()
+        .filter(was_open)
+        .map(|(i, _)| i)
+        .collect();
+    let mut explanation = Scene {
+        open: open.iter().map(|i| ops[*i].id).collect(),
+        states_in_all: clash.ways_in_all,
+        ..Scene::default()
+    };
     if clash.ways.is_empty() {
         // Nobody replayed anything: two answers exclude each other, whatever the store held.
-        let or_later = if matches!(clash.witness.kind, "stale-read" | "write-in-the-past") { " or later" } else { "" };
-        (explanation.states, explanation.states_in_all) = (vec![format!("revision {}{or_later}", clash.until)], 1);
+        let or_later = if matches!(clash.witness.kind, "stale-read" | "write-in-the-past") {
+            " or later"
+        } else {
+            ""
+        };
+        (explanation.states, explanation.states_in_all) =
+            (vec![format!("revision {}{or_later}", clash.until)], 1);
         return explanation;
     }
-    let claim = |(i, op): (usize, &CompletedOp)| Some((op.position?, i)).filter(|_| op.output().is_some_and(|o| modified(&op.ask, o)));
+    let claim = |(i, op): (usize, &CompletedOp)| {
+        Some((op.position?, i)).filter(|_| op.output().is_some_and(|o| modified(&op.ask, o)))
+    };
     let there = There {
         ops,
         clash,
         claims: ops.iter().enumerate().filter_map(claim).collect(),
-        engine: if ops.len() > BRIEF_OF { None } else { Engine::new(ops, out_of_model).ok() },
+        engine: if ops.len() > BRIEF_OF {
+            None
+        } else {
+            Engine::new(ops, out_of_model).ok()
+        },
     };
     let mut told: BTreeSet<String> = BTreeSet::new();
     for way in &clash.ways {
@@ -81,7 +105,10 @@ struct There<'o> {
 impl There<'_> {
     /// The store that a way leads to.
     fn store(&self, way: &[Step]) -> State {
-        let filled: Lookup<u64, usize> = way.iter().filter_map(|step| Some((step.revision, step.op?))).collect();
+        let filled: Lookup<u64, usize> = way
+            .iter()
+            .filter_map(|step| Some((step.revision, step.op?)))
+            .collect();
         let mut state = State::default();
         for revision in 2..=self.clash.until {
             if let Some(i) = self.claims.get(&revision).or_else(|| filled.get(&revision)) {
@@ -96,16 +123,37 @@ impl There<'_> {
     /// The keys that the call which cannot happen is about.
     fn keys(&self, store: &State) -> BTreeSet<String> {
         let culprit = &self.ops[self.clash.culprit];
-        let (Op::Range { prefix, .. }, Some(Output::Ranged { kvs })) = (&culprit.ask, culprit.output()) else {
-            return culprit.ask.keys().into_iter().map(str::to_string).collect_tree();
+        let (Op::Range { prefix, .. }, Some(Output::Ranged { kvs })) =
+            (&culprit.ask, culprit.output())
+        else {
+            return culprit
+                .ask
+                .keys()
+                .into_iter()
+                .map(str::to_string)
+                .collect_tree();
         };
         // Of a range, those that it shows otherwise than they are.
-        let held: BTreeMap<String, String> = store.range(prefix).into_iter().map(|kv| (kv.key, kv.value)).collect_tree();
-        let shown: BTreeMap<String, String> = kvs.iter().map(|kv| (kv.key.clone(), kv.value.clone())).collect_tree();
+        let held: BTreeMap<String, String> = store
+            .range(prefix)
+            .into_iter()
+            .map(|kv| (kv.key, kv.value))
+            .collect_tree();
+        let shown: BTreeMap<String, String> = kvs
+            .iter()
+            .map(|kv| (kv.key.clone(), kv.value.clone()))
+            .collect_tree();
         let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect_tree();
-        let differing: BTreeSet<String> =
-            all.iter().filter(|key| held.get(**key) != shown.get(**key)).map(|key| (*key).clone()).collect_tree();
-        if differing.is_empty() { all.into_iter().cloned().collect_tree() } else { differing }
+        let differing: BTreeSet<String> = all
+            .iter()
+            .filter(|key| held.get(**key) != shown.get(**key))
+            .map(|key| (*key).clone())
+            .collect_tree();
+        if differing.is_empty() {
+            all.into_iter().cloned().collect_tree()
+        } else {
+            differing
+        }
     }
 
     fn show(&self, store: &State) -> String {
@@ -115,7 +163,11 @@ impl There<'_> {
             None => format!("no {key}"),
         };
         let some: Vec<String> = keys.iter().take(MAX).map(held).collect();
-        let more = if keys.len() > MAX { format!(", and {} more keys", keys.len() - MAX) } else { String::new() };
+        let more = if keys.len() > MAX {
+            format!(", and {} more keys", keys.len() - MAX)
+        } else {
+            String::new()
+        };
         format!("revision {}: {}{more}", self.clash.until, some.join(", "))
     }
 
@@ -125,28 +177,56 @@ impl There<'_> {
         let keys = self.keys(store);
         // A revision that nobody can have written might be of any of them.
         let any = self.clash.witness.kind == "unexplained-revision";
-        let touches = |i: &&usize| any || self.ops[**i].changes().iter().any(|c| keys.contains(c.key));
+        let touches =
+            |i: &&usize| any || self.ops[**i].changes().iter().any(|c| keys.contains(c.key));
         let relevant: Vec<usize> = open.iter().filter(touches).copied().collect();
         let others = open.len() - relevant.len();
-        let taken: Lookup<usize, u64> = way.iter().filter_map(|step| Some((step.op?, step.revision))).collect();
-        let (happened, relevant): (Vec<usize>, Vec<usize>) = relevant.into_iter().partition(|i| taken.contains_key(i));
+        let taken: Lookup<usize, u64> = way
+            .iter()
+            .filter_map(|step| Some((step.op?, step.revision)))
+            .collect();
+        let (happened, relevant): (Vec<usize>, Vec<usize>) =
+            relevant.into_iter().partition(|i| taken.contains_key(i));
         // Those that were asked for last are likelier to be what one looks for.
-        let mut texts: Vec<String> = relevant.iter().rev().take(MAX).map(|i| self.cannot(*i, store)).collect();
+        let mut texts: Vec<String> = relevant
+            .iter()
+            .rev()
+            .take(MAX)
+            .map(|i| self.cannot(*i, store))
+            .collect();
         let more = relevant.len().saturating_sub(MAX);
         texts.extend((more > 0).then(|| format!("and {more} more")));
         if let Some(last) = happened.iter().filter_map(|i| taken.get(i)).max() {
-            texts.push(format!("{} of unknown outcome took effect, the last at revision {last}", happened.len()));
+            texts.push(format!(
+                "{} of unknown outcome took effect, the last at revision {last}",
+                happened.len()
+            ));
         }
         let keys = Vec::from_iter(keys).join(", ");
         texts.extend(match others {
             0 => None,
-            1 => Some(format!("one other pending operation does not change {keys}")),
-            _ => Some(format!("{others} other pending operations do not change {keys}")),
+            1 => Some(format!(
+                "one other pending operation does not change {keys}"
+            )),
+            _ => Some(format!(
+                "{others} other pending operations do not change {keys}"
+            )),
         });
-        let rest = if texts.is_empty() { "no other operation was pending".to_string() } else { texts.join("; ") };
-        let answer = culprit.output().map(|output| Answer { output: output.clone(), position: culprit.position });
+        let rest = if texts.is_empty() {
+            "no other operation was pending".to_string()
+        } else {
+            texts.join("; ")
+        };
+        let answer = culprit.output().map(|output| Answer {
+            output: output.clone(),
+            position: culprit.position,
+        });
         let call = Store.show_call(&culprit.ask, answer.as_ref());
-        let direct = if any { "was observed, but no write leads to it" } else { "cannot happen" };
+        let direct = if any {
+            "was observed, but no write leads to it"
+        } else {
+            "cannot happen"
+        };
         format!("at {shown}: `{call}` {direct}; {rest}")
     }
 
@@ -162,7 +242,11 @@ impl There<'_> {
             };
         }
         let call = format!("{call}?");
-        if let Some((pinned, _)) = self.engine.as_ref().and_then(|engine| engine.pinned.iter().find(|(_, other)| **other == i)) {
+        if let Some((pinned, _)) = self
+            .engine
+            .as_ref()
+            .and_then(|engine| engine.pinned.iter().find(|(_, other)| **other == i))
+        {
             return format!("{call} was observed at revision {pinned}");
         }
         let mut after = store.clone();
@@ -171,13 +255,20 @@ impl There<'_> {
             return format!("{call} changes nothing");
         }
         if let Some(claim) = self.claims.get(&next) {
-            return format!("{call} cannot be revision {next}, which belongs to {}", self.ops[*claim].id);
+            return format!(
+                "{call} cannot be revision {next}, which belongs to {}",
+                self.ops[*claim].id
+            );
         }
         if let Some(engine) = &self.engine {
             if engine.out_of_model.claims.contains_key(&next) {
                 return format!("{call} cannot be revision {next}, which changed other keys");
             }
-            let first_seen = engine.seen_by.range(next..).next().map_or(usize::MAX, |(_, end)| *end);
+            let first_seen = engine
+                .seen_by
+                .range(next..)
+                .next()
+                .map_or(usize::MAX, |(_, end)| *end);
             if op.invoked_at >= first_seen {
                 return format!("{call} was invoked after revision {next} had been observed");
             }

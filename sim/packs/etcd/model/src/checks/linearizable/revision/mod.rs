@@ -93,20 +93,35 @@ pub(super) type Fills = Vec<(u64, Option<usize>)>;
 ///
 /// # Errors
 /// What is wrong, or why it is not known.
-pub(super) fn judge(ops: &[CompletedOp], out_of_model: &OutOfModel, go_on: Watchdog<'_>) -> Result<Fills, Refused> {
+pub(super) fn judge(
+    ops: &[CompletedOp],
+    out_of_model: &OutOfModel,
+    go_on: Watchdog<'_>,
+) -> Result<Fills, Refused> {
     // Most histories have a witness that is found in one pass.
-    let Ok(log) = Log::of(ops) else { return search(ops, out_of_model, false, go_on) };
+    let Ok(log) = Log::of(ops) else {
+        return search(ops, out_of_model, false, go_on);
+    };
     match witness(&log, out_of_model, foreign_floor(ops, out_of_model), go_on) {
         Ok(filled) => {
             let place = |row: u32| (row != NONE).then(|| log.places[row as usize] as usize);
-            Ok(filled.into_iter().map(|(revision, row)| (revision, place(row))).collect())
+            Ok(filled
+                .into_iter()
+                .map(|(revision, row)| (revision, place(row)))
+                .collect())
         }
         Err(ReplayFailure::Unsure) => search(ops, out_of_model, false, go_on),
         Err(ReplayFailure::Stopped(revision)) => Err(stopped(revision)),
         Err(ReplayFailure::Impossible(why)) => {
             // The search tells more, where it comes to an end soon.
-            let told = if ops.len() > BRIEF_OF { None } else { search(ops, out_of_model, true, go_on).err() };
-            Err(told.filter(|told| matches!(told, Refused::Invalid(_))).unwrap_or_else(|| impossible(ops, &log, &why)))
+            let told = if ops.len() > BRIEF_OF {
+                None
+            } else {
+                search(ops, out_of_model, true, go_on).err()
+            };
+            Err(told
+                .filter(|told| matches!(told, Refused::Invalid(_)))
+                .unwrap_or_else(|| impossible(ops, &log, &why)))
         }
     }
 }
@@ -115,13 +130,26 @@ pub(super) fn judge(ops: &[CompletedOp], out_of_model: &OutOfModel, go_on: Watch
 const BRIEF_OF: usize = 20_000;
 
 fn stopped(revision: u64) -> Refused {
-    Refused::Unknown(format!("the check was stopped at revision {revision}; every earlier response is linearizable"))
+    Refused::Unknown(format!(
+        "the check was stopped at revision {revision}; every earlier response is linearizable"
+    ))
 }
 
 /// The operations in an order that explains every answer: each revision's write, and then those who saw it.
 pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
-    let answered = ops.iter().filter_map(|op| Some(((op.position?, !modified(&op.ask, op.output()?), op.invoked_at), op.id)));
-    let filled = fills.iter().filter_map(|(revision, place)| Some(((*revision, false, 0), ops[(*place)?].id)));
+    let answered = ops.iter().filter_map(|op| {
+        Some((
+            (
+                op.position?,
+                !modified(&op.ask, op.output()?),
+                op.invoked_at,
+            ),
+            op.id,
+        ))
+    });
+    let filled = fills
+        .iter()
+        .filter_map(|(revision, place)| Some(((*revision, false, 0), ops[(*place)?].id)));
     let mut all: Vec<_> = answered.chain(filled).collect();
     all.tiny_sort();
     all.into_iter().map(|(_, id)| id).collect()
@@ -129,29 +157,56 @@ pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
 
 /// An answer tells of a key what nobody can have written.
 fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
-    let Impossible { revision, since, .. } = *why;
+    let Impossible {
+        revision, since, ..
+    } = *why;
     let place = |row: u32| log.places[row as usize] as usize;
     let culprit = place(why.row);
     let op = &ops[culprit];
     let key = log.keys.text(why.key);
-    let holds = if why.value == NONE { "absent".to_string() } else { log.values.text(why.value) };
-    let summary = format!("{}, but {key} cannot be {holds} at revision {revision}", told(op));
+    let holds = if why.value == NONE {
+        "absent".to_string()
+    } else {
+        log.values.text(why.value)
+    };
+    let summary = format!(
+        "{}, but {key} cannot be {holds} at revision {revision}",
+        told(op)
+    );
     let wrote = |o: &&CompletedOp| {
         let claims = o.position == Some(since);
         claims && o.changes().iter().any(|c| c.key == key)
     };
     let last = ops.iter().find(wrote);
-    let mut details: Vec<String> = last.map(|o| format!("revision {since}: {}", told(o))).into_iter().collect();
+    let mut details: Vec<String> = last
+        .map(|o| format!("revision {since}: {}", told(o)))
+        .into_iter()
+        .collect();
     details.push(format!(
         "it had another value at revision {since}, and no write of unknown outcome fits between that and revision {revision}"
     ));
     if why.filled.as_ref().is_some_and(|filled| !filled.is_empty()) {
-        details.push("the state shown assumes one possible order of the writes of unknown outcome".to_string());
+        details.push(
+            "the state shown assumes one possible order of the writes of unknown outcome"
+                .to_string(),
+        );
     }
     let ids = last.map(|o| o.id).into_iter().chain([op.id]).collect();
-    let kind = if matches!(op.ask, Op::Range { at: Some(_), .. }) { "wrong-past" } else { "wrong-answer" };
-    let step = |(revision, row): &(u64, u32)| Step { revision: *revision, op: (*row != NONE).then(|| place(*row)), asked: 0 };
-    let ways: Vec<Vec<Step>> = why.filled.iter().map(|filled| filled.iter().map(step).collect()).collect();
+    let kind = if matches!(op.ask, Op::Range { at: Some(_), .. }) {
+        "wrong-past"
+    } else {
+        "wrong-answer"
+    };
+    let step = |(revision, row): &(u64, u32)| Step {
+        revision: *revision,
+        op: (*row != NONE).then(|| place(*row)),
+        asked: 0,
+    };
+    let ways: Vec<Vec<Step>> = why
+        .filled
+        .iter()
+        .map(|filled| filled.iter().map(step).collect())
+        .collect();
     Refused::Invalid(Box::new(Contradiction {
         ways_in_all: ways.len(),
         ways,
@@ -161,16 +216,28 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
 
 /// The highest revision that anybody had been told before the first of what is out of the model was asked for.
 pub(super) fn foreign_floor(ops: &[CompletedOp], out_of_model: &OutOfModel) -> u64 {
-    ops.iter().filter(|op| op.ended_at < out_of_model.from).filter_map(|op| op.position).max().unwrap_or(0)
+    ops.iter()
+        .filter(|op| op.ended_at < out_of_model.from)
+        .filter_map(|op| op.position)
+        .max()
+        .unwrap_or(0)
 }
 
 /// The exact search, which also explains. A brief one gives up soon.
 ///
 /// # Errors
 /// What is wrong, or why it is not known.
-pub(super) fn search(ops: &[CompletedOp], out_of_model: &OutOfModel, brief: bool, go_on: Watchdog<'_>) -> Result<Fills, Refused> {
+pub(super) fn search(
+    ops: &[CompletedOp],
+    out_of_model: &OutOfModel,
+    brief: bool,
+    go_on: Watchdog<'_>,
+) -> Result<Fills, Refused> {
     let fills = Engine::new(ops, out_of_model)?.replay(brief, go_on)?;
-    Ok(fills.into_iter().map(|step| (step.revision, step.op)).collect())
+    Ok(fills
+        .into_iter()
+        .map(|step| (step.revision, step.op))
+        .collect())
 }
 
 fn is_unknown<T>(found: &Result<T, Refused>) -> bool {
@@ -186,18 +253,42 @@ fn clash(
     (details, ids): (Vec<String>, Vec<OpId>),
     until: u64,
 ) -> Contradiction {
-    let witness = Witness { kind, summary, details, at: ended(&ops[culprit]), ops: ids, surviving: vec![] };
-    Contradiction { witness, culprit, until, ways: vec![], ways_in_all: 0 }
+    let witness = Witness {
+        kind,
+        summary,
+        details,
+        at: ended(&ops[culprit]),
+        ops: ids,
+        surviving: vec![],
+    };
+    Contradiction {
+        witness,
+        culprit,
+        until,
+        ways: vec![],
+        ways_in_all: 0,
+    }
 }
 
 fn ended(op: &CompletedOp) -> SimTime {
-    if let OpEnd::Ok(at, _) | OpEnd::Fail(at) = op.end { at } else { op.invoked }
+    if let OpEnd::Ok(at, _) | OpEnd::Fail(at) = op.end {
+        at
+    } else {
+        op.invoked
+    }
 }
 
 fn told(op: &CompletedOp) -> String {
-    let answer = op.output().map_or("unknown outcome".to_string(), Output::to_string);
-    let revision = op.position.map_or(String::new(), |r| format!(" at revision {r}"));
-    format!("{} {} by {} returned `{answer}`{revision}", op.id, op.ask, op.client)
+    let answer = op
+        .output()
+        .map_or("unknown outcome".to_string(), Output::to_string);
+    let revision = op
+        .position
+        .map_or(String::new(), |r| format!(" at revision {r}"));
+    format!(
+        "{} {} by {} returned `{answer}`{revision}",
+        op.id, op.ask, op.client
+    )
 }
 
 #[cfg(test)]

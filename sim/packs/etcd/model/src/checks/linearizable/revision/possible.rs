@@ -12,7 +12,10 @@ pub(super) struct Possible {
 
 impl Possible {
     pub(super) fn of(state: State) -> Possible {
-        Possible { state, used: BTreeMap::new() }
+        Possible {
+            state,
+            used: BTreeMap::new(),
+        }
     }
 
     /// About how many bytes it takes.

@@ -69,18 +69,31 @@ pub(super) struct Reach(Vec<(u64, u64)>);
 pub(super) fn leaves(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>> {
     let acts = match op {
         Op::Txn { then, .. } if succeeded => then,
-        Op::Txn { compare, otherwise, .. } if !compare.is_empty() => otherwise,
-        op if succeeded => return op.changes(None).into_iter().map(|change| (change.key, change.value)).collect_tree(),
+        Op::Txn {
+            compare, otherwise, ..
+        } if !compare.is_empty() => otherwise,
+        op if succeeded => {
+            return op
+                .changes(None)
+                .into_iter()
+                .map(|change| (change.key, change.value))
+                .collect_tree();
+        }
         _ => return BTreeMap::new(),
     };
-    acts.iter().filter_map(|act| Some((act.key(), Act::leaves(act)?))).collect_tree()
+    acts.iter()
+        .filter_map(|act| Some((act.key(), Act::leaves(act)?)))
+        .collect_tree()
 }
 
 /// What it compares with.
 pub(super) fn compares(op: &Op) -> Vec<(&str, Option<&str>)> {
     match op {
         Op::Cas { key, expect, .. } => vec![(key, expect.as_deref())],
-        Op::Txn { compare, .. } => compare.iter().map(|c| (c.key.as_str(), c.holds.as_deref())).collect(),
+        Op::Txn { compare, .. } => compare
+            .iter()
+            .map(|c| (c.key.as_str(), c.holds.as_deref()))
+            .collect(),
         _ => vec![],
     }
 }
@@ -99,12 +112,20 @@ impl<'o> Conditions<'o> {
         let mut facts: Vec<Fact<'o>> = Vec::new();
         for (key, value) in places.iter().flat_map(|(i, _)| compares(&ops[*i].ask)) {
             known.entry((key, value)).or_insert_with(|| {
-                facts.extend([true, false].map(|holds| Fact { key, value, holds, made: vec![] }));
+                facts.extend([true, false].map(|holds| Fact {
+                    key,
+                    value,
+                    holds,
+                    made: vec![],
+                }));
                 facts.len() - 2
             });
         }
         let mut of_key: Lookup<&'o str, Vec<usize>> = Lookup::default();
-        facts.iter().enumerate().for_each(|(n, fact)| of_key.entry(fact.key).or_default().push(n));
+        facts
+            .iter()
+            .enumerate()
+            .for_each(|(n, fact)| of_key.entry(fact.key).or_default().push(n));
         for (revision, claim) in claims {
             for change in ops[*claim].changes() {
                 for n in of_key.get(change.key).into_iter().flatten() {
@@ -114,22 +135,38 @@ impl<'o> Conditions<'o> {
                 }
             }
         }
-        let mut conditions = Conditions { facts, holes, writers: vec![] };
+        let mut conditions = Conditions {
+            facts,
+            holes,
+            writers: vec![],
+        };
         for (i, place) in places {
             let op = &ops[*i].ask;
             let asked: Vec<usize> = compares(op).iter().map(|compare| known[compare]).collect();
             let makes = |succeeded| {
                 let fits = |(key, value)| {
                     let some = of_key.get(key).into_iter().flatten();
-                    some.copied().filter(|n| conditions.facts[*n].fits(value)).collect::<Vec<_>>()
+                    some.copied()
+                        .filter(|n| conditions.facts[*n].fits(value))
+                        .collect::<Vec<_>>()
                 };
                 leaves(op, succeeded).into_iter().flat_map(fits).collect()
             };
-            let otherwise = Branch { asks: asked.iter().map(|n| n + 1).collect(), makes: makes(false) };
+            let otherwise = Branch {
+                asks: asked.iter().map(|n| n + 1).collect(),
+                makes: makes(false),
+            };
             let writer = Writer {
                 place: *place,
-                first: conditions.holes.get(conditions.holes.partition_point(|hole| !in_time(*i, *hole))).copied().unwrap_or(NEVER),
-                then: Branch { asks: asked, makes: makes(true) },
+                first: conditions
+                    .holes
+                    .get(conditions.holes.partition_point(|hole| !in_time(*i, *hole)))
+                    .copied()
+                    .unwrap_or(NEVER),
+                then: Branch {
+                    asks: asked,
+                    makes: makes(true),
+                },
                 otherwise,
             };
             let has_condition = !writer.then.asks.is_empty();
@@ -144,10 +181,19 @@ impl<'o> Conditions<'o> {
     }
 
     /// Whether an acknowledged write between two revisions brings about what a condition asks for, or what it does not.
-    pub(super) fn is_acknowledged(&self, (key, value, holds): (&str, Option<&str>, bool), between: Range<u64>) -> bool {
+    pub(super) fn is_acknowledged(
+        &self,
+        (key, value, holds): (&str, Option<&str>, bool),
+        between: Range<u64>,
+    ) -> bool {
         let same = |fact: &&Fact<'_>| fact.key == key && fact.value == value && fact.holds == holds;
-        let made = self.facts.iter().find(same).map_or(&[][..], |fact| &fact.made);
-        made.get(made.partition_point(|at| *at <= between.start)).is_some_and(|at| *at < between.end)
+        let made = self
+            .facts
+            .iter()
+            .find(same)
+            .map_or(&[][..], |fact| &fact.made);
+        made.get(made.partition_point(|at| *at <= between.start))
+            .is_some_and(|at| *at < between.end)
     }
 
     /// What is possible from a store on.
@@ -155,7 +201,11 @@ impl<'o> Conditions<'o> {
         let now = store.state.revision;
         let since = |fact: &Fact<'_>| match fact.fits(store.state.get(fact.key)) {
             true => now,
-            false => fact.made.get(fact.made.partition_point(|at| *at <= now)).copied().unwrap_or(NEVER),
+            false => fact
+                .made
+                .get(fact.made.partition_point(|at| *at <= now))
+                .copied()
+                .unwrap_or(NEVER),
         };
         let mut since: Vec<u64> = self.facts.iter().map(since).collect();
         let mut reach = vec![(NEVER, NEVER); self.writers.len()];
@@ -171,15 +221,36 @@ impl<'o> Conditions<'o> {
                             NEVER
                         }
                     }
-                    Place::Member(class, nth) if store.used.get(&class).is_some_and(|used| nth < *used) => NEVER,
+                    Place::Member(class, nth)
+                        if store.used.get(&class).is_some_and(|used| nth < *used) =>
+                    {
+                        NEVER
+                    }
                     Place::Member(..) => {
                         let from = writer.first.max(asked.saturating_add(1));
-                        self.holes.get(self.holes.partition_point(|hole| *hole < from)).copied().unwrap_or(NEVER)
+                        self.holes
+                            .get(self.holes.partition_point(|hole| *hole < from))
+                            .copied()
+                            .unwrap_or(NEVER)
                     }
                 };
-                let all = writer.then.asks.iter().map(|n| since[*n]).fold(now, u64::max);
-                let one = writer.otherwise.asks.iter().map(|n| since[*n]).min().unwrap_or(NEVER);
-                for (branch, asked, at) in [(&writer.then, all, &mut reached.0), (&writer.otherwise, one, &mut reached.1)] {
+                let all = writer
+                    .then
+                    .asks
+                    .iter()
+                    .map(|n| since[*n])
+                    .fold(now, u64::max);
+                let one = writer
+                    .otherwise
+                    .asks
+                    .iter()
+                    .map(|n| since[*n])
+                    .min()
+                    .unwrap_or(NEVER);
+                for (branch, asked, at) in [
+                    (&writer.then, all, &mut reached.0),
+                    (&writer.otherwise, one, &mut reached.1),
+                ] {
                     let by = done(asked);
                     if by < *at {
                         *at = by;

@@ -60,17 +60,42 @@ struct Requirements<'r, 'o> {
 
 impl<'o> Engine<'o> {
     /// Whether what must happen to reach what will be seen may happen, as far as that is told apart here.
-    pub(super) fn may_happen(&self, lookahead: &Lookahead<'_>, store: &Possible, reach: &Reach) -> bool {
-        let seen = lookahead.next(&store.state).map(|next| (next.key, next)).collect_tree();
+    pub(super) fn may_happen(
+        &self,
+        lookahead: &Lookahead<'_>,
+        store: &Possible,
+        reach: &Reach,
+    ) -> bool {
+        let seen = lookahead
+            .next(&store.state)
+            .map(|next| (next.key, next))
+            .collect_tree();
         let (actions, of_op, order) = Default::default();
-        let requirements = Requirements { engine: self, lookahead, holes: &lookahead.holes, store, reach, seen, actions, of_op, order };
+        let requirements = Requirements {
+            engine: self,
+            lookahead,
+            holes: &lookahead.holes,
+            store,
+            reach,
+            seen,
+            actions,
+            of_op,
+            order,
+        };
         requirements.hold().is_ok()
     }
 }
 
 impl<'r> Requirements<'r, '_> {
     /// Who may bring about by a revision (or at exactly that) that a key holds something.
-    fn makers(&self, key: &str, fits: &dyn Fn(Option<&str>) -> bool, by: u64, exactly: bool, but: Option<usize>) -> Makers {
+    fn makers(
+        &self,
+        key: &str,
+        fits: &dyn Fn(Option<&str>) -> bool,
+        by: u64,
+        exactly: bool,
+        but: Option<usize>,
+    ) -> Makers {
         let now = self.store.state.revision;
         let from = if exactly { by } else { now + 1 };
         let mut found = Makers::Nobody;
@@ -78,10 +103,25 @@ impl<'r> Requirements<'r, '_> {
             if from > by || Some(change.op) == but || !fits(change.value) {
                 continue;
             }
-            let may = |hole: &&u64| self.engine.may_change_at(change, **hole, (self.lookahead, self.store), || self.reach);
-            let Some(&earliest) = self.holes.range(from..=by).find(may) else { continue };
-            let latest = self.holes.range(from..=by).rfind(may).copied().unwrap_or(earliest);
-            let action = Action { op: change.op, case: Some(change.case()), earliest, latest };
+            let may = |hole: &&u64| {
+                self.engine
+                    .may_change_at(change, **hole, (self.lookahead, self.store), || self.reach)
+            };
+            let Some(&earliest) = self.holes.range(from..=by).find(may) else {
+                continue;
+            };
+            let latest = self
+                .holes
+                .range(from..=by)
+                .rfind(may)
+                .copied()
+                .unwrap_or(earliest);
+            let action = Action {
+                op: change.op,
+                case: Some(change.case()),
+                earliest,
+                latest,
+            };
             found = match found {
                 Makers::Nobody => Makers::One(action),
                 Makers::One(other) if other.op == action.op => Makers::One(Action {
@@ -116,7 +156,12 @@ impl<'r> Requirements<'r, '_> {
     }
 
     fn hold(mut self) -> Result<(), Contradiction> {
-        let missing: Vec<&'r str> = self.seen.values().filter(|next| !next.fits).map(|next| next.key).collect();
+        let missing: Vec<&'r str> = self
+            .seen
+            .values()
+            .filter(|next| !next.fits)
+            .map(|next| next.key)
+            .collect();
         for key in missing {
             match self.makers_of_seen(key, None) {
                 Makers::Nobody => return Err(Contradiction),
@@ -133,9 +178,16 @@ impl<'r> Requirements<'r, '_> {
             n += 1;
         }
         for (n, key, value, holds) in fragile {
-            for (other, action) in self.actions.iter().enumerate().filter(|(other, _)| *other != n) {
+            for (other, action) in self
+                .actions
+                .iter()
+                .enumerate()
+                .filter(|(other, _)| *other != n)
+            {
                 let Some(case) = action.case else { continue };
-                let left = leaves(&self.engine.ops[action.op].ask, case).get(key).copied();
+                let left = leaves(&self.engine.ops[action.op].ask, case)
+                    .get(key)
+                    .copied();
                 if left.is_some_and(|left| (left == value) != holds) {
                     self.order.insert((n, other));
                 }
@@ -149,15 +201,27 @@ impl<'r> Requirements<'r, '_> {
     fn makers_of_seen(&self, key: &str, but: Option<usize>) -> Makers {
         let next = &self.seen[key];
         let by = next.written.unwrap_or(next.at);
-        self.makers(key, &|value| next.leaves.is(value), by, next.written.is_some(), but)
+        self.makers(
+            key,
+            &|value| next.leaves.is(value),
+            by,
+            next.written.is_some(),
+            but,
+        )
     }
 
     /// What an action leaves otherwise than it is seen afterwards must be changed once more.
     fn restored(&mut self, n: usize) -> Result<(), Contradiction> {
-        let Action { op, case, latest, .. } = self.actions[n];
+        let Action {
+            op, case, latest, ..
+        } = self.actions[n];
         let Some(case) = case else { return Ok(()) };
         for (key, value) in leaves(&self.engine.ops[op].ask, case) {
-            if self.seen.get(key).is_none_or(|next| next.at < latest || next.leaves.is(value)) {
+            if self
+                .seen
+                .get(key)
+                .is_none_or(|next| next.at < latest || next.leaves.is(value))
+            {
                 continue;
             }
             match self.makers_of_seen(key, Some(op)) {
@@ -173,8 +237,14 @@ impl<'r> Requirements<'r, '_> {
     }
 
     /// What an action asks for must be there before it.
-    fn enabled(&mut self, n: usize, fragile: &mut Vec<(usize, &'r str, Option<&'r str>, bool)>) -> Result<(), Contradiction> {
-        let Action { op, case, latest, .. } = self.actions[n];
+    fn enabled(
+        &mut self,
+        n: usize,
+        fragile: &mut Vec<(usize, &'r str, Option<&'r str>, bool)>,
+    ) -> Result<(), Contradiction> {
+        let Action {
+            op, case, latest, ..
+        } = self.actions[n];
         let Some(holds) = case else { return Ok(()) };
         let asks = compares(&self.engine.ops[op].ask);
         // One of several is enough for it not to hold.
@@ -183,7 +253,11 @@ impl<'r> Requirements<'r, '_> {
         }
         for (key, value) in asks {
             let fits = |left: Option<&str>| (left == value) == holds;
-            if self.engine.conditions.is_acknowledged((key, value, holds), self.store.state.revision..latest) {
+            if self
+                .engine
+                .conditions
+                .is_acknowledged((key, value, holds), self.store.state.revision..latest)
+            {
                 continue;
             }
             let makers = self.makers(key, &fits, latest - 1, false, Some(op));
@@ -205,8 +279,18 @@ impl<'r> Requirements<'r, '_> {
         for _ in 0..=self.actions.len() {
             let mut goes_on = false;
             for &(before, after) in &self.order {
-                let latest = self.holes.range(..self.actions[after].latest).next_back().copied().unwrap_or(0);
-                let earliest = self.holes.range(self.actions[before].earliest.saturating_add(1)..).next().copied().unwrap_or(u64::MAX);
+                let latest = self
+                    .holes
+                    .range(..self.actions[after].latest)
+                    .next_back()
+                    .copied()
+                    .unwrap_or(0);
+                let earliest = self
+                    .holes
+                    .range(self.actions[before].earliest.saturating_add(1)..)
+                    .next()
+                    .copied()
+                    .unwrap_or(u64::MAX);
                 if self.actions[before].latest > latest {
                     (self.actions[before].latest, goes_on) = (latest, true);
                 }
@@ -214,7 +298,11 @@ impl<'r> Requirements<'r, '_> {
                     (self.actions[after].earliest, goes_on) = (earliest, true);
                 }
             }
-            if self.actions.iter().any(|action| action.earliest > action.latest) {
+            if self
+                .actions
+                .iter()
+                .any(|action| action.earliest > action.latest)
+            {
                 return Err(Contradiction);
             }
             if !goes_on {
@@ -229,7 +317,10 @@ impl<'r> Requirements<'r, '_> {
     fn have_room(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
         by.tiny_sort();
-        let (mut holes, mut number) = (self.holes.range(self.store.state.revision + 1..).peekable(), 0);
+        let (mut holes, mut number) = (
+            self.holes.range(self.store.state.revision + 1..).peekable(),
+            0,
+        );
         for (before, by) in by.into_iter().enumerate() {
             while holes.next_if(|hole| **hole <= by).is_some() {
                 number += 1;

@@ -38,7 +38,11 @@ impl Tally {
     pub(super) fn is_spent(&mut self, at: u64, go_on: Watchdog<'_>) -> bool {
         self.visits += 1;
         self.stopped = self.visits.is_multiple_of(ASKED_EVERY)
-            && !go_on(Progress { visits: self.visits, bytes: self.bytes + self.held, events: at as usize });
+            && !go_on(Progress {
+                visits: self.visits,
+                bytes: self.bytes + self.held,
+                events: at as usize,
+            });
         let bounds = [
             self.steps > STEPS_MAX,
             self.candidates > CANDIDATES_MAX,
@@ -55,7 +59,9 @@ impl Tally {
             return stopped(furthest.map_or(at, |furthest| furthest.revision.max(at)));
         }
         let Tally { choices, steps, .. } = self;
-        Refused::Unknown(format!("too many writes of unknown outcome: {choices} choices and {steps} steps were tried"))
+        Refused::Unknown(format!(
+            "too many writes of unknown outcome: {choices} choices and {steps} steps were tried"
+        ))
     }
 }
 
@@ -71,12 +77,28 @@ pub(super) struct Furthest {
 }
 
 /// An attempt ended at a revision; the furthest counts.
-pub(super) fn remember(furthest: &mut Option<Furthest>, revision: u64, end: Option<End>, path: &[Step]) {
+pub(super) fn remember(
+    furthest: &mut Option<Furthest>,
+    revision: u64,
+    end: Option<End>,
+    path: &[Step],
+) {
     let Some(end) = end else { return };
-    if furthest.as_ref().is_none_or(|furthest| furthest.revision < revision) {
-        *furthest = Some(Furthest { revision, end: end.clone(), ways: vec![], ways_in_all: 0 });
+    if furthest
+        .as_ref()
+        .is_none_or(|furthest| furthest.revision < revision)
+    {
+        *furthest = Some(Furthest {
+            revision,
+            end: end.clone(),
+            ways: vec![],
+            ways_in_all: 0,
+        });
     }
-    if let Some(furthest) = furthest.as_mut().filter(|furthest| furthest.revision == revision) {
+    if let Some(furthest) = furthest
+        .as_mut()
+        .filter(|furthest| furthest.revision == revision)
+    {
         furthest.ways_in_all += 1;
         // What is told of one end is not true of another.
         if furthest.ways.len() < WAYS_MAX && furthest.end == end {

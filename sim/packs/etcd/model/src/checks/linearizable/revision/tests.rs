@@ -15,9 +15,19 @@ use squall_linear::unlimited;
 fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> Vec<T> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
-        let share = |core: usize| scope.spawn(move || (core as u64..seeds).step_by(cores).map(round).collect::<Vec<T>>());
+        let share = |core: usize| {
+            scope.spawn(move || {
+                (core as u64..seeds)
+                    .step_by(cores)
+                    .map(round)
+                    .collect::<Vec<T>>()
+            })
+        };
         let workers: Vec<_> = (0..cores).map(share).collect();
-        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+        workers
+            .into_iter()
+            .flat_map(|worker| worker.join().unwrap())
+            .collect()
     })
 }
 
@@ -33,8 +43,12 @@ fn full_every_way_agrees_on_random_histories() {
 }
 
 fn compare_engines(histories: u32) {
-    let round = |seed: u64| differential(&mut stream(seed, "revisions")).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-    let (mut valid, mut invalid, mut holes, mut quick, mut missed, mut refuted) = (0, 0, 0, 0, 0, 0);
+    let round = |seed: u64| {
+        differential(&mut stream(seed, "revisions"))
+            .unwrap_or_else(|why| panic!("seed {seed}: {why}"))
+    };
+    let (mut valid, mut invalid, mut holes, mut quick, mut missed, mut refuted) =
+        (0, 0, 0, 0, 0, 0);
     for round in on_all_cores(histories.into(), round) {
         valid += u32::from(round.legal);
         invalid += u32::from(!round.legal);
@@ -46,7 +60,10 @@ fn compare_engines(histories: u32) {
             (false, false) => {}
         }
     }
-    assert!(missed * 200 < quick && refuted > histories * 3 / 100, "the quick way found {quick}, missed {missed}, refuted {refuted}");
+    assert!(
+        missed * 200 < quick && refuted > histories * 3 / 100,
+        "the quick way found {quick}, missed {missed}, refuted {refuted}"
+    );
     assert!(
         valid > histories * 3 / 10 && invalid > histories / 10 && holes > histories / 25,
         "valid {valid}, invalid {invalid}, with holes {holes}: this proves little"
@@ -57,40 +74,139 @@ fn judge(ops: &[CompletedOp], out_of_model: &OutOfModel) -> Verdict {
     super::judge(ops, out_of_model, &mut unlimited).map_or_else(Verdict::from, |_| Verdict::Valid)
 }
 
-fn answered(id: u64, ask: Op, output: Output, revision: u64, (from, to): (usize, usize)) -> CompletedOp {
+fn answered(
+    id: u64,
+    ask: Op,
+    output: Output,
+    revision: u64,
+    (from, to): (usize, usize),
+) -> CompletedOp {
     let (client, invoked) = (ClientId(id as u32), SimTime(from as u64));
     let end = OpEnd::Ok(SimTime(to as u64), output);
-    CompletedOp { id: OpId(id), client, ask, invoked, invoked_at: from, ended_at: to, end, position: Some(revision) }
+    CompletedOp {
+        id: OpId(id),
+        client,
+        ask,
+        invoked,
+        invoked_at: from,
+        ended_at: to,
+        end,
+        position: Some(revision),
+    }
 }
 
 #[test]
 fn each_kind_of_violation_is_named() {
-    let put = |k: &str, v: &str| Op::Put { key: k.into(), value: v.into() };
+    let put = |k: &str, v: &str| Op::Put {
+        key: k.into(),
+        value: v.into(),
+    };
     let get = |k: &str| Op::Get { key: k.into() };
-    let got = |v: Option<&str>| Output::Got { value: v.map(str::to_string) };
-    let past = |at| Op::Range { prefix: "a".into(), at: Some(at) };
-    let ranged = |v: &str, r| Output::Ranged { kvs: vec![KeyValue { key: "a".into(), value: v.into(), revision: Some(r), made: None }] };
+    let got = |v: Option<&str>| Output::Got {
+        value: v.map(str::to_string),
+    };
+    let past = |at| Op::Range {
+        prefix: "a".into(),
+        at: Some(at),
+    };
+    let ranged = |v: &str, r| Output::Ranged {
+        kvs: vec![KeyValue {
+            key: "a".into(),
+            value: v.into(),
+            revision: Some(r),
+            made: None,
+        }],
+    };
     let first = || answered(1, put("a", "1"), Output::Done, 2, (0, 1));
     let second = || answered(2, put("a", "2"), Output::Done, 3, (2, 3));
     let cases: Vec<(&str, Vec<CompletedOp>)> = vec![
-        ("valid", vec![first(), second(), answered(3, get("a"), got(Some("2")), 3, (4, 5))]),
-        ("valid", vec![first(), second(), answered(3, past(2), ranged("1", 2), 3, (4, 5))]),
-        ("wrong-past", vec![first(), second(), answered(3, past(2), ranged("2", 3), 3, (4, 5))]),
-        ("wrong-past", vec![first(), second(), answered(3, past(2), Output::Ranged { kvs: vec![] }, 3, (4, 5))]),
-        ("stale-read", vec![first(), second(), answered(3, get("a"), got(Some("1")), 2, (4, 5))]),
-        ("wrong-answer", vec![first(), second(), answered(3, get("a"), got(Some("1")), 3, (4, 5))]),
-        ("wrong-answer", vec![first(), second(), answered(3, get("a"), got(Some("1")), 3, (0, 5))]),
-        ("valid", vec![first(), second(), answered(3, get("a"), got(Some("1")), 2, (0, 5))]),
-        ("two-writes-of-one-revision", vec![first(), answered(2, put("b", "2"), Output::Done, 2, (0, 3))]),
+        (
+            "valid",
+            vec![
+                first(),
+                second(),
+                answered(3, get("a"), got(Some("2")), 3, (4, 5)),
+            ],
+        ),
+        (
+            "valid",
+            vec![
+                first(),
+                second(),
+                answered(3, past(2), ranged("1", 2), 3, (4, 5)),
+            ],
+        ),
+        (
+            "wrong-past",
+            vec![
+                first(),
+                second(),
+                answered(3, past(2), ranged("2", 3), 3, (4, 5)),
+            ],
+        ),
+        (
+            "wrong-past",
+            vec![
+                first(),
+                second(),
+                answered(3, past(2), Output::Ranged { kvs: vec![] }, 3, (4, 5)),
+            ],
+        ),
+        (
+            "stale-read",
+            vec![
+                first(),
+                second(),
+                answered(3, get("a"), got(Some("1")), 2, (4, 5)),
+            ],
+        ),
+        (
+            "wrong-answer",
+            vec![
+                first(),
+                second(),
+                answered(3, get("a"), got(Some("1")), 3, (4, 5)),
+            ],
+        ),
+        (
+            "wrong-answer",
+            vec![
+                first(),
+                second(),
+                answered(3, get("a"), got(Some("1")), 3, (0, 5)),
+            ],
+        ),
+        (
+            "valid",
+            vec![
+                first(),
+                second(),
+                answered(3, get("a"), got(Some("1")), 2, (0, 5)),
+            ],
+        ),
+        (
+            "two-writes-of-one-revision",
+            vec![first(), answered(2, put("b", "2"), Output::Done, 2, (0, 3))],
+        ),
         (
             "write-in-the-past",
-            vec![answered(1, put("a", "1"), Output::Done, 3, (0, 1)), answered(2, put("a", "2"), Output::Done, 2, (2, 3))],
+            vec![
+                answered(1, put("a", "1"), Output::Done, 3, (0, 1)),
+                answered(2, put("a", "2"), Output::Done, 2, (2, 3)),
+            ],
         ),
-        ("unexplained-revision", vec![first(), answered(2, put("a", "2"), Output::Done, 4, (2, 3))]),
+        (
+            "unexplained-revision",
+            vec![first(), answered(2, put("a", "2"), Output::Done, 4, (2, 3))],
+        ),
     ];
     for (i, (expect, ops)) in cases.into_iter().enumerate() {
         let found = judge(&ops, &OutOfModel::default());
-        let kind = if let Verdict::Invalid(witness) = &found { witness.kind } else { found.word() };
+        let kind = if let Verdict::Invalid(witness) = &found {
+            witness.kind
+        } else {
+            found.word()
+        };
         assert_eq!(kind, expect, "case {i}: {found:?}");
     }
 }
@@ -98,26 +214,86 @@ fn each_kind_of_violation_is_named() {
 #[test]
 fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
     let open = |id: u64, at: usize| {
-        let ask = Op::Put { key: "a".into(), value: "x".into() };
+        let ask = Op::Put {
+            key: "a".into(),
+            value: "x".into(),
+        };
         let (client, invoked) = (ClientId(9), SimTime(at as u64));
-        CompletedOp { id: OpId(id), client, ask, invoked, invoked_at: at, ended_at: usize::MAX, end: OpEnd::Open, position: None }
+        CompletedOp {
+            id: OpId(id),
+            client,
+            ask,
+            invoked,
+            invoked_at: at,
+            ended_at: usize::MAX,
+            end: OpEnd::Open,
+            position: None,
+        }
     };
     let range = |id, written, revision, at| {
-        let kvs = vec![KeyValue { key: "a".into(), value: "x".into(), revision: Some(written), made: None }];
-        answered(id, Op::Range { prefix: "a".into(), at: None }, Output::Ranged { kvs }, revision, at)
+        let kvs = vec![KeyValue {
+            key: "a".into(),
+            value: "x".into(),
+            revision: Some(written),
+            made: None,
+        }];
+        answered(
+            id,
+            Op::Range {
+                prefix: "a".into(),
+                at: None,
+            },
+            Output::Ranged { kvs },
+            revision,
+            at,
+        )
     };
-    let again = answered(3, Op::Put { key: "a".into(), value: "x".into() }, Output::Done, 3, (4, 5));
-    assert_eq!(judge(&[open(1, 0), range(2, 2, 2, (2, 3)), again], &OutOfModel::default()), Verdict::Valid);
-    let other = answered(3, Op::Put { key: "b".into(), value: "y".into() }, Output::Done, 3, (4, 5));
-    let twice = [open(1, 0), range(2, 2, 2, (2, 3)), other, range(4, 4, 4, (6, 7))];
-    assert!(matches!(judge(&twice, &OutOfModel::default()), Verdict::Invalid(w) if w.kind == "written-twice"));
+    let again = answered(
+        3,
+        Op::Put {
+            key: "a".into(),
+            value: "x".into(),
+        },
+        Output::Done,
+        3,
+        (4, 5),
+    );
+    assert_eq!(
+        judge(
+            &[open(1, 0), range(2, 2, 2, (2, 3)), again],
+            &OutOfModel::default()
+        ),
+        Verdict::Valid
+    );
+    let other = answered(
+        3,
+        Op::Put {
+            key: "b".into(),
+            value: "y".into(),
+        },
+        Output::Done,
+        3,
+        (4, 5),
+    );
+    let twice = [
+        open(1, 0),
+        range(2, 2, 2, (2, 3)),
+        other,
+        range(4, 4, 4, (6, 7)),
+    ];
+    assert!(
+        matches!(judge(&twice, &OutOfModel::default()), Verdict::Invalid(w) if w.kind == "written-twice")
+    );
 }
 
 #[test]
 fn many_writes_of_unknown_outcome_that_nobody_saw_are_no_explosion() {
     let mut ops: Vec<CompletedOp> = (1..=200)
         .map(|id| {
-            let ask = Op::Put { key: format!("k{}", id % 2), value: format!("v{id}") };
+            let ask = Op::Put {
+                key: format!("k{}", id % 2),
+                value: format!("v{id}"),
+            };
             let (client, invoked) = (ClientId(1), SimTime(id));
             CompletedOp {
                 id: OpId(id),
@@ -134,7 +310,16 @@ fn many_writes_of_unknown_outcome_that_nobody_saw_are_no_explosion() {
     for (n, id) in (201..=240).enumerate() {
         // Every second revision is nobody's.
         let span = (300 + 2 * n, 301 + 2 * n);
-        ops.push(answered(id, Op::Put { key: "z".into(), value: format!("z{id}") }, Output::Done, 3 + 2 * n as u64, span));
+        ops.push(answered(
+            id,
+            Op::Put {
+                key: "z".into(),
+                value: format!("z{id}"),
+            },
+            Output::Done,
+            3 + 2 * n as u64,
+            span,
+        ));
     }
     assert_eq!(judge(&ops, &OutOfModel::default()), Verdict::Valid);
 }
@@ -151,19 +336,46 @@ fn stall(draws: &mut SeededStream) -> Vec<CompletedOp> {
             let stalled = n >= 20;
             let ask = match draws.below(6) {
                 0 if !stalled => Op::Get { key: key(draws) },
-                1 if !stalled => Op::Range { prefix: "k".into(), at: None },
+                1 if !stalled => Op::Range {
+                    prefix: "k".into(),
+                    at: None,
+                },
                 0 | 1 => Op::Delete { key: key(draws) },
-                2 | 3 => Op::Put { key: key(draws), value: value(id, 0) },
+                2 | 3 => Op::Put {
+                    key: key(draws),
+                    value: value(id, 0),
+                },
                 _ => {
-                    let some: Option<String> = draws.ratio(2, 3).then(|| values.last().cloned()).flatten();
+                    let some: Option<String> =
+                        draws.ratio(2, 3).then(|| values.last().cloned()).flatten();
                     Op::Txn {
-                        compare: vec![Compare { key: key(draws), holds: some }],
-                        then: vec![Act::Put { key: key(draws), value: value(id, 1) }, Act::Delete { key: key(draws) }],
-                        otherwise: if draws.ratio(1, 2) { vec![Act::Put { key: key(draws), value: value(id, 2) }] } else { vec![] },
+                        compare: vec![Compare {
+                            key: key(draws),
+                            holds: some,
+                        }],
+                        then: vec![
+                            Act::Put {
+                                key: key(draws),
+                                value: value(id, 1),
+                            },
+                            Act::Delete { key: key(draws) },
+                        ],
+                        otherwise: if draws.ratio(1, 2) {
+                            vec![Act::Put {
+                                key: key(draws),
+                                value: value(id, 2),
+                            }]
+                        } else {
+                            vec![]
+                        },
                     }
                 }
             };
-            values.extend(ask.changes(None).into_iter().filter_map(|c| c.value.map(str::to_string)));
+            values.extend(
+                ask.changes(None)
+                    .into_iter()
+                    .filter_map(|c| c.value.map(str::to_string)),
+            );
             let mut op = answered(id as u64 + 1, ask, Output::Done, 1, (line, line + 1));
             (op.end, op.position, op.ended_at) = (OpEnd::Open, None, usize::MAX);
             line += 2;
@@ -171,7 +383,11 @@ fn stall(draws: &mut SeededStream) -> Vec<CompletedOp> {
                 let output = state.apply(&op.ask);
                 // The last of the stall is answered again.
                 if !stalled || n == 59 {
-                    (op.end, op.position, op.ended_at) = (OpEnd::Ok(SimTime(line as u64), output), Some(state.revision), line - 1);
+                    (op.end, op.position, op.ended_at) = (
+                        OpEnd::Ok(SimTime(line as u64), output),
+                        Some(state.revision),
+                        line - 1,
+                    );
                 }
             }
             ops.push(op);
@@ -195,20 +411,34 @@ fn full_what_was_asked_during_a_stall_is_decided() {
 fn decide_stalls(seeds: u64) {
     on_all_cores(seeds, |seed| {
         let ops = stall(&mut stream(seed, "stalls"));
-        assert_eq!(judge(&ops, &OutOfModel::default()), Verdict::Valid, "seed {seed}");
+        assert_eq!(
+            judge(&ops, &OutOfModel::default()),
+            Verdict::Valid,
+            "seed {seed}"
+        );
     });
 }
 
 /// Invoked at this place, and never answered.
 fn lost(id: u64, ask: Op, at: usize) -> CompletedOp {
-    CompletedOp { end: OpEnd::Open, ended_at: usize::MAX, position: None, ..answered(id, ask, Output::Done, 1, (at, at)) }
+    CompletedOp {
+        end: OpEnd::Open,
+        ended_at: usize::MAX,
+        position: None,
+        ..answered(id, ask, Output::Done, 1, (at, at))
+    }
 }
 
 #[test]
 fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
-    let put = |k: &str, v: &str| Op::Put { key: k.into(), value: v.into() };
+    let put = |k: &str, v: &str| Op::Put {
+        key: k.into(),
+        value: v.into(),
+    };
     let get = |k: &str| Op::Get { key: k.into() };
-    let got = |v: &str| Output::Got { value: Some(v.into()) };
+    let got = |v: &str| Output::Got {
+        value: Some(v.into()),
+    };
     let first = || answered(1, put("a", "1"), Output::Done, 2, (0, 1));
     let cases: Vec<(Vec<CompletedOp>, OpId, &str, &[&str])> = vec![
         (
@@ -239,25 +469,42 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
             ],
             OpId(3),
             "revision 2: no b",
-            &["was observed, but no write leads to it", "op4 `delete c`? changes nothing"],
+            &[
+                "was observed, but no write leads to it",
+                "op4 `delete c`? changes nothing",
+            ],
         ),
         (
             // It would have to be seen.
-            vec![first(), lost(2, put("a", "2"), 2), answered(3, get("a"), got("1"), 3, (3, 4))],
+            vec![
+                first(),
+                lost(2, put("a", "2"), 2),
+                answered(3, get("a"), got("1"), 3, (3, 4)),
+            ],
             OpId(3),
             "revision 2: a = 1 (written at revision 2)",
             &["op2 `put a = 2`? would be visible to later reads of its keys"],
         ),
         (
             // The one that may have made that revision left something else: it ends before.
-            vec![first(), lost(2, put("a", "2"), 2), answered(3, get("a"), got("9"), 3, (3, 4))],
+            vec![
+                first(),
+                lost(2, put("a", "2"), 2),
+                answered(3, get("a"), got("9"), 3, (3, 4)),
+            ],
             OpId(3),
             "revision 2: a = 1 (written at revision 2)",
-            &["after op2 `put a = 2`?, op3 get a by c3 returned `9` at revision 3, but the correct result at revision 3 is `2`"],
+            &[
+                "after op2 `put a = 2`?, op3 get a by c3 returned `9` at revision 3, but the correct result at revision 3 is `2`",
+            ],
         ),
         (
             // Two answers exclude each other.
-            vec![first(), answered(2, put("a", "2"), Output::Done, 3, (2, 3)), answered(3, get("a"), got("1"), 2, (4, 5))],
+            vec![
+                first(),
+                answered(2, put("a", "2"), Output::Done, 3, (2, 3)),
+                answered(3, get("a"), got("1"), 2, (4, 5)),
+            ],
             OpId(3),
             "revision 3 or later",
             &[],
@@ -265,40 +512,66 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
     ];
     for (n, (ops, culprit, state, whys)) in cases.into_iter().enumerate() {
         let none = OutOfModel::default();
-        let Err(Refused::Invalid(clash)) = super::judge(&ops, &none, &mut unlimited) else { panic!("case {n}") };
+        let Err(Refused::Invalid(clash)) = super::judge(&ops, &none, &mut unlimited) else {
+            panic!("case {n}")
+        };
         let explanation = explanation(&ops, &none, &clash);
         assert_eq!(
-            (ops[clash.culprit].id, &explanation.states, explanation.states_in_all),
+            (
+                ops[clash.culprit].id,
+                &explanation.states,
+                explanation.states_in_all
+            ),
             (culprit, &vec![state.to_string()], 1),
             "case {n}: {clash:#?}"
         );
         let why = explanation.why.join("\n");
-        whys.iter().for_each(|w| assert!(why.contains(w), "case {n}: {w}: {why}"));
+        whys.iter()
+            .for_each(|w| assert!(why.contains(w), "case {n}: {w}: {why}"));
     }
 }
 
 #[test]
 fn a_store_is_told_with_the_end_that_is_its_own() {
-    let put = |v: &str| Op::Put { key: "a".into(), value: v.into() };
+    let put = |v: &str| Op::Put {
+        key: "a".into(),
+        value: v.into(),
+    };
     let get = || Op::Get { key: "a".into() };
-    let got = |v: &str| Output::Got { value: Some(v.into()) };
+    let got = |v: &str| Output::Got {
+        value: Some(v.into()),
+    };
     // With x the one who saw y is wrong, with y the one who saw x.
     let ops = [
         answered(1, put("1"), Output::Done, 2, (0, 1)),
         lost(2, put("x"), 2),
         lost(3, put("y"), 3),
-        answered(4, Op::Put { key: "b".into(), value: "z".into() }, Output::Done, 4, (4, 7)),
+        answered(
+            4,
+            Op::Put {
+                key: "b".into(),
+                value: "z".into(),
+            },
+            Output::Done,
+            4,
+            (4, 7),
+        ),
         answered(5, get(), got("x"), 4, (5, 8)),
         answered(6, get(), got("y"), 4, (6, 9)),
     ];
     let none = OutOfModel::default();
-    let Err(Refused::Invalid(clash)) = super::judge(&ops, &none, &mut unlimited) else { panic!() };
+    let Err(Refused::Invalid(clash)) = super::judge(&ops, &none, &mut unlimited) else {
+        panic!()
+    };
     let explanation = explanation(&ops, &none, &clash);
     let saw = ops[clash.culprit].output().unwrap().to_string();
     let held = if saw == "x" { "y" } else { "x" };
     assert_eq!(
         (&explanation.states, explanation.states_in_all),
-        (&vec![format!("revision 4: a = {held} (written at revision 3)")], 2),
+        (
+            &vec![format!("revision 4: a = {held} (written at revision 3)")],
+            2
+        ),
         "{clash:#?}"
     );
 }
@@ -310,10 +583,21 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
     let (mut state, mut ops, mut line): (State, Vec<CompletedOp>, usize) = Default::default();
     let name = |n: u64| format!("k{n}");
     let end = |op: &mut CompletedOp, output, state: &State, line: usize| {
-        (op.end, op.position, op.ended_at) = (OpEnd::Ok(SimTime(line as u64), output), Some(state.revision), line);
+        (op.end, op.position, op.ended_at) = (
+            OpEnd::Ok(SimTime(line as u64), output),
+            Some(state.revision),
+            line,
+        );
     };
     for n in 0..keys {
-        let mut op = lost(n + 1, Op::Put { key: name(n), value: value(n as usize, 0) }, line);
+        let mut op = lost(
+            n + 1,
+            Op::Put {
+                key: name(n),
+                value: value(n as usize, 0),
+            },
+            line,
+        );
         let output = state.apply(&op.ask);
         end(&mut op, output, &state, line + 1);
         line += 2;
@@ -326,26 +610,60 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
         let key = |draws: &mut SeededStream| name(draws.below(keys));
         let compare = |draws: &mut SeededStream| {
             let key = key(draws);
-            Compare { holds: known.get(&key).map(str::to_string), key }
+            Compare {
+                holds: known.get(&key).map(str::to_string),
+                key,
+            }
         };
         let ask = match draws.below(10) {
             0 => Op::Delete { key: key(draws) },
-            1..=3 => Op::Put { key: key(draws), value: value(id, 0) },
+            1..=3 => Op::Put {
+                key: key(draws),
+                value: value(id, 0),
+            },
             4 | 5 => {
                 let Compare { key, holds } = compare(draws);
-                Op::Cas { key, expect: holds, value: value(id, 0) }
+                Op::Cas {
+                    key,
+                    expect: holds,
+                    value: value(id, 0),
+                }
             }
             _ => {
                 let compare: Vec<Compare> = (0..=draws.below(2)).map(|_| compare(draws)).collect();
-                let mut then = vec![Act::Put { key: compare[0].key.clone(), value: value(id, 1) }];
+                let mut then = vec![Act::Put {
+                    key: compare[0].key.clone(),
+                    value: value(id, 1),
+                }];
                 match draws.below(3) {
-                    0 => then[0] = Act::Delete { key: compare[0].key.clone() },
+                    0 => {
+                        then[0] = Act::Delete {
+                            key: compare[0].key.clone(),
+                        }
+                    }
                     1 => {}
-                    _ => then.push(Act::Put { key: key(draws), value: value(id, 2) }),
+                    _ => then.push(Act::Put {
+                        key: key(draws),
+                        value: value(id, 2),
+                    }),
                 }
-                then.push(Act::Put { key: key(draws), value: value(id, 3) });
-                let otherwise = if draws.ratio(1, 2) { vec![Act::Put { key: key(draws), value: value(id, 9) }] } else { vec![] };
-                Op::Txn { compare, then, otherwise }
+                then.push(Act::Put {
+                    key: key(draws),
+                    value: value(id, 3),
+                });
+                let otherwise = if draws.ratio(1, 2) {
+                    vec![Act::Put {
+                        key: key(draws),
+                        value: value(id, 9),
+                    }]
+                } else {
+                    vec![]
+                };
+                Op::Txn {
+                    compare,
+                    then,
+                    otherwise,
+                }
             }
         };
         let op = lost(id as u64 + 1, ask, line);
@@ -408,8 +726,11 @@ fn compare_on_corrupted_reads(seeds: u64) {
         if out_of_model.unclaimed > 0 {
             return None;
         }
-        let written: Vec<Option<String>> =
-            ops.iter().flat_map(|op| op.ask.changes(None)).map(|change| change.value.map(str::to_string)).collect();
+        let written: Vec<Option<String>> = ops
+            .iter()
+            .flat_map(|op| op.ask.changes(None))
+            .map(|change| change.value.map(str::to_string))
+            .collect();
         let reads = ops.len() - 3;
         for op in &mut ops[reads..] {
             if draws.ratio(1, 3)
@@ -419,9 +740,21 @@ fn compare_on_corrupted_reads(seeds: u64) {
             }
         }
         let has_order = has_generic_order(&ops);
-        assert_eq!(judge(&ops, &out_of_model) == Verdict::Valid, has_order, "seed {seed}: {ops:#?}");
+        assert_eq!(
+            judge(&ops, &out_of_model) == Verdict::Valid,
+            has_order,
+            "seed {seed}: {ops:#?}"
+        );
         Some(has_order)
     });
-    let [legal, illegal] = [true, false].map(|has_order| verdicts.iter().filter(|verdict| **verdict == Some(has_order)).count() as u64);
-    assert!(legal > seeds / 6 && illegal > seeds / 6, "legal {legal}, illegal {illegal}: this proves little");
+    let [legal, illegal] = [true, false].map(|has_order| {
+        verdicts
+            .iter()
+            .filter(|verdict| **verdict == Some(has_order))
+            .count() as u64
+    });
+    assert!(
+        legal > seeds / 6 && illegal > seeds / 6,
+        "legal {legal}, illegal {illegal}: this proves little"
+    );
 }
