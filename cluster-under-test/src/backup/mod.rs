@@ -12,7 +12,6 @@ use crate::{
 use bolt::{Entries, File};
 use bytes::Bytes;
 use prost::Message;
-use squall_collections::TinySort;
 
 /// etcd's `leasepb.Lease`, but for what is left of the time to live: whoever restores a lease renews it.
 #[derive(Clone, PartialEq, Message)]
@@ -118,13 +117,13 @@ impl Backup {
             leases,
             compacted,
         } = self;
-        history.tiny_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
+        history.sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let mut leases: Vec<_> = leases
             .iter()
             .map(|lease| (lease.id.to_be_bytes().to_vec(), lease.encode_to_vec()))
             .collect();
         // Ids below zero come last there.
-        leases.tiny_sort();
+        leases.sort();
         let mut meta = Vec::new();
         if compacted > 0 {
             // Begun, and done.

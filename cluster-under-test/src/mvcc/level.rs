@@ -2,7 +2,6 @@
 
 use super::slots::{FIRST_EPOCH, Move, Slots};
 use crate::slot::{SLOTS, Slot, first_owner};
-use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 impl Slots {
@@ -15,7 +14,7 @@ impl Slots {
         self.leveled = members;
         // Each group's slots: how many it will have, and which could go.
         let mut all: BTreeMap<u64, (usize, Vec<Slot>)> =
-            (1..=last).map(|group| (group, (0, vec![]))).collect_tree();
+            (1..=last).map(|group| (group, (0, vec![]))).collect();
         for slot in (0..SLOTS).map(Slot) {
             let moving = self.moves.get(&slot.0);
             let group = moving.map_or_else(|| self.owner_of(slot, last).0, |m| m.to);

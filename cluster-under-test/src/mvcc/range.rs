@@ -6,7 +6,6 @@ use crate::pb::etcdserverpb::{
     range_request::{SortOrder, SortTarget},
 };
 use bytes::Bytes;
-use squall_collections::TinySort;
 
 /// Answers a range request, without its header. `revision` 0 in the request means now.
 pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, RequestError> {
@@ -76,7 +75,7 @@ fn sort(found: &mut [(&Bytes, &Version)], target: SortTarget, order: SortOrder) 
         (_, SortOrder::None) => SortOrder::Ascend,
         (_, order) => order,
     };
-    found.tiny_sort_by(|(key_a, a), (key_b, b)| match target {
+    found.sort_by(|(key_a, a), (key_b, b)| match target {
         SortTarget::Key => key_a.cmp(key_b),
         SortTarget::Version => a.version.cmp(&b.version),
         SortTarget::Create => a.create_revision.cmp(&b.create_revision),

@@ -8,7 +8,6 @@ use super::{
 };
 use crate::{pb::internal, slot::slot_of};
 use bytes::Bytes;
-use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Store {
@@ -93,7 +92,7 @@ impl Store {
                     },
                 )
             })
-            .collect_tree();
+            .collect();
         for (key, versions) in &keys {
             if let Some(lease) = versions.last().and_then(|v| leases.get_mut(&v.lease)) {
                 lease.keys.insert(key.clone());
@@ -106,11 +105,7 @@ impl Store {
             leases,
             grants: snapshot.grants,
             written: written.into(),
-            members: snapshot
-                .members
-                .into_iter()
-                .map(|m| (m.id, m))
-                .collect_tree(),
+            members: snapshot.members.into_iter().map(|m| (m.id, m)).collect(),
             size,
             chain: snapshot.chain,
             sessions,

@@ -12,7 +12,6 @@ use crate::{
 };
 use bytes::Bytes;
 use prost::Message as _;
-use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 /// How many answers a session keeps. Whoever lets more stand open is refused.
@@ -196,7 +195,7 @@ impl Sessions {
     /// Those that a snapshot holds.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Sessions {
         let session = |session: internal::Session| {
-            let answers = session.answers.into_iter().map(from_wire).collect_tree();
+            let answers = session.answers.into_iter().map(from_wire).collect();
             (
                 session.id,
                 Session {
@@ -209,7 +208,7 @@ impl Sessions {
         let open = std::mem::take(&mut snapshot.sessions)
             .into_iter()
             .map(session)
-            .collect_tree();
+            .collect();
         Sessions {
             open,
             opened: snapshot.sessions_opened,

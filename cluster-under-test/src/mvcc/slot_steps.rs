@@ -25,7 +25,6 @@ use crate::{
     },
     slot::{Slot, slot_of},
 };
-use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeSet;
 
 /// How many bytes of keys and values a piece has, roughly: it must fit into a command.
@@ -94,7 +93,7 @@ impl Store {
             .filter(|(_, versions)| versions.last().is_some_and(|v| v.value.is_some()));
         live.map(|(key, _)| slot_of(key))
             .filter(|slot| self.holding(*slot).1)
-            .collect_tree()
+            .collect()
     }
 
     /// Grows whenever a slot comes or goes.
@@ -157,7 +156,7 @@ impl Store {
             of_slot.flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)));
         let mut versions: Vec<_> = versions.collect();
         // As they were made, so that who watches hears of them in that order.
-        versions.tiny_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
+        versions.sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let lease = |id: &i64| {
             self.leases.get(id).map(|lease| internal::Lease {
                 id: *id,
@@ -166,7 +165,7 @@ impl Store {
             })
         };
         let mut on: Vec<i64> = versions.iter().map(|(_, version)| version.lease).collect();
-        on.tiny_sort();
+        on.sort();
         on.dedup();
         let leases = on.iter().filter_map(lease).collect();
         let mut pieces = Pieces {

@@ -4,7 +4,6 @@ use crate::{
     pb::internal::{self, SlotMark, SlotPiece},
     slot::Slot,
 };
-use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 /// The epoch of a slot that never moved.
@@ -150,14 +149,14 @@ impl Slots {
                 .owners
                 .into_iter()
                 .map(|o| (o.slot as u16, (o.group, o.epoch)))
-                .collect_tree(),
-            moves: known.moves.into_iter().map(moving).collect_tree(),
-            held: known.held.into_iter().map(held).collect_tree(),
+                .collect(),
+            moves: known.moves.into_iter().map(moving).collect(),
+            held: known.held.into_iter().map(held).collect(),
             arriving: known
                 .arriving
                 .into_iter()
                 .map(|a| (a.slot as u16, (a.epoch, a.pieces)))
-                .collect_tree(),
+                .collect(),
             leveled: known.leveled,
         }
     }

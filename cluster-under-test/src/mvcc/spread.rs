@@ -9,7 +9,6 @@
 //! grant behind: an attachment that comes late is refused, and so is a put, whose lease is not there.
 
 use crate::pb::internal;
-use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a store knows of leases that reach beyond it.
@@ -84,9 +83,7 @@ impl Spread {
     /// What a snapshot holds.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Spread {
         let mut known = Spread {
-            over: std::mem::take(&mut snapshot.over)
-                .into_iter()
-                .collect_tree(),
+            over: std::mem::take(&mut snapshot.over).into_iter().collect(),
             ..Spread::default()
         };
         for internal::LeaseSpread {
@@ -96,7 +93,7 @@ impl Spread {
             over,
         } in std::mem::take(&mut snapshot.spread)
         {
-            let groups = groups.into_iter().collect_tree();
+            let groups = groups.into_iter().collect();
             if over {
                 known.ending.insert(grant, (id, groups));
             } else {

@@ -6,7 +6,6 @@ use crate::{
     service::{LEASES_CHECKED_EVERY, PROGRESS_EVERY},
 };
 use openraft::{Config, SnapshotPolicy};
-use squall_collections::CollectTree;
 use squall_env::Env;
 use std::{collections::BTreeMap, net::SocketAddr, ops::Range, sync::Arc, time::Duration};
 
@@ -82,7 +81,7 @@ impl NodeConfig {
             members: members
                 .into_iter()
                 .map(|(id, addr)| (id, format!("http://{addr}")))
-                .collect_tree(),
+                .collect(),
             founding: true,
             listen_peers: listen,
             listen_clients: listen,

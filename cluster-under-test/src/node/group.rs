@@ -13,7 +13,6 @@ use crate::{
 };
 use openraft::errors::{InitializeError, RaftError};
 use openraft_rt::WatchReceiver as _;
-use squall_collections::CollectTree;
 use squall_env::{Disk as _, Env};
 use std::{
     collections::BTreeMap,
@@ -101,7 +100,7 @@ impl<E: Env> Group<E> {
                 .members
                 .iter()
                 .map(|(id, urls)| (*id, PeerUrls::new(urls)))
-                .collect_tree();
+                .collect();
             match raft.initialize(members).await {
                 // A peer was quicker, and its leader has reached us already.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}

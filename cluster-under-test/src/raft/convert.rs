@@ -11,7 +11,6 @@ use openraft::{
     type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, VoteOf},
 };
 use prost::Message;
-use squall_collections::CollectTree;
 use squall_env::Env;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
@@ -79,13 +78,13 @@ pub fn membership_from(membership: &pb::Membership) -> Result<Membership<u64, Pe
     let configs: Vec<BTreeSet<u64>> = membership
         .configs
         .iter()
-        .map(|c| c.voters.iter().copied().collect_tree())
+        .map(|c| c.voters.iter().copied().collect())
         .collect();
     let nodes: BTreeMap<u64, PeerUrls> = membership
         .nodes
         .iter()
         .map(|n| (n.id, PeerUrls::new(&n.addr)))
-        .collect_tree();
+        .collect();
     Membership::new(configs, nodes)
         .map_err(|e| Status::invalid_argument(format!("raft message with a bad membership: {e}")))
 }

@@ -9,7 +9,6 @@ use crate::{
     pb::internal::{Command, SlotStep, command, slot_step::Step},
     slot::SLOTS,
 };
-use squall_collections::CollectTree;
 use squall_env::Env;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -24,7 +23,7 @@ type Led = (u64, usize);
 
 /// The group that its leader should hand over next, and to whom. Every member that knows the same says the same. `None`: nobody would gain.
 fn next(groups: &[Led], voters: &[u64]) -> Option<(usize, u64)> {
-    let mut loads: BTreeMap<u64, usize> = voters.iter().map(|voter| (*voter, 0)).collect_tree();
+    let mut loads: BTreeMap<u64, usize> = voters.iter().map(|voter| (*voter, 0)).collect();
     for (leader, slots) in groups {
         *loads.get_mut(leader)? += slots;
     }

@@ -34,7 +34,6 @@ use openraft::{
 use openraft_rt::{Instant as _, WatchReceiver as _};
 use prost::Message as _;
 use rand::Rng as _;
-use squall_collections::CollectTree;
 use squall_env::{Env, timeout, timeout_at};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -124,7 +123,7 @@ impl<E: Env> Members<E> {
     pub(crate) fn list(&self) -> Vec<Member> {
         let applying = self.replica.machine.applying();
         let membership = applying.membership.membership();
-        let voters: BTreeSet<u64> = membership.voter_ids().collect_tree();
+        let voters: BTreeSet<u64> = membership.voter_ids().collect();
         let members = membership.nodes().map(|(id, node)| {
             let info = applying
                 .store
@@ -321,7 +320,7 @@ impl<E: Env> Members<E> {
         let applying = self.replica.machine.applying();
         let membership = applying.membership.membership();
         (
-            membership.voter_ids().collect_tree(),
+            membership.voter_ids().collect(),
             membership.get_node(&id).is_some(),
         )
     }

@@ -5,7 +5,6 @@ use crate::{
     mvcc::Store,
     pb::peer::change_members_request::{Add, Change, Update},
 };
-use squall_collections::CollectTree;
 use squall_env::{Env, LocalInstant, timeout, timeout_at};
 use std::{collections::BTreeMap, time::Duration};
 use tonic::Status;
@@ -29,7 +28,7 @@ fn known<E: Env>(replica: &Replica<E>) -> Option<Known> {
         membership
             .nodes()
             .map(|(id, node)| (*id, (node.urls().to_string(), votes(id))))
-            .collect_tree()
+            .collect()
     })
 }
 

@@ -40,7 +40,6 @@ use crate::{
 use futures_util::{Stream, StreamExt};
 use prost::Message as _;
 use rand::Rng as _;
-use squall_collections::TinySort;
 use squall_env::{Env, LocalInstant, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -344,7 +343,7 @@ impl<E: Env> Lessor<E> {
                     .iter()
                     .map(|((id, grant), end)| (*end, *grant, *id))
                     .collect();
-                ends.tiny_sort();
+                ends.sort();
                 return ends.into_iter().map(|(_, _, id)| id).collect();
             }
         }

@@ -12,7 +12,6 @@ use crate::{
     },
     slot::{SLOTS, Slot},
 };
-use squall_collections::CollectTree;
 use squall_env::{Env, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -96,11 +95,7 @@ impl<E: Env> Shards<E> {
         }
         self.first().read_barrier().await?;
         let applying = self.first().machine.applying();
-        let moves: BTreeMap<Slot, u64> = applying
-            .store
-            .moves()
-            .map(|m| (m.slot, m.to))
-            .collect_tree();
+        let moves: BTreeMap<Slot, u64> = applying.store.moves().map(|m| (m.slot, m.to)).collect();
         let shard = |slot: Slot| {
             let (group, epoch) = applying
                 .store

@@ -15,7 +15,6 @@ use openraft::{
     errors::{LinearizableReadError, RaftError},
 };
 use openraft_rt::WatchReceiver as _;
-use squall_collections::TinySort;
 use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
 use tonic::Status;
@@ -122,7 +121,7 @@ impl<E: Env> Replica<E> {
         }
         let silent = || self.silent.lock().expect("no panic under this lock");
         // Whoever was silent comes last.
-        left.tiny_sort_by_key(|(id, _)| (silent().contains(id), *id));
+        left.sort_by_key(|(id, _)| (silent().contains(id), *id));
         let ask = |(id, addr)| async move {
             (id, addr, self.wires.follows(addr, self.group, term).await)
         };

@@ -10,7 +10,6 @@ use super::{
 };
 use crate::pb::{internal::SegmentHead, raft as pb};
 use crate::{Bug, Failpoint};
-use squall_collections::TinySort;
 use squall_env::{Disk, Env, File, OpenMode};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -135,7 +134,7 @@ impl<E: Env> Wal<E> {
             .iter()
             .filter_map(|name| sequence_of(name))
             .collect();
-        sequences.tiny_sort();
+        sequences.sort();
         let mut recovered = Recovered::default();
         let mut segments = VecDeque::new();
         let mut end = 0;

@@ -12,7 +12,6 @@
 //!
 //! **Architecture Invariant:** pure. It sees what nodes tell and what was done to them, and draws nothing.
 
-use squall_collections::CollectTree;
 use squall_history::{BootData, NodeId, Observation};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,7 +62,7 @@ impl Configurations {
             .0
             .values()
             .flat_map(|group| group.now(founders))
-            .collect_tree();
+            .collect();
         if all.is_empty() {
             [vec![founders.clone()]].into()
         } else {
@@ -78,7 +77,7 @@ impl OfGroup {
             Observation::Membership { index, voters, .. } => {
                 let sets = voters
                     .iter()
-                    .map(|set| set.iter().copied().collect_tree())
+                    .map(|set| set.iter().copied().collect())
                     .collect();
                 self.logs.entry(node).or_default().insert(*index, sets);
             }
@@ -107,10 +106,7 @@ impl OfGroup {
             Observation::Members { index, voters, .. }
                 if self.applied.as_ref().is_none_or(|(known, _)| index > known) =>
             {
-                self.applied = Some((
-                    *index,
-                    voters.iter().map(|id| u64::from(id.0)).collect_tree(),
-                ));
+                self.applied = Some((*index, voters.iter().map(|id| u64::from(id.0)).collect()));
                 for log in self.logs.values_mut() {
                     log.retain(|i, _| i >= index);
                 }
@@ -132,7 +128,7 @@ impl OfGroup {
                     .values()
                     .filter_map(|log| log.get(index))
                     .cloned()
-                    .collect_tree::<BTreeSet<_>>();
+                    .collect::<BTreeSet<_>>();
                 // A log that begins behind it tells no more than who votes in any of its sets.
                 all.extend(if known.is_empty() {
                     BTreeSet::from([vec![voters.clone()]])

@@ -1,7 +1,6 @@
 //! What older histories said in sentences, as today's words.
 
 use crate::{ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, NodeId, Party};
-use squall_collections::TinySort;
 
 /// The first version in which failures have codes and effects are data.
 pub(crate) const DATA_SINCE: u32 = 6;
@@ -30,7 +29,7 @@ fn named(text: &str) -> Vec<Party> {
         .split(|c: char| !c.is_ascii_alphanumeric())
         .filter_map(party)
         .collect();
-    all.tiny_sort();
+    all.sort();
     all.dedup();
     all
 }

@@ -3,7 +3,7 @@
 use crate::{
     ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
 };
-use squall_collections::{CollectTree, Lookup};
+use squall_collections::Lookup;
 use std::{
     any::Any,
     cell::OnceCell,
@@ -119,7 +119,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
                 None
             }
         });
-        told.chain([0]).collect_tree()
+        told.chain([0]).collect()
     }
 
     /// What a group of replicas was seen to do on each node, and what befell the nodes, in order.

@@ -1,7 +1,7 @@
 //! `liveness`: within a bound after the heal, every client is served, a write succeeds, and every running replica catches up.
 
 use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::never_had_a_leader};
-use squall_collections::{CollectTree, Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet};
 use squall_history::{
     ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, OpId, SimTime, View,
     in_words,
@@ -34,7 +34,7 @@ fn check(view: &View<'_>) -> Verdict {
     let last = last_disturbance(view, healed);
     let deadline = last + within;
     let ops = view.ops();
-    let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect_tree();
+    let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect();
     if clients.is_empty() {
         return Verdict::Unknown("no client invoked an operation".to_string());
     }
@@ -258,7 +258,7 @@ fn finals_of(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)> {
             None
         }
     })
-    .collect_tree()
+    .collect()
 }
 
 #[cfg(test)]

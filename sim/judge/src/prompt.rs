@@ -5,7 +5,7 @@
 //! or was refused; nor is one that waits by its own wish, or changes members, or was asked of a node that is down or no member any more.
 
 use crate::{Checker, Verdict, Witness};
-use squall_collections::{CollectTree, Lookup};
+use squall_collections::Lookup;
 use squall_history::{
     ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, in_words,
 };
@@ -118,8 +118,8 @@ impl Calm {
                 voters,
                 learners,
             } if self.members.as_ref().is_none_or(|(last, ..)| index >= last) => {
-                let all = voters.iter().chain(learners).copied().collect_tree();
-                let voters: BTreeSet<NodeId> = voters.iter().copied().collect_tree();
+                let all = voters.iter().chain(learners).copied().collect();
+                let voters: BTreeSet<NodeId> = voters.iter().copied().collect();
                 let is_known = self
                     .members
                     .as_ref()

@@ -4,7 +4,6 @@ use crate::{
     call::{CallId, NEVER},
     model::{CallOf, Model},
 };
-use squall_collections::CollectTree;
 
 /// Whether some order exists: a call may come next when none that is left returned before it was invoked.
 pub fn some_order_exists<M: Model>(model: &M, calls: &[CallOf<M>]) -> bool {
@@ -46,7 +45,7 @@ fn from<M: Model>(model: &M, state: &M::State, left: &[&CallOf<M>]) -> bool {
 /// The first thing that is wrong.
 pub fn replay<M: Model>(model: &M, calls: &[CallOf<M>], order: &[CallId]) -> Result<(), String> {
     let by_id: std::collections::BTreeMap<CallId, &CallOf<M>> =
-        calls.iter().map(|c| (c.id, c)).collect_tree();
+        calls.iter().map(|c| (c.id, c)).collect();
     let mut state = model.init();
     let mut latest = 0;
     let mut seen = std::collections::BTreeSet::new();

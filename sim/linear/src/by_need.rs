@@ -20,7 +20,6 @@ use crate::{
     states::States,
 };
 use rustc_hash::FxHashMap;
-use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeSet, VecDeque};
 
 /// How many events the search goes back at first where it fails, and at the most.
@@ -106,7 +105,7 @@ pub(crate) fn by_need<M: Model>(
             (call.returned, true, at as u32),
         ]);
     }
-    events.tiny_sort();
+    events.sort();
     let mut search = Search::new(Context { model, calls }, &events, width);
     let beginning = Config {
         state: search.states.id(model.init()),
@@ -170,9 +169,9 @@ pub(crate) fn by_need<M: Model>(
             .map(|event| event.2)
             .chain(also.iter().copied())
             .chain([call])
-            .collect_tree();
+            .collect();
         let classes = if back > 512 {
-            (0..search.classes.len()).collect_tree()
+            (0..search.classes.len()).collect()
         } else {
             search.classes_that_help(&asking, place)
         };
@@ -251,7 +250,7 @@ impl<'c, M: Model> Search<'c, M> {
                 .nature(&context.calls[*call as usize].input, None)
                 != Nature::Observes
         });
-        lost.tiny_sort_by_key(|call| context.calls[*call as usize].invoked);
+        lost.sort_by_key(|call| context.calls[*call as usize].invoked);
         let mut classes: Vec<Vec<u32>> = vec![];
         let mut class_of: FxHashMap<&M::Input, usize> = FxHashMap::default();
         for call in lost {
@@ -377,7 +376,7 @@ impl<'c, M: Model> Search<'c, M> {
             .filter(|allowed| (allowed.from..=allowed.until).contains(&event));
         let classes: BTreeSet<usize> = allowed
             .flat_map(|allowed| allowed.classes.iter().copied())
-            .collect_tree();
+            .collect();
         // By state and by who is done: the fewest calls of unknown outcome. Those that used fewest are looked at first.
         let mut seen: FxHashMap<(u32, Bits), u32> = FxHashMap::default();
         let mut turns: Vec<VecDeque<Config>> = vec![];
@@ -502,7 +501,7 @@ impl<'c, M: Model> Search<'c, M> {
                         .goes_with((&lost.input, None), of(asking))
                 })
         };
-        (0..self.classes.len()).filter(helps).collect_tree()
+        (0..self.classes.len()).filter(helps).collect()
     }
 
     fn progress(&self, events: usize) -> Progress {

@@ -15,7 +15,6 @@ use crate::{
     settle::with_pairs,
     some_order_exists, unlimited,
 };
-use squall_collections::TinySort;
 use std::sync::Arc;
 
 /// An endless search may go on for ever, as of a queue into which values come again and again.
@@ -474,7 +473,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             .filter(|c| c.returned != NEVER)
             .map(|c| (c.returned, true, c)),
     );
-    events.tiny_sort_by_key(|(at, ..)| *at);
+    events.sort_by_key(|(at, ..)| *at);
     let mut stuck = false;
     for (_, returns, call) in events {
         match returns {

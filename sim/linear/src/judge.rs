@@ -17,7 +17,6 @@ use crate::{
     settle::with_pairs,
 };
 use rustc_hash::FxHashMap;
-use squall_collections::TinySort;
 
 /// How to judge. `Options::default()` takes as much time as it needs, and tells of nothing before its end.
 pub struct Options<'w> {
@@ -185,7 +184,7 @@ fn judge_keys<'m>(
         }
         keys[place].1.push(call);
     }
-    keys.tiny_sort_by_key(|(key, _)| *key);
+    keys.sort_by_key(|(key, _)| *key);
     let what = "reads of nil were not checked, as in Knossos; with --nil-is-seen they count as reads of an empty value".to_string();
     let remarks = if nil > 0 {
         vec![Remark {
@@ -215,7 +214,7 @@ fn judge_keys<'m>(
         }
     };
     let mut left: Vec<Key<'m>> = keys.into_iter().map(of).collect();
-    left.tiny_sort_by_key(|key| key.calls.len());
+    left.sort_by_key(|key| key.calls.len());
     let (mut orders, mut decided, mut turn) = (
         Vec::new(),
         0,
@@ -422,7 +421,7 @@ fn judge_keys<'m>(
         turn = turn.saturating_mul(8);
         width = width.saturating_mul(4);
     }
-    orders.tiny_sort_by(|(a, _), (b, _)| a.cmp(b));
+    orders.sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(judged(match unknown {
         None => Found::Linearizable(orders),
         Some(so_far) => {

@@ -4,7 +4,6 @@ use crate::{
     call::{CallId, NEVER},
     raw::{RawCall, RawHistory},
 };
-use squall_collections::CollectTree;
 use std::{collections::BTreeSet, fmt::Write};
 
 /// A picture of lanes, a line each: a name, what was when, and a note behind it.
@@ -147,7 +146,7 @@ pub fn lanes(history: &RawHistory, ids: &[CallId], said: impl Fn(&RawCall) -> St
         .iter()
         .flat_map(|(_, c)| [c.invoked, c.returned])
         .filter(|place| *place != NEVER)
-        .collect_tree();
+        .collect();
     let step = (72 / places.len().max(1)).clamp(2, 6);
     let column = |place: usize| places.range(..place).count() * step;
     let name = |(id, call): &(CallId, &RawCall)| {

@@ -1,7 +1,6 @@
 //! A history before a model interprets it: calls with opaque inputs and outputs.
 
 use crate::call::CallId;
-use squall_collections::CollectTree;
 use squall_input::escape;
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
@@ -38,7 +37,7 @@ impl Value {
         Value::Map(
             entries
                 .into_iter()
-                .collect_tree::<BTreeMap<_, _>>()
+                .collect::<BTreeMap<_, _>>()
                 .into_iter()
                 .collect(),
         )

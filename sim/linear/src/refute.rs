@@ -9,7 +9,6 @@ use crate::{
     raw::Value,
 };
 use rustc_hash::FxHashMap;
-use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeSet;
 
 /// Smaller histories are decided whole.
@@ -165,7 +164,7 @@ fn by_some<M: Model>(
             .chain(&always)
             .copied()
             .collect();
-        some.tiny_sort();
+        some.sort();
         some.dedup();
         looked_at += some.len();
         // Each of these searches may be too short to ask.
@@ -173,7 +172,7 @@ fn by_some<M: Model>(
         if looked_at > CALLS_MAX || stopped {
             return None;
         }
-        let set: BTreeSet<Value> = kept.iter().cloned().collect_tree();
+        let set: BTreeSet<Value> = kept.iter().cloned().collect();
         let left = some.into_iter().filter_map(|at| {
             let call = &calls[at];
             let (input, output) = model.restrict(&call.input, seen(at), &set)?;
@@ -271,6 +270,6 @@ pub(crate) fn stays<'c, M: Model>(
         stay.filter(|_| times == 17 || (times == 1 && !taken_unseen))
     };
     let mut stays: Vec<Stay<'c>> = all.into_values().filter_map(once).collect();
-    stays.tiny_sort_by_key(|stay| stay.comes);
+    stays.sort_by_key(|stay| stay.comes);
     stays
 }

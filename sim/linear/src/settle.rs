@@ -8,7 +8,6 @@ use crate::{
     raw::Value,
 };
 use rustc_hash::FxHashMap;
-use squall_collections::{CollectTree, TinySort};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -113,7 +112,7 @@ pub(crate) fn settled<'c, M: Model>(
     } else {
         FxHashMap::default()
     };
-    let inside: BTreeSet<usize> = with.values().copied().collect_tree();
+    let inside: BTreeSet<usize> = with.values().copied().collect();
     let (mut left, mut pairs) = (vec![], vec![]);
     for (at, call) in calls.iter().enumerate().filter(|(_, call)| kept(call)) {
         let mut call = call.clone();
@@ -151,7 +150,7 @@ pub(crate) fn settled<'c, M: Model>(
         }
         left.push(call);
     }
-    pairs.tiny_sort_by_key(|(_, taker)| taker.invoked);
+    pairs.sort_by_key(|(_, taker)| taker.invoked);
     Some(Settled {
         calls: left,
         pairs,
@@ -171,7 +170,7 @@ fn bounds<M: Model>(
         .map(|known| (&calls[known.by], &calls[known.taker], known.by))
         .collect();
     // Of all that goes before, the one that comes last begins; of all that goes after, the one that comes first ends.
-    by_going.tiny_sort_by_key(|(_, taker, _)| taker.returned);
+    by_going.sort_by_key(|(_, taker, _)| taker.returned);
     let before: Vec<usize> = by_going
         .iter()
         .map(|(_, taker, _)| taker.returned)
@@ -181,7 +180,7 @@ fn bounds<M: Model>(
         .iter()
         .for_each(|(brings, ..)| begins.push(begins[begins.len() - 1].max(brings.invoked)));
     let mut by_start = by_going.clone();
-    by_start.tiny_sort_by_key(|(_, taker, _)| taker.invoked);
+    by_start.sort_by_key(|(_, taker, _)| taker.invoked);
     let after: Vec<usize> = by_start.iter().map(|(_, taker, _)| taker.invoked).collect();
     let mut ends: Vec<usize> = vec![NEVER];
     by_start
@@ -356,7 +355,7 @@ pub(crate) fn in_line<'c, I, O>(
         .into_values()
         .filter(|item| item.taker.is_some() || item.comes.1 != NEVER)
         .collect();
-    items.tiny_sort_by_key(|item| item.comes.0);
+    items.sort_by_key(|item| item.comes.0);
     // What nobody saw go, before something that goes, was taken unseen: the one that is needed first by whoever asked first.
     let mut needed: Vec<(usize, usize)> = vec![];
     let mut first_going = vec![NEVER; items.len() + 1];
@@ -373,8 +372,8 @@ pub(crate) fn in_line<'c, I, O>(
             needed.push((until, at));
         }
     }
-    needed.tiny_sort();
-    lost.tiny_sort_by_key(|call| call.invoked);
+    needed.sort();
+    lost.sort_by_key(|call| call.invoked);
     for (n, (_, at)) in needed.into_iter().enumerate() {
         let taker = lost.get(n)?;
         (items[at].goes.0, items[at].taker) =
@@ -396,7 +395,7 @@ pub(crate) fn in_line<'c, I, O>(
         next = next.min(until).min(goes.get(at).copied().unwrap_or(NEVER));
         comes[at] = next;
     }
-    empty.tiny_sort_by_key(|call| call.returned);
+    empty.sort_by_key(|call| call.returned);
     let (mut order, mut came, mut gone, mut last) = (Vec::with_capacity(calls.len()), 0, 0, 0);
     loop {
         let next = comes.get(came).copied();
@@ -435,7 +434,7 @@ fn in_turn(items: Vec<Item>) -> Option<Vec<Item>> {
             .iter()
             .enumerate()
             .map(|(at, item)| (of(item), at))
-            .collect_tree::<BTreeSet<_>>()
+            .collect::<BTreeSet<_>>()
     };
     let (mut coming, mut going) = (ends(|item| item.comes.1), ends(|item| item.goes.1));
     let mut left: Vec<usize> = (0..items.len()).collect();

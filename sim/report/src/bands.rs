@@ -1,7 +1,6 @@
 //! Faults over time: when each was in force.
 
 use crate::plain::one_line;
-use squall_collections::TinySort;
 use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
@@ -80,7 +79,7 @@ pub(crate) fn bands(
             .map(|(fault, band)| (fault.to_string(), band.texts.join("; "), band.from, last)),
     );
     bands.retain(|(_, _, from, to)| *from <= last && *to >= first);
-    bands.tiny_sort_by_key(|(_, _, from, _)| *from);
+    bands.sort_by_key(|(_, _, from, _)| *from);
     bands
 }
 

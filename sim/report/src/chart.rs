@@ -11,7 +11,6 @@ use crate::{
     trace::in_short,
 };
 use serde::Serialize;
-use squall_collections::TinySort;
 use squall_history::{
     ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, SimTime, View, asked_nodes,
 };
@@ -74,7 +73,7 @@ pub(crate) fn broken(report: &RunReport) -> Vec<(&'static str, &Witness)> {
             Verdict::Valid | Verdict::Unknown(_) => None,
         });
     let mut broken: Vec<_> = broken.collect();
-    broken.tiny_sort_by_key(|(_, witness)| witness.at);
+    broken.sort_by_key(|(_, witness)| witness.at);
     broken
 }
 

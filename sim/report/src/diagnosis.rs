@@ -1,7 +1,6 @@
 //! Combines what a sweep knows about one group of failures: its example run, and the shrunk run if there is one.
 
 use crate::{Group, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect};
-use squall_collections::TinySort;
 use squall_history::SimTime;
 
 /// The most faults that are listed for a shrunk plan, and for one that is not.
@@ -51,7 +50,7 @@ impl Diagnosis<'_> {
             .take(most)
             .collect();
         if self.is_shrunk {
-            faults.tiny_sort_by_key(|fault| fault.from_ns);
+            faults.sort_by_key(|fault| fault.from_ns);
         }
         faults
     }

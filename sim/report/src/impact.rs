@@ -1,6 +1,5 @@
 //! Works out which nodes and clients each fault affected, in what way and for how long.
 
-use squall_collections::CollectTree;
 use squall_history::{
     Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation, Party,
     Role, SimTime,
@@ -212,7 +211,7 @@ fn isolated(links: &[(Party, Party)]) -> Vec<Party> {
         .iter()
         .filter(|(_, set)| Some(set.len()) == most)
         .map(|(party, _)| *party)
-        .collect_tree();
+        .collect();
     parties.extend(sides(peers, true).into_iter().flat_map(|(left, _)| left));
     parties.into_iter().collect()
 }
@@ -232,7 +231,7 @@ pub(crate) fn describe(effect: &Effect) -> String {
     else {
         return effect.to_string();
     };
-    let all: BTreeSet<(Party, Party)> = links.iter().copied().collect_tree();
+    let all: BTreeSet<(Party, Party)> = links.iter().copied().collect();
     let phrases = |is_symmetric: bool, phrase: &dyn Fn(String, String) -> String| -> Vec<String> {
         let links = all
             .iter()

@@ -7,7 +7,6 @@ use crate::{
     trace::in_short,
 };
 use serde_json::{Map, Value, json};
-use squall_collections::{CollectTree, TinySort};
 use squall_history::{Entry, EntryKind, Holdings, NodeId, Observation, OpId, Role, SimTime};
 use squall_wire::Told;
 use std::{collections::BTreeMap, fmt::Write as _};
@@ -152,7 +151,7 @@ impl Moment<'_> {
         let nodes: Map<String, Value> = nodes_at(self.history, self.at)
             .into_iter()
             .map(node)
-            .collect_tree();
+            .collect();
         let faults = bands(self.history, self.at, self.at);
         let faults: Vec<Value> = faults
             .iter()
@@ -289,7 +288,7 @@ fn holdings(services: &BTreeMap<NodeId, Value>, out: &mut String) {
         }
     }
     // Of as many nodes, those that come first.
-    alike.tiny_sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
+    alike.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
     let Some((most, _)) = alike.first().cloned() else {
         return;
     };

@@ -7,7 +7,7 @@ use crate::{
     suspects::Suspect,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::{Lookup, TinySort};
+use squall_collections::Lookup;
 use squall_history::{
     CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime, View,
     asked_nodes,
@@ -309,7 +309,7 @@ pub(crate) fn narrative(
 
 /// Keeps the most important candidates, and returns them in the order of the history.
 fn select<'h>(mut candidates: Vec<Candidate<'h>>, history: &[Entry]) -> Vec<Candidate<'h>> {
-    candidates.tiny_sort_by_key(|candidate| (candidate.reason, Reverse(candidate.index)));
+    candidates.sort_by_key(|candidate| (candidate.reason, Reverse(candidate.index)));
     let mut chosen: Vec<Candidate<'h>> = Vec::new();
     for candidate in candidates {
         let is_in_quota = chosen
@@ -330,7 +330,7 @@ fn select<'h>(mut candidates: Vec<Candidate<'h>>, history: &[Entry]) -> Vec<Cand
         }
     }
     // A fault may be recorded just after its consequences.
-    chosen.tiny_sort_by_key(|candidate| {
+    chosen.sort_by_key(|candidate| {
         (
             history[candidate.index].t,
             candidate.reason != Reason::Fault,

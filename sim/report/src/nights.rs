@@ -9,7 +9,7 @@
 
 use crate::{CommandLine, Sweep, recovery::leaderless};
 use serde::{Deserialize, Serialize};
-use squall_collections::{CollectTree, Lookup, TinySort};
+use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of a line's format.
@@ -206,7 +206,7 @@ impl Night {
             at,
             commit,
             digest: sweep.records_digest(),
-            scenarios: sweep.selected.iter().map(ran).collect_tree(),
+            scenarios: sweep.selected.iter().map(ran).collect(),
             found: found.into_values().chain(mute).collect(),
             coverage: sweep.coverage().iter().map(|(_, all)| all.len()).sum(),
             leaderless_s: leaderless(sweep.tallies().map(|tally| &tally.times)),
@@ -377,9 +377,9 @@ pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Kn
             NightLine::Known(one) => known.push(one),
         }
     }
-    nights.tiny_sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
+    nights.sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
     nights.dedup_by(|a, b| (a.at, &a.digest) == (b.at, &b.digest));
-    known.tiny_sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
+    known.sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
     known.dedup();
     (nights, known)
 }
@@ -397,7 +397,7 @@ pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Fi
         .iter()
         .flat_map(|night| &night.found)
         .map(|found| (found.scenario.as_str(), found.fingerprint.as_str()))
-        .collect_tree();
+        .collect();
     // A fingerprint without a cause is superseded by one with a cause, unless the last night reported it.
     let is_superseded = |(scenario, short): &(&str, &str)| {
         let is_current = |night: &Night| {
@@ -417,7 +417,7 @@ pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Fi
         .filter(|which| !is_superseded(which))
         .filter_map(|which| finding(nights, known, now, which))
         .collect();
-    findings.tiny_sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
+    findings.sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
     findings
 }
 

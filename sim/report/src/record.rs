@@ -2,7 +2,6 @@
 
 use crate::{RunReport, cause};
 use serde::{Deserialize, Serialize};
-use squall_collections::CollectTree;
 use squall_history::{Latency, OpCounts, Recovery};
 use squall_judge::{Judgement, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
@@ -295,18 +294,18 @@ impl Record {
                 .verdicts
                 .iter()
                 .map(|(name, v)| ((*name).to_string(), v.word().to_string()))
-                .collect_tree(),
+                .collect(),
             reasons: r
                 .verdicts
                 .iter()
                 .filter_map(|(name, v)| Some(((*name).to_string(), reason(v)?)))
-                .collect_tree(),
+                .collect(),
             fingerprint: cause::extend(fingerprint(&r.verdicts), &r.verdicts),
             broken: r
                 .verdicts
                 .iter()
                 .filter_map(|(name, v)| broken(name, v))
-                .collect_tree(),
+                .collect(),
             sometimes: r
                 .sometimes
                 .iter()
@@ -316,13 +315,13 @@ impl Record {
                         r.facts.events.get(e).copied().unwrap_or(0),
                     )
                 })
-                .collect_tree(),
+                .collect(),
             events: r
                 .facts
                 .events
                 .iter()
                 .map(|(e, n)| (e.name().to_string(), *n))
-                .collect_tree(),
+                .collect(),
             faults,
             named,
             missed: r
@@ -330,7 +329,7 @@ impl Record {
                 .missed
                 .iter()
                 .map(|fault| fault.name().to_string())
-                .collect_tree::<BTreeSet<_>>()
+                .collect::<BTreeSet<_>>()
                 .into_iter()
                 .collect(),
             digest: r.digest.clone(),
@@ -345,7 +344,7 @@ impl Record {
                 .answered_by
                 .iter()
                 .map(|(node, n)| (node.to_string(), *n))
-                .collect_tree(),
+                .collect(),
             latency_ms: Latency {
                 p50: rounded(r.facts.latency.p50),
                 p99: rounded(r.facts.latency.p99),

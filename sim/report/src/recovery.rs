@@ -1,6 +1,5 @@
 //! How clusters recover, over many runs.
 
-use squall_collections::TinySort;
 use squall_history::Recovery;
 
 /// How long each kind of recovery took, in milliseconds, each time.
@@ -28,7 +27,7 @@ fn spread<'t>(all: impl Iterator<Item = &'t Times>, kind: usize) -> Option<[f64;
     let mut times: Vec<u32> = all
         .flat_map(|times| times.0[kind].iter().copied())
         .collect();
-    times.tiny_sort();
+    times.sort();
     let at =
         |percent: usize| f64::from(times[(times.len() * percent / 100).min(times.len() - 1)]) / 1e3;
     (!times.is_empty()).then(|| [times.len() as f64, at(50), at(90), at(100)])

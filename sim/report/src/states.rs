@@ -1,6 +1,6 @@
 //! Nodes and clients over time: who led, who ran, who was down; who was answered.
 
-use squall_collections::{CollectTree, Lookup};
+use squall_collections::Lookup;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
@@ -127,7 +127,7 @@ pub(crate) fn client_lanes(
     lanes
         .into_iter()
         .map(|(client, lane)| (client, lane.into_iter().collect()))
-        .collect_tree()
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Lists the client traffic of a small run, and what happened to the nodes meanwhile.
 
 use crate::{plain::one_line, trace};
-use squall_collections::{Lookup, TinySort};
+use squall_collections::Lookup;
 use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
 use squall_wire::{To, Told};
 
@@ -63,7 +63,7 @@ pub fn story(history: &[Entry], told: &[Told]) -> String {
             .map(|told| (told.at, trace([told]))),
     );
     // Of one moment, what is asked comes before the message that asks.
-    lines.tiny_sort_by_key(|(at, _)| *at);
+    lines.sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(_, line)| line).collect()
 }
 

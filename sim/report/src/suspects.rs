@@ -5,7 +5,6 @@ use crate::{
     plain::one_line,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::TinySort;
 use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, asked_nodes};
 use squall_judge::Witness;
 use std::collections::{BTreeMap, BTreeSet};
@@ -138,6 +137,6 @@ pub(crate) fn suspects(
         )
     };
     let mut scored: Vec<(f64, Suspect)> = by_fault.into_values().map(summarize).collect();
-    scored.tiny_sort_by(|a, b| b.0.total_cmp(&a.0));
+    scored.sort_by(|a, b| b.0.total_cmp(&a.0));
     scored.into_iter().map(|(_, suspect)| suspect).collect()
 }

@@ -3,7 +3,6 @@
 use crate::{Added, Ending, FailureSummary, Meaning, Promise, Record, RunReport, tally::Tally};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a sweep expects of one scenario.
@@ -197,7 +196,7 @@ impl Sweep {
                 .unwrap_or(usize::MAX)
         };
         let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
-        all.tiny_sort_by_key(|(name, _)| place(name));
+        all.sort_by_key(|(name, _)| place(name));
         all.into_iter()
             .flat_map(|(_, tally)| tally.telling())
             .filter(|r| r.meaning() == Meaning::Failed)
@@ -299,7 +298,7 @@ impl Sweep {
                 .filter(|id| !tally.did(id))
                 .map(|id| (scenario.as_str(), id.as_str()))
         };
-        self.tallies.iter().flat_map(of).collect_tree()
+        self.tallies.iter().flat_map(of).collect()
     }
 
     /// The faults that fired in no run, of scenarios that had enough: (scenario, fault).
@@ -406,7 +405,7 @@ impl Sweep {
             .into_iter()
             .map(|(fingerprint, records)| Group {
                 fingerprint,
-                scenarios: records.iter().map(|r| r.scenario.as_str()).collect_tree(),
+                scenarios: records.iter().map(|r| r.scenario.as_str()).collect(),
                 count: records.len() as u64,
                 cheapest: records
                     .into_iter()
@@ -414,7 +413,7 @@ impl Sweep {
                     .expect("a group has a record"),
             })
             .collect();
-        groups.tiny_sort_by(|a, b| {
+        groups.sort_by(|a, b| {
             b.count
                 .cmp(&a.count)
                 .then_with(|| a.fingerprint.cmp(&b.fingerprint))
@@ -446,7 +445,7 @@ impl Sweep {
                 after: after(before),
             })
             .collect();
-        all.tiny_sort_by_key(|broken| std::cmp::Reverse(broken.runs));
+        all.sort_by_key(|broken| std::cmp::Reverse(broken.runs));
         all
     }
 

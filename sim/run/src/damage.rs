@@ -1,7 +1,6 @@
 //! What was done to disks, and how much more may be.
 
 use crate::{membership::Membership, stage::Stage};
-use squall_collections::CollectTree;
 use squall_effect::budget::{Budget, Voters};
 use squall_history::{DiskHealth, EntryKind, NodeId, Observation};
 use std::{
@@ -113,7 +112,7 @@ impl Damage {
 
     fn by_budget<T>(&self, ask: impl FnOnce(&Budget<'_>) -> T) -> T {
         let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters {
-            nodes.map(|id| u64::from(id.0)).collect_tree()
+            nodes.map(|id| u64::from(id.0)).collect()
         };
         let founders = ids(&mut self.membership.founders().into_iter());
         let destroyed = self.destroyed().clone();

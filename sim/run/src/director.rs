@@ -24,7 +24,6 @@ use crate::{
     timeouts,
     trace::Trace,
 };
-use squall_collections::CollectTree;
 use squall_effect::Party;
 use squall_history::{ClientId, EntryKind, History, Holdings, SimTime, digest_of};
 use squall_machine::{
@@ -120,7 +119,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
             sync_min: disk.sync.0.min,
             sync_max: disk.sync.0.max,
         },
-        bugs: plan.bugs.iter().cloned().collect_tree(),
+        bugs: plan.bugs.iter().cloned().collect(),
         http2: plan
             .planned_faults()
             .iter()

@@ -1,7 +1,7 @@
 //! Named service_events, derived from what is recorded.
 
 use crate::service_events::ServiceEvents;
-use squall_collections::{CollectTree, Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
     ClientId, DiskHealth, EntryKind, Event, Failure, NodeId, Observation, OpId, Role, Subject,
@@ -93,10 +93,7 @@ impl EventDeriver {
             {
                 self.of_groups.insert(
                     *group,
-                    (
-                        *index,
-                        voters.iter().chain(learners).copied().collect_tree(),
-                    ),
+                    (*index, voters.iter().chain(learners).copied().collect()),
                 );
             }
         }
@@ -245,7 +242,7 @@ impl EventDeriver {
                 .flat_map(|(_, members)| members)
                 .chain(members)
                 .copied()
-                .collect_tree(),
+                .collect(),
         )
     }
 
@@ -266,10 +263,10 @@ impl EventDeriver {
         voters: &[NodeId],
         learners: &[NodeId],
     ) -> Option<(Event, Option<NodeId>)> {
-        let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect_tree();
+        let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect();
         let Some((known, before)) = &self.members else {
             self.members = Some((index, now));
-            self.voters = voters.iter().copied().collect_tree();
+            self.voters = voters.iter().copied().collect();
             return None;
         };
         if index <= *known {
@@ -286,7 +283,7 @@ impl EventDeriver {
                 .map(|node| (Event::MemberRemoved, Some(*node)))
         });
         self.members = Some((index, now));
-        self.voters = voters.iter().copied().collect_tree();
+        self.voters = voters.iter().copied().collect();
         event
     }
 

@@ -5,7 +5,6 @@ use crate::{
     holds::{Firing, Holds, ends},
     interpreter::Interpreter,
 };
-use squall_collections::CollectTree;
 use squall_effect::{Effect, Party, Strike};
 use squall_history::{ClientId, EffectChange as Change, EffectResult, Event, FaultRef, SimTime};
 use squall_scenario::{ClusterView, PlannedFault};
@@ -39,12 +38,9 @@ impl<'r> Faults<'r> {
     pub(crate) async fn run(mut self) {
         let stage = &self.interpreter.stage;
         // Who dies at a failpoint is booted again from here.
-        stage.recorder.await_events(
-            self.agenda
-                .awaited()
-                .chain([Event::FailpointHit])
-                .collect_tree(),
-        );
+        stage
+            .recorder
+            .await_events(self.agenda.awaited().chain([Event::FailpointHit]).collect());
         let end = SimTime(0) + stage.plan.duration;
         loop {
             let next = self.agenda.next().map_or(end, |at| at.min(end));

@@ -4,7 +4,6 @@ use crate::{
     pack::{Access, NodeContext, Pack, Reporter},
     stage::Stage,
 };
-use squall_collections::CollectTree;
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, Holdings, NodeId,
@@ -63,13 +62,13 @@ impl Membership {
         let hosts: BTreeMap<NodeId, SocketAddr> = ids
             .clone()
             .map(|id| (id, machine.addr(machine.node(id), PORT)))
-            .collect_tree();
+            .collect();
         let founders = hosts
             .iter()
             .filter(|(id, _)| id.0 <= size)
             .map(|(id, addr)| (*id, *addr))
-            .collect_tree();
-        let access = ids.map(|id| (id, Arc::default())).collect_tree();
+            .collect();
+        let access = ids.map(|id| (id, Arc::default())).collect();
         Membership {
             stage,
             pack,
@@ -150,7 +149,7 @@ impl Membership {
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         let told = self.stage.recorder.voters();
         if told.is_empty() {
-            self.founders.keys().copied().collect_tree()
+            self.founders.keys().copied().collect()
         } else {
             told
         }
@@ -163,10 +162,7 @@ impl Membership {
 
     /// Who was asked to leave, by the ids of the system.
     pub(crate) fn asked_to_leave(&self) -> Voters {
-        self.leaving()
-            .iter()
-            .map(|id| u64::from(id.0))
-            .collect_tree()
+        self.leaving().iter().map(|id| u64::from(id.0)).collect()
     }
 
     /// A new node starts, and the cluster is asked to take it in.
@@ -277,11 +273,11 @@ impl Membership {
         Holdings {
             services: running
                 .filter_map(|id| Some((id, self.access(id).look.as_ref()?())))
-                .collect_tree(),
+                .collect(),
             not_durable: started
                 .map(|id| (id, machine.not_durable(machine.node(id))))
                 .filter(|(_, files)| !files.is_empty())
-                .collect_tree(),
+                .collect(),
         }
     }
 

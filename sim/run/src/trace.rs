@@ -1,6 +1,5 @@
 //! What was said over the network, asked of disks and clocks, and logged in a part of a run.
 
-use squall_collections::TinySort;
 use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
 use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
@@ -69,7 +68,7 @@ impl Trace {
                 .collect::<Vec<_>>()
         };
         let mut all: Vec<Told> = open.flat_map(travels).collect();
-        all.tiny_sort_by_key(|told| told.at);
+        all.sort_by_key(|told| told.at);
         all
     }
 

@@ -4,7 +4,6 @@
 //! a message, a finished sync, a timer.
 
 use crate::{To, Told};
-use squall_collections::TinySort;
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -24,14 +23,14 @@ impl Told {
 
 /// All of it in order, each with what led to it. Timers that led to nothing else are left out.
 pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
-    all.tiny_sort_by_key(|told| told.at);
+    all.sort_by_key(|told| told.at);
     let mut reached: BTreeMap<Party, Vec<(SimTime, usize)>> = BTreeMap::new();
     for (i, told) in all.iter().enumerate() {
         if let (Some(party), Some(at)) = (told.reaches(), told.arrived) {
             reached.entry(party).or_default().push((at, i));
         }
     }
-    reached.values_mut().for_each(|list| list.tiny_sort());
+    reached.values_mut().for_each(|list| list.sort());
     let cause = |(i, told): (usize, &Told)| {
         let list = reached.get(&told.from)?;
         let before = &list[..list.partition_point(|(at, _)| *at <= told.at)];

@@ -4,7 +4,7 @@ use crate::message::End;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
 };
-use squall_collections::{Lookup, TinySort};
+use squall_collections::Lookup;
 use std::{
     fmt,
     sync::{Mutex, MutexGuard},
@@ -103,7 +103,7 @@ impl Schema {
                     .iter()
                     .map(|(key, value)| format!("{}: {}", map_key(key), self.value(field, value)))
                     .collect();
-                all.tiny_sort();
+                all.sort();
                 format!("{{{}}}", all.join(", "))
             }
             Value::EnumNumber(number) => match field.kind() {

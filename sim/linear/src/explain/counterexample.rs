@@ -7,7 +7,6 @@ use crate::{
     model::{CallOf, Model, Outright},
     raw::Value,
 };
-use squall_collections::CollectTree;
 use std::collections::BTreeSet;
 
 /// Why a history has no order.
@@ -131,17 +130,12 @@ impl Counterexample {
 
 /// From each state that was possible, what each open call would have done.
 pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Vec<String> {
-    let wanted: BTreeSet<CallId> = stuck
-        .open
-        .iter()
-        .chain([&stuck.call])
-        .copied()
-        .collect_tree();
+    let wanted: BTreeSet<CallId> = stuck.open.iter().chain([&stuck.call]).copied().collect();
     let found: std::collections::BTreeMap<CallId, &CallOf<M>> = calls
         .iter()
         .filter(|c| wanted.contains(&c.id))
         .map(|c| (c.id, c))
-        .collect_tree();
+        .collect();
     let show = |call: &CallOf<M>| model.show_call(&call.input, call.output.as_ref());
     let last = found[&stuck.call];
     let mut why = Vec::new();

@@ -8,7 +8,6 @@ use crate::{
     model::{CallOf, Model, Nature},
     raw::Value,
 };
-use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeSet, VecDeque};
 
 /// No more parts of the state are tried one by one.
@@ -58,7 +57,7 @@ impl<M: Model> Search<'_, '_, M> {
             ..self.calls[*i].clone()
         });
         let mut some: Vec<CallOf<M>> = kept.chain(relaxed).collect();
-        some.tiny_sort_by_key(|c| c.invoked);
+        some.sort_by_key(|c| c.invoked);
         some
     }
 
@@ -115,7 +114,7 @@ impl<M: Model> Search<'_, '_, M> {
         };
         let at = self.calls.iter().position(|c| c.id == last);
         let mut all: Vec<Value> = at.map_or(vec![], |at| parts[at].clone());
-        let mut known: BTreeSet<Value> = all.iter().cloned().collect_tree();
+        let mut known: BTreeSet<Value> = all.iter().cloned().collect();
         // What the others are about, from the end.
         all.extend(
             parts
@@ -142,7 +141,7 @@ impl<M: Model> Search<'_, '_, M> {
                     .enumerate()
                     .filter(|(i, _)| !(at..at + chunk).contains(i))
                     .map(|(_, part)| part.clone())
-                    .collect_tree();
+                    .collect();
                 if !fewer.is_empty() && self.stuck_by(&fewer) {
                     kept.drain(at..(at + chunk).min(kept.len()));
                 } else {
@@ -155,7 +154,7 @@ impl<M: Model> Search<'_, '_, M> {
                 _ => chunk = chunk.div_ceil(2),
             }
         }
-        if kept.len() == all.len() || !self.try_parts(&kept.iter().cloned().collect_tree()) {
+        if kept.len() == all.len() || !self.try_parts(&kept.iter().cloned().collect()) {
             vec![]
         } else {
             kept
@@ -343,7 +342,7 @@ impl<M: Model> Search<'_, '_, M> {
     /// The calls from there on that can do without those before, and what the violating one needs of those.
     pub(super) fn window(&self, from: usize, last: CallId) -> Option<Vec<usize>> {
         if let Some(groups) = &self.groups {
-            let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect_tree();
+            let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect();
             return Some(
                 (0..self.calls.len())
                     .filter(|i| wanted.contains(&groups[*i]))
@@ -358,7 +357,7 @@ impl<M: Model> Search<'_, '_, M> {
             )
         };
         // The dependencies must be complete before anything is dropped: without its own, a needed call could fail for no real reason.
-        let mut needed: BTreeSet<usize> = last.into_iter().collect_tree();
+        let mut needed: BTreeSet<usize> = last.into_iter().collect();
         let mut others: Vec<usize> = (0..self.calls.len())
             .filter(|i| !self.observes(*i) && Some(*i) != last)
             .collect();
@@ -384,14 +383,14 @@ impl<M: Model> Search<'_, '_, M> {
             gone.extend(out.into_iter().filter(|j| !self.observes(*j)));
         }
         kept.extend(needed);
-        kept.tiny_sort();
+        kept.sort();
         Some(kept)
     }
 
     /// `part` without these, and without all that must go with them.
     pub(super) fn dropped(&self, part: &Part, gone: &[usize]) -> Part {
         if let Some(groups) = &self.groups {
-            let out: BTreeSet<usize> = gone.iter().map(|i| groups[*i]).collect_tree();
+            let out: BTreeSet<usize> = gone.iter().map(|i| groups[*i]).collect();
             let rest = |all: &[usize]| {
                 all.iter()
                     .copied()
@@ -404,7 +403,7 @@ impl<M: Model> Search<'_, '_, M> {
             };
         }
         let mut gone: Vec<usize> = gone.to_vec();
-        let out: BTreeSet<usize> = gone.iter().copied().collect_tree();
+        let out: BTreeSet<usize> = gone.iter().copied().collect();
         let rest = |all: &[usize], relaxed| {
             all.iter()
                 .filter(|i| !out.contains(i))
@@ -414,7 +413,7 @@ impl<M: Model> Search<'_, '_, M> {
         let mut left: Vec<(usize, bool)> =
             [rest(&part.kept, false), rest(&part.relaxed, true)].concat();
         // As it is in this part: of what is relaxed nobody saw an answer.
-        let relaxed: BTreeSet<usize> = part.relaxed.iter().copied().collect_tree();
+        let relaxed: BTreeSet<usize> = part.relaxed.iter().copied().collect();
         let seen = |i: usize, relaxed: bool| {
             (
                 &self.calls[i].input,

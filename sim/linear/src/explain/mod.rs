@@ -28,7 +28,6 @@ use crate::{
 pub use counterexample::{Counterexample, Effort, why};
 pub(crate) use less::rest;
 use less::{Part, Search};
-use squall_collections::TinySort;
 pub use surviving::Surviving;
 use surviving::surviving;
 
@@ -187,7 +186,7 @@ fn part<M: Model>(
         }
     };
     search.calls = calls.iter().filter(|c| c.invoked < end).map(cut).collect();
-    search.calls.tiny_sort_by_key(|c| c.invoked);
+    search.calls.sort_by_key(|c| c.invoked);
     let about = search.restricted(last);
     // A few calls tell more than a state that they leave: that is where many would have to be told, and at once where there are so many
     // that looking for few would take all the effort.
@@ -215,7 +214,7 @@ fn part<M: Model>(
         .missed_write(&part, last, !from.is_empty())
         .map(|write| {
             let mut shown = [&part.kept[..], &[write]].concat();
-            shown.tiny_sort();
+            shown.sort();
             (
                 shown.iter().map(|i| search.calls[*i].id).collect(),
                 part.relaxed.iter().filter(|i| **i != write).count(),
@@ -250,7 +249,7 @@ pub(crate) fn keeps_an_order<M: Model>(
         visits_left: visits,
         watchdog,
     };
-    search.calls.tiny_sort_by_key(|call| call.invoked);
+    search.calls.sort_by_key(|call| call.invoked);
     search.groups = model.groups(&search.calls);
     let mut part = Part::of(&search.calls, (0..calls.len()).collect());
     let (more, kept) = part

@@ -5,7 +5,6 @@ use crate::{
     model::{CallOf, Model},
 };
 use rustc_hash::FxHashSet;
-use squall_collections::TinySort;
 use std::collections::VecDeque;
 
 /// An order that explains every answer but the last one.
@@ -42,7 +41,7 @@ pub(super) fn surviving<M: Model>(
     let mut returns: Vec<usize> = (0..calls.len())
         .filter(|i| calls[*i].returned != NEVER)
         .collect();
-    returns.tiny_sort_by_key(|i| calls[*i].returned);
+    returns.sort_by_key(|i| calls[*i].returned);
     let mut ways: Vec<Way<M::State>> = beginnings
         .iter()
         .map(|state| Way {
@@ -89,7 +88,7 @@ pub(super) fn surviving<M: Model>(
         }
         if next.is_empty() {
             let mut left: Vec<Way<M::State>> = Vec::new();
-            ways.tiny_sort_by_key(|way| way.order.len());
+            ways.sort_by_key(|way| way.order.len());
             for way in ways {
                 if left.len() < STATES_MAX && left.iter().all(|known| known.state != way.state) {
                     left.push(way);

@@ -10,7 +10,6 @@ use crate::{
     raw::{RawCall, RawEnd, RawHistory, Value},
     reading::Reads,
 };
-use squall_collections::TinySort;
 use squall_input::escape;
 use std::{collections::BTreeMap, fmt::Write};
 
@@ -40,7 +39,7 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         events.push((call.invoked, false, index));
         events.extend(returns(call).then_some((call.returned, true, index)));
     }
-    events.tiny_sort();
+    events.sort();
     let declaration = match context.reads.filter(|_| calls.iter().any(returns_nil)) {
         Some(Reads::NilIsSeen) if !has_keys(calls) => ", :squall/nil-is-seen true",
         Some(Reads::NilIsUnknown) if has_keys(calls) => ", :squall/nil-is-seen false",
@@ -91,7 +90,7 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         }
     }
     let mut unknown: Vec<usize> = open.into_values().collect();
-    unknown.tiny_sort();
+    unknown.sort();
     for index in unknown {
         writer.completion(&processes[index], &calls[index], false);
     }

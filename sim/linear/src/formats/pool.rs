@@ -6,7 +6,6 @@
 use crate::raw::Value;
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
-use squall_collections::TinySort;
 use std::{hash::BuildHasher, sync::Arc};
 
 /// Keywords that models look for. They keep their names even if the history has an equal string.
@@ -170,7 +169,7 @@ impl Pool {
         }
         self.all_strings = self.strings.drain(..).collect();
         let mut atoms: Vec<(Arc<str>, Box<str>)> = self.spellings.drain().collect();
-        atoms.tiny_sort();
+        atoms.sort();
         self.names.clear();
         for (name, spelling) in atoms {
             self.atom(&spelling, &name);

@@ -5,7 +5,6 @@ use crate::{
     call::{CallId, NEVER},
     raw::{RawCall, RawEnd, Value},
 };
-use squall_collections::TinySort;
 use std::sync::Arc;
 
 /// Records in file order. Unlike events, they are ordered by their times.
@@ -71,14 +70,14 @@ impl Records {
     /// The calls in order of invocation. As in Porcupine, a call overlaps one that returns at the very time when it is invoked.
     pub(super) fn into_calls(self) -> Vec<RawCall> {
         let mut calls = self.calls;
-        calls.tiny_sort_by_key(|call| call.times);
+        calls.sort_by_key(|call| call.times);
         let mut events: Vec<(u64, bool, usize)> = Vec::with_capacity(2 * calls.len());
         for (index, call) in calls.iter_mut().enumerate() {
             call.id = CallId(index as u64 + 1);
             events.push((call.times.0, false, index));
             events.extend((call.end != RawEnd::Unknown).then_some((call.times.1, true, index)));
         }
-        events.tiny_sort();
+        events.sort();
         for (position, (_, returns, index)) in events.into_iter().enumerate() {
             let call = &mut calls[index];
             *(if returns {

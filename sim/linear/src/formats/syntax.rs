@@ -5,7 +5,6 @@
 
 use super::{escapes::unescape, number, pool::Pool};
 use crate::raw::Value;
-use squall_collections::TinySort;
 use squall_input::{excerpt, needs_escape};
 use std::borrow::Cow;
 
@@ -241,7 +240,7 @@ impl<'t, 'p> Reader<'t, 'p> {
                 self.at += 1;
                 self.each_item(Reader::push_value)?;
                 let mut members = self.pool.items.split_off(from);
-                members.tiny_sort();
+                members.sort();
                 members.dedup();
                 let set = Value::list(members);
                 self.pool.add_prefix(&set, || "#".into());
@@ -283,7 +282,7 @@ impl<'t, 'p> Reader<'t, 'p> {
         let mut items = self.pool.items.drain(from..);
         let mut entries: Vec<(Value, Value)> =
             std::iter::from_fn(|| items.next().zip(items.next())).collect();
-        entries.tiny_sort_by(|a, b| a.0.cmp(&b.0));
+        entries.sort_by(|a, b| a.0.cmp(&b.0));
         match entries.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             Some(pair) => Err(format!(
                 "a map has the key `{}` twice",

@@ -14,7 +14,6 @@ use crate::{
     reading::{Parsed, Reads, bad_answer, bad_input},
 };
 use rustc_hash::FxHashSet;
-use squall_collections::{CollectTree, TinySort};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// What is asked of one key.
@@ -83,7 +82,7 @@ impl Model for AppendKv {
             .iter()
             .filter_map(|call| Some((call, shown(call)?)))
             .collect();
-        gets.tiny_sort_by_key(|(call, text)| (text.len(), call.returned));
+        gets.sort_by_key(|(call, text)| (text.len(), call.returned));
         let (_, longest) = gets.last()?.clone();
         let two = |a: &CallOf<Self>, b: &CallOf<Self>, possible: &Arc<str>, why: String| {
             let (first, last) = if a.invoked < b.invoked {
@@ -132,7 +131,7 @@ impl Model for AppendKv {
             .iter()
             .map(|piece| piece.len())
             .filter(|n| *n > 0)
-            .collect_tree();
+            .collect();
         let mut ends = vec![false; longest.len() + 1];
         ends[0] = true;
         for at in 0..longest.len() {
@@ -173,8 +172,8 @@ impl Model for AppendKv {
                 .map_or(usize::MAX, |at| at + piece.len());
             told.push((call.returned, end, call));
         }
-        told.tiny_sort_by_key(|(returned, ..)| *returned);
-        gets.tiny_sort_by_key(|(get, _)| get.invoked);
+        told.sort_by_key(|(returned, ..)| *returned);
+        gets.sort_by_key(|(get, _)| get.invoked);
         let (mut next, mut most): (usize, Option<(usize, &CallOf<Self>)>) = (0, None);
         for (get, text) in &gets {
             while let Some((_, end, call)) = told

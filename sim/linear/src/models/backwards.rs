@@ -16,7 +16,6 @@ use crate::{
     model::{CallOf, Model, Outright},
     raw::Value,
 };
-use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// So many of the calls before a return are looked at.
@@ -128,7 +127,7 @@ pub(super) fn without_order(
     let end = calls.iter().find(|call| call.id == last)?.returned;
     let mut before: Vec<&CallOf<MultiRegister>> =
         calls.iter().filter(|call| call.invoked < end).collect();
-    before.tiny_sort_by_key(|call| call.invoked);
+    before.sort_by_key(|call| call.invoked);
     let returned: Vec<&CallOf<MultiRegister>> = before
         .iter()
         .copied()
@@ -182,7 +181,7 @@ fn stuck(
         kept.iter().map(|call| call.returned).max()?,
     );
     let from = if begins { 0 } else { from };
-    let certain: BTreeSet<CallId> = kept.iter().map(|call| call.id).collect_tree();
+    let certain: BTreeSet<CallId> = kept.iter().map(|call| call.id).collect();
     let (mut lost, mut known, mut expire): (Vec<Held>, BTreeSet<Held>, Vec<usize>) =
         Default::default();
     for call in all
@@ -196,7 +195,7 @@ fn stuck(
                 None
             }
         });
-        let left: Held = writes.collect_tree();
+        let left: Held = writes.collect();
         // Of several that leave the same, the one that was invoked first can do all that the others can.
         if !left.is_empty() && known.insert(left.clone()) {
             lost.push(left);
@@ -253,7 +252,7 @@ fn stuck(
         .take(4)
         .map(|needs| model.show_state(&needs.held))
         .collect();
-    needs.tiny_sort();
+    needs.sort();
     let needs = needs.join(" or ");
     Some(match stuck.call {
         call if stuck.states.iter().any(|needs| needs.held.is_empty()) => {

@@ -12,7 +12,6 @@ use crate::{
     raw::{RawCall, RawEnd, RawHistory, Value},
     reading::{Parsed, Reads, Unreadable, bad_answer, bad_input},
 };
-use squall_collections::TinySort;
 
 /// What is asked.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -113,7 +112,7 @@ impl Model for Unbounded {
                 moves.push((call.returned, n.max(0), n.min(0)));
             }
         }
-        moves.tiny_sort();
+        moves.sort();
         let mut bounds: Vec<(i128, i128)> = vec![(self.0.into(), self.0.into())];
         for (_, least, most) in &moves {
             let last = bounds[bounds.len() - 1];
@@ -153,7 +152,7 @@ impl Model for Unbounded {
                     .iter()
                     .filter(|call| call.returned < read.invoked && back(added(call)))
                     .collect();
-                certain.tiny_sort_by_key(|call| {
+                certain.sort_by_key(|call| {
                     (std::cmp::Reverse(added(call).unsigned_abs()), call.invoked)
                 });
                 let mut needed: Vec<&CallOf<Self>> = vec![read];
@@ -168,7 +167,7 @@ impl Model for Unbounded {
                     far += i128::from(added(call));
                     needed.push(call);
                 }
-                needed.tiny_sort_by_key(|call| call.invoked);
+                needed.sort_by_key(|call| call.invoked);
                 let possible = if least == most {
                     least.to_string()
                 } else {

@@ -12,7 +12,6 @@ use crate::{
     raw::{RawCall, RawEnd, Value},
     reading::{Parsed, Reads, bad_input},
 };
-use squall_collections::TinySort;
 use std::collections::BTreeMap;
 
 /// What is asked, and by whom.
@@ -60,7 +59,7 @@ impl Model for Mutex {
     /// owner waits for one call before the next.
     fn groups(&self, calls: &[CallOf<Mutex>]) -> Option<Vec<usize>> {
         let mut order: Vec<usize> = (0..calls.len()).collect();
-        order.tiny_sort_by_key(|i| calls[*i].invoked);
+        order.sort_by_key(|i| calls[*i].invoked);
         let mut turns: BTreeMap<&Value, usize> = BTreeMap::new();
         let (mut groups, mut next) = (vec![0; calls.len()], 0);
         let mut busy: BTreeMap<&Value, usize> = BTreeMap::new();

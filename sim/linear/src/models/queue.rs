@@ -16,7 +16,6 @@ use crate::{
     refute::{SUSPECTS_MAX, Stay, stays},
     settle::{Does, Goes, Going, in_line, settled},
 };
-use squall_collections::TinySort;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -157,7 +156,7 @@ impl Model for Queue {
         );
         let mut by_return: Vec<&Stay<'_>> =
             stays.iter().filter(|stay| stay.comes.1 != NEVER).collect();
-        by_return.tiny_sort_by_key(|stay| stay.comes.1);
+        by_return.sort_by_key(|stay| stay.comes.1);
         // Of those that had certainly come before: the one that goes last.
         let (mut last, mut next, mut found): (Option<&Stay<'_>>, _, Vec<(usize, Vec<Value>)>) =
             (None, 0, vec![]);
@@ -175,7 +174,7 @@ impl Model for Queue {
                 found.push((stay.goes.1, vec![last.value.clone(), stay.value.clone()]));
             }
         }
-        found.tiny_sort();
+        found.sort();
         Suspects {
             parts: found
                 .into_iter()

@@ -16,7 +16,6 @@ use crate::{
     refute::SUSPECTS_MAX,
 };
 use rustc_hash::FxHashMap;
-use squall_collections::TinySort;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// What is asked.
@@ -153,7 +152,7 @@ impl Model for Set {
             }
         }
         let mut times: Vec<usize> = known.values().map(|(_, certain)| *certain).collect();
-        times.tiny_sort();
+        times.sort();
         let mut found: Vec<(usize, &Value)> = vec![];
         for call in calls.iter().filter(|call| call.returned != NEVER) {
             let is_certain = |(_, certain): &(usize, usize)| *certain < call.invoked;
@@ -194,7 +193,7 @@ impl Model for Set {
                 break;
             }
         }
-        found.tiny_sort();
+        found.sort();
         Suspects {
             parts: found
                 .into_iter()
@@ -229,7 +228,7 @@ fn sorted(members: &Arc<[Value]>) -> Arc<[Value]> {
         return members.clone();
     }
     let mut all = members.to_vec();
-    all.tiny_sort();
+    all.sort();
     all.dedup();
     all.into()
 }

@@ -15,7 +15,7 @@ use crate::{
     reading::{Unreadable, bad_answer, bad_input},
 };
 use rustc_hash::FxHashMap;
-use squall_collections::{LookupSet, TinySort};
+use squall_collections::LookupSet;
 use std::collections::BTreeMap;
 
 struct Element<'h> {
@@ -125,7 +125,7 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
             .for_each(|element| element.confirm(add));
     }
     reads.retain(|(read, _)| read.returned != NEVER);
-    reads.tiny_sort_by_key(|(read, _)| read.returned);
+    reads.sort_by_key(|(read, _)| read.returned);
     let (mut summary, mut unexpected) = (Summary::default(), LookupSet::default());
     for &(read, members) in &reads {
         let mut listed = LookupSet::default();

@@ -15,7 +15,6 @@ use crate::{
     refute::{SUSPECTS_MAX, Stay, stays},
     settle::{Does, Goes, Going, settled},
 };
-use squall_collections::TinySort;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// What is asked.
@@ -171,7 +170,7 @@ impl Model for Stack {
                 found.push((stay.goes.1, vec![stay.value.clone(), above.value.clone()]));
             }
         }
-        found.tiny_sort();
+        found.sort();
         Suspects {
             parts: found
                 .into_iter()

@@ -14,7 +14,7 @@ use super::{
     parse::{NONE, Txns},
     versions::Versions,
 };
-use squall_collections::{Lookup, TinySort};
+use squall_collections::Lookup;
 
 /// Emits every edge that `rules` takes into account.
 pub(super) fn emit(txns: &Txns<'_>, versions: &Versions, rules: Rules, sink: &mut dyn Sink) {
@@ -163,14 +163,14 @@ pub(super) fn process_order(txns: &Txns<'_>, committed: &[bool], sink: &mut dyn 
 /// Routes real-time order through a timeline of hubs, which needs a linear number of edges.
 pub(super) fn realtime_order(txns: &Txns<'_>, includes: &dyn Fn(u32) -> bool, sink: &mut dyn Sink) {
     let mut invoked: Vec<u32> = (0..txns.len()).filter(|txn| includes(*txn)).collect();
-    invoked.tiny_sort_by_key(|txn| txns.call(*txn).invoked);
+    invoked.sort_by_key(|txn| txns.call(*txn).invoked);
     let mut completed: Vec<(usize, u32)> = invoked
         .iter()
         .copied()
         .filter(|txn| txns.is_ok(*txn))
         .map(|txn| (txns.call(txn).returned, txn))
         .collect();
-    completed.tiny_sort();
+    completed.sort();
     let (mut completed, mut now) = (completed.into_iter().peekable(), None);
     for txn in invoked {
         let is_earlier = |(returned, _): &(usize, u32)| *returned < txns.call(txn).invoked;

@@ -4,7 +4,6 @@
 //! which keeps the graph small. Such an edge has the kind of its first half.
 
 use super::parse::NONE;
-use squall_collections::TinySort;
 use std::collections::VecDeque;
 
 /// The kind of a dependency.
@@ -204,7 +203,7 @@ impl Graph {
                     .map(|edge| (from, edge)),
             );
         }
-        candidates.tiny_sort_by_key(|(from, edge)| {
+        candidates.sort_by_key(|(from, edge)| {
             let to = if edge.to < self.transactions {
                 edge.to
             } else {

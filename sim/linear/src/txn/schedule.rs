@@ -14,7 +14,6 @@ use super::{
     versions::Versions,
 };
 use crate::decision::Watchdog;
-use squall_collections::TinySort;
 
 /// A point in an execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,7 +177,7 @@ fn attempt(
             .filter(|node| **node < first_hub)
             .map(|node| node / stride)
             .collect();
-        nodes.tiny_sort();
+        nodes.sort();
         nodes.dedup();
     };
     let dag = Dag::new(edges.edges, deadlines, &eager).map_err(|nodes| Failure::Cycle {
@@ -238,6 +237,6 @@ fn chains(versions: &Versions, edges: &mut Edges) -> Vec<Chain> {
             .edges
             .push((edges.node(read.txn, false), chain.readers));
     }
-    chains.tiny_sort_by_key(|chain| chain.key);
+    chains.sort_by_key(|chain| chain.key);
     chains
 }

@@ -8,7 +8,6 @@
 
 use super::{dag::Dag, parse::NONE};
 use crate::decision::{Progress, Watchdog};
-use squall_collections::TinySort;
 
 /// The maximum number of nodes that a proof keeps for the explanation.
 const EVIDENCE_MAX: usize = 24;
@@ -71,7 +70,7 @@ struct Proof {
 impl Proof {
     fn merge(&mut self, other: &Proof) {
         self.guesses.extend(&other.guesses);
-        self.guesses.tiny_sort();
+        self.guesses.sort();
         self.guesses.dedup();
         other.evidence.iter().for_each(|node| self.mention(*node));
     }
@@ -183,7 +182,7 @@ impl Solver<'_> {
 
     /// Insertion-sorts the chains of one key, separating neighbours that overlap.
     fn separate_all(&mut self, chains: &mut [u32]) -> Result<(), Failure> {
-        chains.tiny_sort_by_key(|chain| self.middle(*chain));
+        chains.sort_by_key(|chain| self.middle(*chain));
         let mut at = 1;
         while at < chains.len() {
             self.poll()?;

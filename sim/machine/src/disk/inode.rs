@@ -1,7 +1,6 @@
 //! One file's contents, and what a power loss would make of them.
 
 use super::SECTOR;
-use squall_collections::CollectTree;
 use squall_effect::PowerLoss;
 use squall_history::SeededStream;
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,7 +70,7 @@ impl Inode {
             .chain(self.syncing.iter().map(|(_, layer)| layer));
         let sectors: BTreeSet<usize> = layers
             .flat_map(|layer| layer.before.keys().copied())
-            .collect_tree();
+            .collect();
         sectors.len() * SECTOR
     }
 

@@ -1,7 +1,6 @@
 //! What a power loss took, for whoever looks for the sync that is missing.
 
 use super::{DiskState, names::Node};
-use squall_collections::CollectTree;
 use squall_effect::PowerLoss;
 use squall_history::Loss;
 use std::collections::BTreeMap;
@@ -20,14 +19,14 @@ impl DiskState {
             .paths()
             .into_iter()
             .map(|(path, node)| (path, (node, node.inode().and_then(at_risk))))
-            .collect_tree();
+            .collect();
         self.cut_power(fate);
         let after = self.names.current.paths();
         let back = after
             .keys()
             .filter(|path| !before.contains_key(*path))
             .map(|path| (path.clone(), Loss::Back));
-        let mut lost: BTreeMap<String, Loss> = back.collect_tree();
+        let mut lost: BTreeMap<String, Loss> = back.collect();
         for (path, (node, data)) in before {
             if after.get(&path) != Some(&node) {
                 lost.insert(path, Loss::Gone);

@@ -1,6 +1,5 @@
 //! The directory tree. A change is visible at once, and durable after a sync of the directory that holds the entry.
 
-use squall_collections::CollectTree;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{self, ErrorKind},
@@ -342,7 +341,7 @@ impl Names {
             .into_values()
             .filter_map(Node::dir)
             .chain([ROOT])
-            .collect_tree();
+            .collect();
         self.durable.0.retain(|(dir, _), _| reachable.contains(dir));
         self.current = self.durable.clone();
     }
@@ -358,7 +357,7 @@ impl Names {
         named
             .chain(self.pending.iter().map(|change| change.node))
             .filter_map(Node::inode)
-            .collect_tree()
+            .collect()
     }
 }
 

@@ -1,7 +1,6 @@
 //! What people are shown of a disk.
 
 use super::{DiskState, SyncTarget, names::Node};
-use squall_collections::CollectTree;
 use std::collections::BTreeMap;
 
 impl DiskState {
@@ -37,6 +36,6 @@ impl DiskState {
             .files()
             .into_iter()
             .filter_map(at_risk)
-            .collect_tree()
+            .collect()
     }
 }

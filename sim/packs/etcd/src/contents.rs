@@ -5,7 +5,6 @@ use squall_cluster::{
     mvcc::{Store, range},
     pb::{KeyValue, etcdserverpb::RangeRequest},
 };
-use squall_collections::{CollectTree, TinySort};
 use std::collections::BTreeMap;
 
 fn words(bytes: &[u8]) -> String {
@@ -35,8 +34,8 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
         }
         (words(&kv.key), is)
     };
-    let keys: Map<String, Value> = kvs.iter().map(key).collect_tree();
-    kvs.tiny_sort_by_key(|kv| kv.create_revision);
+    let keys: Map<String, Value> = kvs.iter().map(key).collect();
+    kvs.sort_by_key(|kv| kv.create_revision);
     let mut lines: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (line, kv) in kvs.iter().filter_map(|kv| Some((line_of(kv)?, kv))) {
         let place = lines.entry(line).or_default();
@@ -52,7 +51,7 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
             json!({ "ttl_s": lease.ttl, "keys": lease.keys.len() }),
         )
     });
-    let leases: Map<String, Value> = leases.collect_tree();
+    let leases: Map<String, Value> = leases.collect();
     let mut contents = json!({ "applied": applied, "revision": store.revision(), "keys": keys });
     if !leases.is_empty() {
         contents["leases"] = leases.into();

@@ -12,7 +12,6 @@ pub use user::User;
 use base2histogram::Histogram;
 use contents::contents;
 use squall_client::{Nodes, Retrying};
-use squall_collections::CollectTree;
 use user::{channels, revision};
 
 use leftovers::EtcdLeftovers;
@@ -223,7 +222,7 @@ impl Pack for Etcd {
             let members = known
                 .iter()
                 .map(|(id, addr)| (u64::from(id.0), *addr))
-                .collect_tree();
+                .collect();
             let config = NodeConfig {
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,

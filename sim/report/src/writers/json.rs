@@ -5,7 +5,6 @@ use crate::{
     ByModel, CheckReport, JudgedBy, Record, RunReport, Sweep, recovery::distributions, tally::Seen,
 };
 use serde_json::{Map, Value, json};
-use squall_collections::CollectTree;
 use squall_history::Entry;
 use squall_judge::Verdict;
 use squall_linear::{Anomaly, Counterexample, Found, Remark, Surviving};
@@ -66,14 +65,14 @@ fn sweep(sweep: &Sweep) -> String {
             let mut verdicts: BTreeMap<&str, u64> = BTreeMap::new();
             tally.runs().for_each(|(_, run)| *verdicts.entry(run.verdict.word()).or_default() += 1);
             let totals =
-                |of: &BTreeMap<String, Seen>| of.iter().map(|(name, seen)| (name.clone(), seen.total.into())).collect_tree::<Map<_, _>>();
+                |of: &BTreeMap<String, Seen>| of.iter().map(|(name, seen)| (name.clone(), seen.total.into())).collect::<Map<_, _>>();
             json!({
                 "scenario": s.scenario, "canary": s.canary, "seeds": s.seeds, "runs": tally.len(), "verdicts": verdicts,
                 "events": totals(&tally.events), "faults": totals(&tally.faults),
                 "ops": tally.ok,
                 "recovery": distributions([&tally.times].into_iter()).into_iter().map(|(name, [n, p50, p90, max])| {
                     (name.to_string(), json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max }))
-                }).collect_tree::<Map<String, Value>>(),
+                }).collect::<Map<String, Value>>(),
                 "sim_s": tally.sim_ms as f64 / 1e3,
                 "cpu_s": tally.cpu_s(),
             })
@@ -109,7 +108,7 @@ fn sweep(sweep: &Sweep) -> String {
         "unjudged": sweep.unjudged().into_iter().map(|(s, checker, runs)| json!({ "scenario": s, "checker": checker, "runs": runs })).collect::<Vec<_>>(),
         "unanswered": sweep.unanswered().into_iter().map(|(s, verb, n)| json!({ "scenario": s, "verb": verb, "asked": n })).collect::<Vec<_>>(),
         "unfired": sweep.unfired_faults().into_iter().map(|(s, f)| json!({ "scenario": s, "fault": f })).collect::<Vec<_>>(),
-        "coverage": sweep.coverage().into_iter().collect_tree::<BTreeMap<_, _>>(),
+        "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
         "failures": sweep.failures(),
     });
     format!("{all}\n")

@@ -21,7 +21,6 @@ pub use html::{nights, run_page};
 mod tests;
 
 use crate::{CheckReport, FailureSummary, Record, RunReport, Sweep};
-use squall_collections::CollectTree;
 use squall_history::{Entry, NodeId};
 use std::{collections::BTreeSet, fmt};
 
@@ -310,5 +309,5 @@ fn nodes_of(report: &RunReport, history: &[Entry]) -> BTreeSet<NodeId> {
     });
     (1..=told.max().unwrap_or(0).max(report.nodes))
         .map(NodeId)
-        .collect_tree()
+        .collect()
 }

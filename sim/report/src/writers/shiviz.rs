@@ -3,7 +3,6 @@
 
 use super::Format;
 use crate::{RunReport, plain::one_line, trace::in_short};
-use squall_collections::TinySort;
 use squall_history::{Entry, SimTime};
 use squall_wire::To;
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
@@ -27,7 +26,7 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
             events.push((arrived.max(told.at + Duration::from_nanos(1)), false, i));
         }
     }
-    events.tiny_sort();
+    events.sort();
     let (mut clocks, mut sent): (BTreeMap<String, Clock>, BTreeMap<usize, Clock>) =
         Default::default();
     let mut out = String::new();

@@ -3,7 +3,6 @@
 use super::{Format, Kept, json::verdict_json};
 use crate::{RunReport, cause, fingerprint};
 use serde_json::{Map, Value, json};
-use squall_collections::CollectTree;
 use squall_history::Entry;
 use squall_judge::Verdict;
 
@@ -21,7 +20,7 @@ const VERSION: u64 = 1;
 
 fn write(report: &RunReport, _: &[Entry]) -> String {
     let told = |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(verdict));
-    let checkers: Map<String, Value> = report.verdicts.iter().map(told).collect_tree();
+    let checkers: Map<String, Value> = report.verdicts.iter().map(told).collect();
     let fingerprint = cause::extend(fingerprint(&report.verdicts), &report.verdicts);
     let all = json!({
         "format": VERSION,

@@ -46,14 +46,23 @@ async fn call(node: SocketAddr, op: Op) -> Result<Option<u32>, Unanswered> {
 /// Generates a client's next operation.
 fn mixed(draws: &mut Draws) -> Op {
     let key = format!("k{}", draws.in_range(1..=3));
-    if draws.below(2) == 0 { Op::Get { key } } else { Op::Put { key, value: draws.below(1_000_000) as u32 } }
+    if draws.below(2) == 0 {
+        Op::Get { key }
+    } else {
+        Op::Put {
+            key,
+            value: draws.below(1_000_000) as u32,
+        }
+    }
 }
 
 /// Returns the key's value after `op`, or `None` if `result` is wrong. `result` is `None` if the outcome is unknown.
 fn register(state: &Option<u32>, op: &Op, result: Option<&Option<u32>>) -> Option<Option<u32>> {
     match op {
         Op::Put { value, .. } => Some(Some(*value)),
-        Op::Get { .. } => result.is_none_or(|result| result == state).then_some(*state),
+        Op::Get { .. } => result
+            .is_none_or(|result| result == state)
+            .then_some(*state),
     }
 }
 

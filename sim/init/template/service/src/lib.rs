@@ -22,12 +22,19 @@ impl Store {
         let mut values = BTreeMap::new();
         // A power loss can cut the last line short or leave zeros in it. That line was never acknowledged, so it is dropped.
         let text = String::from_utf8_lossy(&fs::read("ledger").unwrap_or_default()).into_owned();
-        for line in text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')).filter(|line| !line.contains('\0')) {
+        for line in text
+            .split_inclusive('\n')
+            .filter_map(|line| line.strip_suffix('\n'))
+            .filter(|line| !line.contains('\0'))
+        {
             if let Some((key, value)) = line.split_once(' ') {
                 values.insert(key.to_string(), value.to_string());
             }
         }
-        let whole: String = values.iter().map(|(key, value)| format!("{key} {value}\n")).collect();
+        let whole: String = values
+            .iter()
+            .map(|(key, value)| format!("{key} {value}\n"))
+            .collect();
         let mut file = fs::File::create("ledger.new")?;
         file.write_all(whole.as_bytes())?;
         file.sync_all()?;
@@ -50,14 +57,25 @@ async fn handle(store: &Mutex<Store>, line: &str) -> io::Result<String> {
     let words: Vec<&str> = line.split(' ').collect();
     Ok(match words[..] {
         ["put", key, value] => {
-            store.lock().expect("no panic under this lock").put(key, value)?;
+            store
+                .lock()
+                .expect("no panic under this lock")
+                .put(key, value)?;
             failpoint!("before-ack", "a write is durable but not yet acknowledged").await?;
             "ok\n".to_string()
         }
         ["get", key] => {
-            let value = store.lock().expect("no panic under this lock").values.get(key).cloned();
+            let value = store
+                .lock()
+                .expect("no panic under this lock")
+                .values
+                .get(key)
+                .cloned();
             if value.is_none() {
-                sometimes!("read-nothing", "a client reads a key that was never written");
+                sometimes!(
+                    "read-nothing",
+                    "a client reads a key that was never written"
+                );
             }
             format!("= {}\n", value.unwrap_or_default())
         }
@@ -68,7 +86,11 @@ async fn handle(store: &Mutex<Store>, line: &str) -> io::Result<String> {
 /// Runs one node. The primary serves requests and the others reject them.
 pub async fn run(addr: SocketAddr, is_primary: bool) -> io::Result<()> {
     let listener = net::TcpListener::bind(addr).await?;
-    let store = if is_primary { Some(Arc::new(Mutex::new(Store::open()?))) } else { None };
+    let store = if is_primary {
+        Some(Arc::new(Mutex::new(Store::open()?)))
+    } else {
+        None
+    };
     loop {
         let (stream, _) = listener.accept().await?;
         let store = store.clone();

@@ -4,7 +4,7 @@ use crate::{
     checks::{lease, shards},
     ops::{CompletedOp, LeaseId, LineOp, LineOutput, Op, OpEnd, Output, SimTime, Ticket, View},
 };
-use squall_collections::{Lookup, TinySort};
+use squall_collections::Lookup;
 use squall_history::Ownership;
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ fn places(
             _ => {}
         }
     }
-    held.tiny_sort_by_key(|(_, own)| own.from);
+    held.sort_by_key(|(_, own)| own.from);
     for i in 0..held.len() {
         let (place, own) = &held[i];
         let next = held[i + 1..]

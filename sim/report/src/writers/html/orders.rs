@@ -2,7 +2,7 @@
 
 use crate::plain::one_line;
 use maud::{Markup, html};
-use squall_collections::{CollectTree, LookupSet};
+use squall_collections::LookupSet;
 use squall_history::{CompletedOp, OpEnd, OpId};
 use squall_judge::Witness;
 use squall_linear::Surviving;
@@ -77,7 +77,7 @@ fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
         .flat_map(ends)
         .flatten()
         .map(|place| (place, 0))
-        .collect_tree();
+        .collect();
     moments
         .values_mut()
         .enumerate()

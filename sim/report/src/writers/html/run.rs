@@ -11,7 +11,6 @@ use crate::{
     plain::{flat, one_line},
 };
 use maud::{Markup, PreEscaped, html};
-use squall_collections::CollectTree;
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, asked_nodes};
 use squall_judge::{Verdict, Witness};
 use squall_wire::{To, Told};
@@ -27,7 +26,7 @@ const LOGS_AFTER: usize = 5;
 /// Renders the operations of a witness.
 fn operations(history: &[Entry], witness: &Witness) -> Markup {
     let (wanted, nodes) = (
-        witness.ops.iter().collect_tree::<BTreeSet<_>>(),
+        witness.ops.iter().collect::<BTreeSet<_>>(),
         asked_nodes(history),
     );
     let view = View::new(history);

@@ -5,7 +5,6 @@ use crate::{
     check::CUT_OFF,
     plain::{flat, printable},
 };
-use squall_collections::TinySort;
 use squall_judge::Verdict;
 use squall_linear::{Anomaly, Counterexample, Found, RawCall, RawEnd, RawHistory, Value, lanes};
 use std::fmt::Write as _;
@@ -150,7 +149,7 @@ fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
     if let Some(history) = history {
         out.push('\n');
         let mut calls = found.calls.clone();
-        calls.tiny_sort();
+        calls.sort();
         out.push_str(&lanes(history, &calls, said));
     }
 }

@@ -6,7 +6,6 @@ use crate::{
     recovery::distributions,
     tally::Tally,
 };
-use squall_collections::TinySort;
 use squall_history::Event;
 use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};
@@ -189,7 +188,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
             .unwrap_or(usize::MAX)
     };
     let mut coverage: Vec<(&str, u64)> = happened.into_iter().filter(|(_, n)| *n > 0).collect();
-    coverage.tiny_sort_by_key(|(event, _)| general(event));
+    coverage.sort_by_key(|(event, _)| general(event));
     let coverage: Vec<String> = coverage
         .into_iter()
         .map(|(event, n)| format!("{event} {n}"))

@@ -9,7 +9,7 @@ use crate::checks::{
     Checker, Verdict, Witness, applies, out_of_model::OutOfModel, verdict_of_shards,
 };
 use crate::ops::{Changes as _, CompletedOp, EntryKind, OpEnd, Output, SimTime, View};
-use squall_collections::{CollectTree, Lookup};
+use squall_collections::Lookup;
 use std::collections::BTreeSet;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -50,7 +50,7 @@ fn check(view: &View<'_>) -> Verdict {
         }
     }
     let mut unknown = None;
-    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect_tree();
+    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect();
     let out_of_model = OutOfModel::in_view(view);
     for key in keys.into_iter().filter(|key| !out_of_model.has(key)) {
         let is_final = |op: &&CompletedOp| op.invoked_at > finals_at && op.ask.key() == Some(key);

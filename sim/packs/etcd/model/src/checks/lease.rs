@@ -27,7 +27,7 @@ use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, LineOp,
     Observation, Op, OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, in_words,
 };
-use squall_collections::{CollectTree, Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -217,10 +217,7 @@ pub(crate) fn promised(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Owner
             },
         ))
     };
-    lives(view, view.ops())
-        .into_iter()
-        .filter_map(of)
-        .collect_tree()
+    lives(view, view.ops()).into_iter().filter_map(of).collect()
 }
 
 /// What is told of a lease's keys. (Each key is hung on one lease, once.)

@@ -8,7 +8,7 @@ use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{
     CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View,
 };
-use squall_collections::{CollectTree, Lookup, TinySort};
+use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -68,11 +68,11 @@ fn check(view: &View<'_>) -> Verdict {
         .iter()
         .filter_map(|op| Some((op, listed(op)?)))
         .collect();
-    lists.tiny_sort_by_key(|(op, _)| op.ended_at);
+    lists.sort_by_key(|(op, _)| op.ended_at);
     let everybody: BTreeSet<MemberId> = lists
         .iter()
         .flat_map(|(_, members)| members.iter().copied())
-        .collect_tree();
+        .collect();
     for member in everybody
         .into_iter()
         .filter(|member| member.0 > u64::from(u32::MAX))
@@ -147,7 +147,7 @@ fn check(view: &View<'_>) -> Verdict {
 fn listed(op: &CompletedOp) -> Option<BTreeSet<MemberId>> {
     match op.output()? {
         Output::Member(MemberOutput::Members { members }) => {
-            Some(members.iter().map(|m| m.member).collect_tree())
+            Some(members.iter().map(|m| m.member).collect())
         }
         _ => None,
     }

@@ -11,7 +11,7 @@ use crate::{
     checks::{Checker, Verdict, Witness},
     ops,
 };
-use squall_collections::{CollectTree, LookupSet};
+use squall_collections::LookupSet;
 use squall_history::{EntryKind, Observation, OpId, Ownership, SimTime, View};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -191,7 +191,7 @@ fn check(view: &View<'_>) -> Verdict {
     let last: BTreeMap<u64, &Told> = known
         .iter()
         .map(|((shard, ..), told)| (*shard, told))
-        .collect_tree();
+        .collect();
     if let Some((healed, end)) = healed.zip(end)
         && let Some(lost) = last
             .values()

@@ -23,7 +23,7 @@ use crate::checks::{Checker, Verdict, Witness, applies, verdict_of_shards, write
 use crate::ops::{
     ClientId, EntryKind, Kind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent, brief,
 };
-use squall_collections::{CollectTree, LookupSet};
+use squall_collections::LookupSet;
 use std::collections::BTreeMap;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -419,7 +419,7 @@ impl<'h> Watches<'h> {
             .iter()
             .filter(|(_, (value, _))| value.is_none())
             .map(|((at, key), (_, op))| ((key.as_str(), *at), *op));
-        let deleted: BTreeMap<(&str, u64), OpId> = told.chain(done).collect_tree();
+        let deleted: BTreeMap<(&str, u64), OpId> = told.chain(done).collect();
         for ((revision, key), Known { told, by }) in self
             .known
             .iter()
@@ -460,7 +460,7 @@ impl<'h> Watches<'h> {
             .known
             .iter()
             .map(|(change, known)| (*change, (known.told.value.as_deref(), known.by)));
-        let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect_tree();
+        let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect();
         all.extend(written.iter().map(|((revision, key), (value, op))| {
             ((*revision, key.as_str()), (value.as_deref(), *op))
         }));

@@ -8,7 +8,6 @@
 use super::{
     Entry, EntryKind, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpId, Output, work_key,
 };
-use squall_collections::CollectTree;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many there are.
@@ -179,11 +178,9 @@ pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
                 None
             }
         })
-        .collect_tree();
-    let mut all: BTreeMap<u64, Vec<Entry>> = used
-        .into_iter()
-        .map(|shard| (shard, Vec::new()))
-        .collect_tree();
+        .collect();
+    let mut all: BTreeMap<u64, Vec<Entry>> =
+        used.into_iter().map(|shard| (shard, Vec::new())).collect();
     for Entry { t, what } in entries {
         let op = match what {
             EntryKind::Invoke { op, .. }

@@ -10,13 +10,12 @@
 //! The keys are those that the history names: no other key can be there.
 
 use super::{Act, CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read};
-use squall_collections::CollectTree;
 use std::collections::BTreeSet;
 
 /// Every key that an operation on keys and values names.
 pub(crate) fn keys_of(ops: &[CompletedOp]) -> BTreeSet<String> {
-    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect_tree();
-    keys.into_iter().map(str::to_string).collect_tree()
+    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect();
+    keys.into_iter().map(str::to_string).collect()
 }
 
 /// What was asked in a session, as if it was not: it happened once, or it is wrong.
@@ -50,7 +49,7 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                 .filter(|key| (from.as_str()..to.as_str()).contains(key));
             let all: BTreeSet<&str> = named
                 .chain(shown.iter().map(|kv| kv.key.as_str()))
-                .collect_tree();
+                .collect();
             let mut results = Vec::new();
             for key in &all {
                 let was = value_of(shown, key);
@@ -183,7 +182,7 @@ fn expanded(
             .filter(|key| key.starts_with(read.prefix.as_str()));
         let all: BTreeSet<&str> = named
             .chain(shown.iter().map(|kv| kv.key.as_str()))
-            .collect_tree();
+            .collect();
         results.extend(all.iter().map(|key| Output::Got {
             value: value_of(shown, key),
         }));

@@ -3,7 +3,6 @@
 use super::{
     CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, shard, spread,
 };
-use squall_collections::CollectTree;
 use squall_history::EntryKind;
 use std::{
     collections::BTreeMap,
@@ -148,7 +147,7 @@ impl<'h> View<'h> {
                     },
                 )
             };
-            shard::shards(entries).map(|all| all.into_iter().map(shard).collect_tree())
+            shard::shards(entries).map(|all| all.into_iter().map(shard).collect())
         };
         let Some(shards) = known.shards.get_or_init(split) else {
             return Some(say(

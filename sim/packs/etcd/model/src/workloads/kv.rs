@@ -3,7 +3,6 @@
 //! Every value written is unique; some are large. The past is read near the last compaction more often than elsewhere.
 
 use crate::ops::{Act, Answer, Compare, Op, Output, Put, Read, SeededStream, stream};
-use squall_collections::TinySort;
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},
@@ -282,7 +281,7 @@ impl Source {
         let mut keys: Vec<String> = (1..=self.crowd.keys.0)
             .map(|n| format!("{}{n}", self.prefix))
             .collect();
-        keys.tiny_sort();
+        keys.sort();
         let first = draws.below(keys.len() as u64) as usize;
         let after = first + draws.in_range(1..=3) as usize;
         let to = keys

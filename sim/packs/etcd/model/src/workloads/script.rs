@@ -6,7 +6,6 @@ use super::steps::{
 use crate::ops::{Act, Compare, Op, Put, Read};
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_collections::CollectTree;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
@@ -106,7 +105,7 @@ impl Value for Insisted {
         let schemas = INSISTED
             .iter()
             .map(|key| (key.to_string(), schema_of(key, vocabulary)));
-        let mut op = schema::closed(schemas.collect_tree(), &[]);
+        let mut op = schema::closed(schemas.collect(), &[]);
         op["allOf"] = json!([schema::one_of(INSISTED)]);
         op
     }
@@ -133,7 +132,7 @@ fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
 pub(crate) fn schemas(vocabulary: &Vocabulary) -> Map<String, Json> {
     KEYS.iter()
         .map(|key| (key.to_string(), schema_of(key, vocabulary)))
-        .collect_tree()
+        .collect()
 }
 
 /// Reads an operation that stands under this key.

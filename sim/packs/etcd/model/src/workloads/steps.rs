@@ -3,7 +3,7 @@
 use crate::ops::Act;
 use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_collections::{CollectTree, LookupSet};
+use squall_collections::LookupSet;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
@@ -238,7 +238,7 @@ impl Value for Step {
             schemas
                 .into_iter()
                 .map(|(key, schema)| (key.to_string(), schema))
-                .collect_tree(),
+                .collect(),
             &[],
         );
         step["allOf"] = json!([schema::one_of(STEPS)]);

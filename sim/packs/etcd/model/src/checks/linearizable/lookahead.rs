@@ -10,7 +10,7 @@
 
 use super::store::{State, modified};
 use crate::ops::{Act, Changes as _, CompletedOp, Op, Output};
-use squall_collections::{CollectTree, Lookup, LookupSet, TinySort};
+use squall_collections::{Lookup, LookupSet};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
@@ -41,14 +41,14 @@ pub(super) struct Lookahead<'o> {
 impl<'o> Lookahead<'o> {
     pub(super) fn new(ops: &'o [CompletedOp], claimed: impl Fn(u64) -> bool, last: u64) -> Self {
         let mut lookahead = Lookahead {
-            holes: (2..=last).filter(|r| !claimed(*r)).collect_tree(),
+            holes: (2..=last).filter(|r| !claimed(*r)).collect(),
             ..Default::default()
         };
         let keys: BTreeSet<&str> = ops
             .iter()
             .flat_map(|op| op.changes())
             .map(|c| c.key)
-            .collect_tree();
+            .collect();
         for op in ops {
             let (Some(output), Some(revision)) = (op.output(), op.position) else {
                 continue;
@@ -241,7 +241,7 @@ impl<'o> Lookahead<'o> {
                     .any(|hole| written.is_none_or(|w| w == *hole) && may_leave(key, *hole, leaves))
             },
         );
-        needed.tiny_sort();
+        needed.sort();
         let (mut holes, mut number) = (self.holes.range(now + 1..).peekable(), 0);
         each && needed.iter().enumerate().all(|(before, until)| {
             while holes.next_if(|hole| *hole <= until).is_some() {

@@ -29,7 +29,6 @@ use crate::checks::{
 use crate::ops::{Answer, CompletedOp, Op, OpEnd, OpId, Output, View};
 use minimal::{Effort, MinimalCore, minimal};
 use revision::{Contradiction, Refused};
-use squall_collections::TinySort;
 use squall_linear::{
     Call, CallId, CallOf, Case, Counterexample, Decision, Opaque, Progress, RawCall, RawEnd,
     RawHistory, Register, RegisterAnswer, RegisterAsk, Stuck, Value, unlimited,
@@ -64,7 +63,7 @@ fn check(view: &View<'_>) -> Verdict {
     if !view.as_of().is_empty() {
         let ops = ops.to_mut();
         ops.extend(out_of_model.without(view.as_of()).into_owned());
-        ops.tiny_sort_by_key(|op| op.invoked_at);
+        ops.sort_by_key(|op| op.invoked_at);
     }
     let spans_keys = |op: &CompletedOp| {
         matches!(

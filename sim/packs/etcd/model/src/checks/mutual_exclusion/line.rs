@@ -4,7 +4,7 @@ use crate::{
     checks::Witness,
     ops::{OpId, SimTime},
 };
-use squall_collections::{Lookup, TinySort};
+use squall_collections::Lookup;
 use std::collections::BTreeMap;
 
 /// Somebody was shown something of a line, at a place of the history.
@@ -68,7 +68,7 @@ impl LockQueue {
             .iter()
             .map(|(revision, shown)| ((*revision, 0), shown, "worked"));
         let mut steps: Vec<((u64, u8), &Shown, &str)> = told.chain(worked).collect();
-        steps.tiny_sort_by_key(|(place, shown, _)| (*place, shown.token));
+        steps.sort_by_key(|(place, shown, _)| (*place, shown.token));
         for ((revision, is_told), shown, how) in steps {
             if let Some((token, by, earlier)) = highest.filter(|(token, ..)| shown.token < *token) {
                 let text = format!(
@@ -170,14 +170,14 @@ impl LockQueue {
             .map(|(shown, ..)| shown)
             .chain(&self.leaders)
             .collect();
-        told.tiny_sort_by_key(|shown| shown.told_at);
+        told.sort_by_key(|shown| shown.told_at);
         let works = self.work.values().map(|shown| (shown, "worked")).chain(
             self.held
                 .iter()
                 .map(|(shown, ..)| (shown, "was told to hold it")),
         );
         let mut works: Vec<(&Shown, &str)> = works.collect();
-        works.tiny_sort_by_key(|(shown, _)| shown.asked_at);
+        works.sort_by_key(|(shown, _)| shown.asked_at);
         let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
         for (work, how) in works {
             while let Some(end) = told.get(next).filter(|end| end.told_at < work.asked_at) {
@@ -198,9 +198,9 @@ impl LockQueue {
             .iter()
             .chain(self.held.iter().map(|(shown, ..)| shown))
             .collect();
-        ends.tiny_sort_by_key(|shown| shown.told_at);
+        ends.sort_by_key(|shown| shown.told_at);
         let mut asks: Vec<&Shown> = self.leaders.iter().collect();
-        asks.tiny_sort_by_key(|shown| shown.asked_at);
+        asks.sort_by_key(|shown| shown.asked_at);
         let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
         for ask in asks {
             while let Some(end) = ends.get(next).filter(|end| end.told_at < ask.asked_at) {

@@ -28,7 +28,6 @@ pub(super) use replay::{Filled, Impossible, ReplayFailure};
 use super::log::{Kind, Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
 use replay::{InOrder, Replay};
-use squall_collections::TinySort;
 use squall_linear::{Progress, frontier::Watchdog};
 
 /// So few answers are held one by one against what nobody can have written.
@@ -121,7 +120,7 @@ pub(super) fn witness(
             Kind::Put | Kind::Swap | Kind::Delete | Kind::Txn
         )
     });
-    lost.tiny_sort_by_key(|i| log.rows[*i as usize].floor);
+    lost.sort_by_key(|i| log.rows[*i as usize].floor);
 
     let order = InOrder {
         claims,

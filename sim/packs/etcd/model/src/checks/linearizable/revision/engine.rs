@@ -11,7 +11,7 @@ use super::{
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
 use rustc_hash::FxHashMap;
-use squall_collections::{CollectTree, Lookup, TinySort};
+use squall_collections::Lookup;
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -187,10 +187,10 @@ impl<'o> Engine<'o> {
         };
         let mut ends: Vec<(usize, usize, u64)> =
             answered().map(|(i, op, r)| (op.ended_at, i, r)).collect();
-        ends.tiny_sort();
+        ends.sort();
         let mut begins: Vec<(usize, usize, u64)> =
             answered().map(|(i, op, r)| (op.invoked_at, i, r)).collect();
-        begins.tiny_sort();
+        begins.sort();
         let (mut next, mut latest): (usize, Option<(u64, usize)>) = (0, None);
         for (begun, i, revision) in begins {
             while let Some((_, j, r)) = ends.get(next).filter(|(end, ..)| *end < begun) {
@@ -223,7 +223,7 @@ impl<'o> Engine<'o> {
         let mut first = usize::MAX;
         let mut by_revision: Vec<(u64, usize)> =
             answered().map(|(_, op, r)| (r, op.ended_at)).collect();
-        by_revision.tiny_sort();
+        by_revision.sort();
         for (revision, end) in by_revision.into_iter().rev() {
             first = first.min(end);
             self.seen_by.insert(revision, first);
@@ -326,7 +326,7 @@ impl<'o> Engine<'o> {
                 );
             }
         }
-        let pinned: BTreeSet<usize> = self.pinned.values().copied().collect_tree();
+        let pinned: BTreeSet<usize> = self.pinned.values().copied().collect();
         let mut classes: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for i in open.into_iter().filter(|i| !pinned.contains(i)) {
             let same = format!("{:?}", self.blur(&self.ops[i].ask));
@@ -334,7 +334,7 @@ impl<'o> Engine<'o> {
         }
         self.classes = classes.into_values().collect();
         for class in &mut self.classes {
-            class.tiny_sort_by_key(|i| self.ops[*i].invoked_at);
+            class.sort_by_key(|i| self.ops[*i].invoked_at);
         }
         let pinned = self
             .pinned

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
-use squall_collections::{CollectTree, Lookup};
+use squall_collections::Lookup;
 use squall_linear::Model;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -126,31 +126,26 @@ impl There<'_> {
         let (Op::Range { prefix, .. }, Some(Output::Ranged { kvs })) =
             (&culprit.ask, culprit.output())
         else {
-            return culprit
-                .ask
-                .keys()
-                .into_iter()
-                .map(str::to_string)
-                .collect_tree();
+            return culprit.ask.keys().into_iter().map(str::to_string).collect();
         };
         // Of a range, those that it shows otherwise than they are.
         let held: BTreeMap<String, String> = store
             .range(prefix)
             .into_iter()
             .map(|kv| (kv.key, kv.value))
-            .collect_tree();
+            .collect();
         let shown: BTreeMap<String, String> = kvs
             .iter()
             .map(|kv| (kv.key.clone(), kv.value.clone()))
-            .collect_tree();
-        let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect_tree();
+            .collect();
+        let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect();
         let differing: BTreeSet<String> = all
             .iter()
             .filter(|key| held.get(**key) != shown.get(**key))
             .map(|key| (*key).clone())
-            .collect_tree();
+            .collect();
         if differing.is_empty() {
-            all.into_iter().cloned().collect_tree()
+            all.into_iter().cloned().collect()
         } else {
             differing
         }

@@ -41,7 +41,6 @@ use crate::checks::{Verdict, Witness, out_of_model::OutOfModel};
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output, SimTime};
 use engine::Engine;
 pub(super) use explanation::explanation;
-use squall_collections::TinySort;
 use squall_linear::frontier::Watchdog;
 pub(super) use tally::ASKED_EVERY;
 
@@ -151,7 +150,7 @@ pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
         .iter()
         .filter_map(|(revision, place)| Some(((*revision, false, 0), ops[(*place)?].id)));
     let mut all: Vec<_> = answered.chain(filled).collect();
-    all.tiny_sort();
+    all.sort();
     all.into_iter().map(|(_, id)| id).collect()
 }
 

@@ -14,7 +14,7 @@
 
 use super::{place::Place, possible::Possible};
 use crate::ops::{Act, Changes as _, CompletedOp, Op};
-use squall_collections::{CollectTree, Lookup};
+use squall_collections::Lookup;
 use std::{collections::BTreeMap, ops::Range};
 
 /// What never comes about.
@@ -77,13 +77,13 @@ pub(super) fn leaves(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>> {
                 .changes(None)
                 .into_iter()
                 .map(|change| (change.key, change.value))
-                .collect_tree();
+                .collect();
         }
         _ => return BTreeMap::new(),
     };
     acts.iter()
         .filter_map(|act| Some((act.key(), Act::leaves(act)?)))
-        .collect_tree()
+        .collect()
 }
 
 /// What it compares with.

@@ -18,7 +18,6 @@ use super::{
     possible::Possible,
     reach::{Reach, compares, leaves},
 };
-use squall_collections::{CollectTree, TinySort};
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 /// Nothing is concluded from more required writes than this.
@@ -69,7 +68,7 @@ impl<'o> Engine<'o> {
         let seen = lookahead
             .next(&store.state)
             .map(|next| (next.key, next))
-            .collect_tree();
+            .collect();
         let (actions, of_op, order) = Default::default();
         let requirements = Requirements {
             engine: self,
@@ -316,7 +315,7 @@ impl<'r> Requirements<'r, '_> {
     /// Each action has a revision of its own.
     fn have_room(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
-        by.tiny_sort();
+        by.sort();
         let (mut holes, mut number) = (
             self.holes.range(self.store.state.revision + 1..).peekable(),
             0,

@@ -13,7 +13,6 @@ use super::{
     tally::{CANDIDATES_MAX, Furthest, STEPS_MAX, Tally, remember},
 };
 use crate::ops::stream;
-use squall_collections::TinySort;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 
@@ -183,11 +182,11 @@ impl<'o> Engine<'o> {
                     tally.candidates += self.classes.len() + store.state.keys.len();
                     let mut choices = self.choices(revision, &store, asked);
                     match order {
-                        Order::AsAsked => choices.tiny_sort_by_key(|choice| {
+                        Order::AsAsked => choices.sort_by_key(|choice| {
                             (choice.asked < asked, choice.asked.abs_diff(asked))
                         }),
                         Order::LatestFirst => {
-                            choices.tiny_sort_by_key(|choice| std::cmp::Reverse(choice.asked))
+                            choices.sort_by_key(|choice| std::cmp::Reverse(choice.asked))
                         }
                         Order::Needed => choices.sort_by_cached_key(|choice| {
                             let next = self.chosen(choice, revision, &store);
