@@ -6,7 +6,7 @@ use std::{process::ExitCode, sync::Arc};
 fn main() -> ExitCode {
     // `squall ... | head` ends quietly when head has seen enough, as other tools do.
     sigpipe::reset();
-    squall::main(vec![
+    squall_commands::main(vec![
         Arc::new(squall_etcd::Etcd),
         Arc::new(squall_primary_backup::PrimaryBackup),
         Arc::new(squall_primary_backup::PrimaryBackupKv),

@@ -12,10 +12,12 @@ use std::{
 
 /// The floors: an arrow may only point down.
 const FLOORS: &[(&str, i32)] = &[
-    ("xtask", 8),
-    ("squall-tests", 8),
-    ("squall-harness", 7),
-    ("squall", 6),
+    ("xtask", 10),
+    ("squall-tests", 10),
+    ("squall", 9),
+    ("squall-harness", 8),
+    ("squall-commands", 7),
+    ("squall-engine", 4),
     ("squall-etcd", 5),
     ("squall-primary-backup", 5),
     ("squall-client", 4),

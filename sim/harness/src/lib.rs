@@ -25,7 +25,7 @@ pub use client::{Client, Unanswered};
 pub use harness::Harness;
 pub use node::Node;
 pub use operation::{Answer, Operation};
-pub use squall_cli;
+pub use squall_commands as squall_cli;
 pub use squall_history::{CompletedOp, OpEnd, SeededStream as Draws, View};
 pub use squall_host as host;
 pub use squall_judge::{Verdict, Witness};

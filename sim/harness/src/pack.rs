@@ -124,7 +124,7 @@ impl<O: Operation, A: Answer> Own<O, A> {
 }
 
 impl<O: Operation, A: Answer> Harness<O, A> {
-    /// It, as a pack: for [`squall_cli::main`], with several of them.
+    /// It, as a pack: for [`squall_commands::main`], with several of them.
     ///
     /// # Panics
     /// Without a service, a client or a workload.
@@ -140,7 +140,7 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         // `harness ... | head` ends quietly when head has seen enough, as other tools do.
         sigpipe::reset();
         squall_host::hide_environment();
-        squall_cli::main(vec![self.pack()])
+        squall_commands::main(vec![self.pack()])
     }
 }
 

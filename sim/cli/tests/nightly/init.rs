@@ -55,7 +55,10 @@ fn the_committed_workflow_is_up_to_date() {
 fn an_installed_binary_is_installed_from_its_own_origin() {
     let site = site(Program::Installed);
     let output = init(&site, "--engine github");
-    let (url, commit) = (env!("SQUALL_ORIGIN_URL"), env!("SQUALL_COMMIT"));
+    let (url, commit) = (
+        squall_engine::artifacts::ORIGIN_URL,
+        squall_engine::artifacts::COMMIT,
+    );
     if url.is_empty() {
         ends(&output, 2);
         return assert!(text(&output.stderr).contains("pass --git URL"));

@@ -12,16 +12,16 @@ use std::{
 
 /// What a child may take.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
+pub struct Limits {
     /// Wall-clock time.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// Resident memory, in bytes.
-    pub(crate) memory: u64,
+    pub memory: u64,
 }
 
 /// How a child ended.
 #[derive(Debug)]
-pub(crate) enum Ended {
+pub enum Ended {
     /// By itself, with this exit code.
     Exit(i32),
     /// By a signal that nobody here sent.
@@ -34,27 +34,23 @@ pub(crate) enum Ended {
 
 /// What a child said, and how it ended.
 #[derive(Debug)]
-pub(crate) struct Output {
-    pub(crate) ended: Ended,
-    pub(crate) stdout: String,
+pub struct Output {
+    pub ended: Ended,
+    pub stdout: String,
     /// The end of it.
-    pub(crate) stderr: String,
+    pub stderr: String,
     /// The CPU time that it had used when it was last sampled.
-    pub(crate) cpu: Duration,
+    pub cpu: Duration,
 }
 
 /// How often a child is looked at.
 const TICK: Duration = Duration::from_millis(20);
 
 /// No more of what a child says on standard error is kept.
-pub(crate) const STDERR_MAX: usize = 8 << 10;
+pub const STDERR_MAX: usize = 8 << 10;
 
 /// Runs a command to its end, or to its limits.
-pub(crate) fn run(
-    command: &mut Command,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> io::Result<Output> {
+pub fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBool) -> io::Result<Output> {
     // A Ctrl-C on the terminal is for the sweep: it ends its children itself, and knows why they ended. Where the sweep dies without a
     // word (SIGKILL), the pipe to the child's standard input closes, and the child ends by itself ([`end_with_parent`]).
     #[cfg(unix)]
@@ -110,7 +106,7 @@ pub(crate) fn run(
 }
 
 /// From now on this process ends when its standard input does: whoever started it holds the other end, and is gone.
-pub(crate) fn end_with_parent() {
+pub fn end_with_parent() {
     std::thread::spawn(|| {
         _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         std::process::exit(crate::Exit::Interrupted as i32);
@@ -136,7 +132,7 @@ fn tail(from: &mut impl Read) -> String {
 /// Samples a process until it has finished, and calls `end` when it exceeds a limit. `end` returns whether it was still running.
 ///
 /// Returns why it was killed, if it was, and the CPU time that it used meanwhile.
-pub(crate) fn keep_limits(
+pub fn keep_limits(
     id: impl Fn() -> Option<u32>,
     end: impl Fn() -> bool,
     limits: Limits,
@@ -186,7 +182,7 @@ fn cpu_time(id: u32) -> Option<Duration> {
 }
 
 /// A process' resident memory, where the system says it.
-pub(crate) fn resident(id: u32) -> Option<u64> {
+pub fn resident(id: u32) -> Option<u64> {
     let statm = std::fs::read_to_string(format!("/proc/{id}/statm")).ok()?;
     let pages: u64 = statm.split_whitespace().nth(1)?.parse().ok()?;
     // Linux' page on every machine that we know of; a larger one only makes the limit wider.

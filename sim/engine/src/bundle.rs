@@ -10,16 +10,16 @@ use tempfile::TempDir;
 use zip::{DateTime, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 /// What somebody gives a command to work on: a report directory, a plan, or either in one file.
-pub(crate) struct Given {
+pub struct Given {
     /// Where it is now.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// What was unpacked goes with it.
     unpacked: Option<TempDir>,
 }
 
 impl Given {
     /// Unpacks a `.zip`, and what comes from standard input (`-`) or a pipe: a `.zip` or a plan.
-    pub(crate) fn open(path: &Path) -> Result<Given, Failure> {
+    pub fn open(path: &Path) -> Result<Given, Failure> {
         let from_input = crate::input::is_stream(path);
         let is_zip = path.is_file()
             && path
@@ -56,7 +56,7 @@ impl Given {
     }
 
     /// What to call this file of it: what was unpacked has no name that lasts.
-    pub(crate) fn name(&self, given: &Path, file: &Path) -> String {
+    pub fn name(&self, given: &Path, file: &Path) -> String {
         if self.unpacked.is_some() {
             given.display().to_string()
         } else {
@@ -71,7 +71,7 @@ fn extract(bytes: Vec<u8>, dir: &TempDir, path: &Path) -> Result<(), Failure> {
 }
 
 /// A .zip, unpacked for as long as the directory is held.
-pub(crate) fn unzip(path: &Path) -> Result<TempDir, Failure> {
+pub fn unzip(path: &Path) -> Result<TempDir, Failure> {
     let bytes = fs::read(path).map_err(Failure::io(path))?;
     let dir = tempfile::tempdir().map_err(Failure::io(path))?;
     // Whoever gives something else learns what is wanted.
@@ -100,7 +100,7 @@ fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Writes a report directory into one file. The same directory gives the same bytes.
-pub(crate) fn pack(dir: &Path, out: &Path) -> Result<usize, Failure> {
+pub fn pack(dir: &Path, out: &Path) -> Result<usize, Failure> {
     let write = || -> io::Result<usize> {
         let mut zip = ZipWriter::new(Cursor::new(vec![]));
         let options = SimpleFileOptions::default().last_modified_time(DateTime::default());

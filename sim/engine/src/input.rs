@@ -12,7 +12,7 @@ use std::{
 static STREAMS: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
 
 /// Whether the path is `-`, a pipe or a device.
-pub(crate) fn is_stream(path: &Path) -> bool {
+pub fn is_stream(path: &Path) -> bool {
     squall_input::is_stdin(path)
         || path == Path::new("/dev/stdin")
         || fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
@@ -32,13 +32,13 @@ fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 /// The text of a scenario or plan. Bytes that are not text are reported like any other error in a scenario.
-pub(crate) fn read(path: &Path) -> Result<String, Failure> {
+pub fn read(path: &Path) -> Result<String, Failure> {
     squall_scenario::decode(&path.display().to_string(), bytes(path)?)
         .map_err(|errors| Failure::Scenario(Box::new(errors)))
 }
 
 /// Replaces each stream among the paths with a copy in `REPORTS/stdin`, which child processes and later commands can read.
-pub(crate) fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Failure> {
+pub fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Failure> {
     let persist = |path: &PathBuf| {
         if !is_stream(path) {
             return Ok(path.clone());

@@ -17,7 +17,7 @@ use std::{
 
 impl Systems {
     /// The system of this name.
-    pub(crate) fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Failure> {
+    pub fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Failure> {
         self.0
             .iter()
             .find(|s| s.name() == name)
@@ -32,7 +32,7 @@ impl Systems {
     }
 
     /// The names that a scenario may use.
-    pub(crate) fn vocabulary(&self) -> Vocabulary {
+    pub fn vocabulary(&self) -> Vocabulary {
         Vocabulary {
             services: self
                 .0
@@ -43,7 +43,7 @@ impl Systems {
     }
 
     /// Reads a history of any of them, and says of which it is: of the first that knows its operations.
-    pub(crate) fn read(&self, path: &Path) -> Result<(History, Arc<dyn Pack>), Failure> {
+    pub fn read(&self, path: &Path) -> Result<(History, Arc<dyn Pack>), Failure> {
         let mut furthest: Option<ReadError> = None;
         for pack in &self.0 {
             match Systems::read_as(path, &**pack)? {
@@ -67,16 +67,13 @@ impl Systems {
     }
 
     /// The same of this system.
-    pub(crate) fn read_as(
-        path: &Path,
-        pack: &dyn Pack,
-    ) -> Result<Result<History, ReadError>, Failure> {
+    pub fn read_as(path: &Path, pack: &dyn Pack) -> Result<Result<History, ReadError>, Failure> {
         let file = fs::File::open(path).map_err(Failure::io(path))?;
         Ok(read_jsonl(BufReader::new(file), pack.dialect()))
     }
 
     /// Every checker, and what it promises, each once.
-    pub(crate) fn checkers(&self) -> Vec<(&'static str, &'static str)> {
+    pub fn checkers(&self) -> Vec<(&'static str, &'static str)> {
         let own = self.0.iter().flat_map(|pack| pack.checkers());
         let mut all: Vec<(&str, &str)> = Vec::new();
         for checker in own.chain(squall_judge::GENERAL) {
@@ -87,19 +84,19 @@ impl Systems {
         all
     }
 
-    pub(crate) fn all(&self) -> &[Arc<dyn Pack>] {
+    pub fn all(&self) -> &[Arc<dyn Pack>] {
         &self.0
     }
 }
 
 /// A scenario or a plan, with the text that it was read from.
-pub(crate) struct Loaded {
-    pub(crate) scenario: Scenario,
-    pub(crate) source: String,
+pub struct Loaded {
+    pub scenario: Scenario,
+    pub source: String,
 }
 
 /// Reads a scenario or a plan, and switches these bugs on in it.
-pub(crate) fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<Loaded, Failure> {
+pub fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<Loaded, Failure> {
     let source = crate::input::read(path)?;
     let parsed =
         squall_scenario::parse(&path.display().to_string(), &source, &systems.vocabulary());
@@ -125,14 +122,14 @@ pub(crate) fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<Lo
 }
 
 /// A run and what is thought of it.
-pub(crate) struct Judged {
-    pub(crate) run: Run,
-    pub(crate) report: RunReport,
-    pub(crate) pack: Arc<dyn Pack>,
+pub struct Judged {
+    pub run: Run,
+    pub report: RunReport,
+    pub pack: Arc<dyn Pack>,
 }
 
 /// The violation at which a run is stopped.
-pub(crate) struct StopAt {
+pub struct StopAt {
     /// Of one of these checkers; empty: of any.
     checkers: Vec<String>,
     /// Of this kind, if one is named: before it comes, the same checker may find another one.
@@ -140,7 +137,7 @@ pub(crate) struct StopAt {
 }
 
 impl StopAt {
-    pub(crate) fn violation(checker: &str, kind: &str) -> StopAt {
+    pub fn violation(checker: &str, kind: &str) -> StopAt {
         StopAt {
             checkers: vec![checker.to_string()],
             kind: Some(kind.to_string()),
@@ -149,7 +146,7 @@ impl StopAt {
 }
 
 /// Those that a plan's verdict hangs on.
-pub(crate) fn decisive(plan: &Plan) -> StopAt {
+pub fn decisive(plan: &Plan) -> StopAt {
     let checkers = match &plan.expect {
         Expect::Violation { checker, .. } => vec![checker.clone()],
         Expect::Valid => plan.checkers.clone(),
@@ -208,12 +205,12 @@ impl Monitor {
 }
 
 /// Runs a plan and judges it.
-pub(crate) fn run_once(plan: &Plan, systems: &Systems) -> Result<Judged, Failure> {
+pub fn run_once(plan: &Plan, systems: &Systems) -> Result<Judged, Failure> {
     run_until(plan, None, systems)
 }
 
 /// The same, but no longer than needed. What is stopped is the same run, up to there.
-pub(crate) fn run_until(
+pub fn run_until(
     plan: &Plan,
     stop_at: Option<StopAt>,
     systems: &Systems,
@@ -222,7 +219,7 @@ pub(crate) fn run_until(
 }
 
 /// The same, but for this.
-pub(crate) fn run_otherwise(
+pub fn run_otherwise(
     plan: &Plan,
     otherwise: Otherwise,
     stop_at: Option<StopAt>,
@@ -256,7 +253,7 @@ fn run_and_judge(
 
 /// Whether a plan's run breaks this checker's promise with this kind of witness, and the CPU-seconds that it took to know: nothing else is
 /// judged, and once that is certain the run ends.
-pub(crate) fn breaks(
+pub fn breaks(
     plan: &Plan,
     (checker, kind): (&str, &str),
     systems: &Systems,
@@ -297,7 +294,7 @@ pub(crate) fn breaks(
 }
 
 /// A run of a plan, and what was said and logged between two moments of it.
-pub(crate) fn run_traced(
+pub fn run_traced(
     plan: &Plan,
     (from, to): (SimTime, SimTime),
     systems: &Systems,
@@ -356,12 +353,12 @@ fn acknowledged_writes(history: &[Entry]) -> u64 {
 }
 
 /// The process' peak resident memory in MiB; 0 where the system does not say.
-pub(crate) fn peak_rss_mb() -> f64 {
+pub fn peak_rss_mb() -> f64 {
     status_kb("VmHWM:") / 1024.0
 }
 
 /// The process' resident memory now, in MiB.
-pub(crate) fn rss_mb() -> f64 {
+pub fn rss_mb() -> f64 {
     status_kb("VmRSS:") / 1024.0
 }
 

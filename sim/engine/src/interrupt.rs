@@ -10,7 +10,7 @@ use std::sync::{
 };
 
 /// Becomes true when somebody wants the work to end.
-pub(crate) fn interrupted() -> &'static Arc<AtomicBool> {
+pub fn interrupted() -> &'static Arc<AtomicBool> {
     static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
     FLAG.get_or_init(|| {
         let asked = Arc::new(AtomicBool::new(false));
@@ -27,7 +27,7 @@ pub(crate) fn interrupted() -> &'static Arc<AtomicBool> {
 }
 
 /// During this work, a write to a socket whose peer has died is an error. Else it ends the process, as one to a closed standard output is to.
-pub(crate) fn despite_broken_pipes<T>(work: impl FnOnce() -> T) -> T {
+pub fn despite_broken_pipes<T>(work: impl FnOnce() -> T) -> T {
     let is_over = Arc::new(AtomicBool::new(false));
     let _ = flag::register_conditional_default(SIGPIPE, is_over.clone());
     let done = work();

@@ -29,7 +29,7 @@ const RESIDENT_MAX: u64 = 256 << 20;
 const ENDS_WITHIN: Duration = Duration::from_secs(5);
 
 /// To be called first: whatever this process does, it ends when the one does that started it.
-pub(crate) fn end_with_parent() {
+pub fn end_with_parent() {
     // A thread that waits for the end of standard input would be one too many to fork.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::set_parent_process_death_signal(Some(Signal::KILL));
@@ -37,7 +37,7 @@ pub(crate) fn end_with_parent() {
 
 /// The server's end. Returns in each forked process, with the arguments of its run; in the server itself with `None`, when no more runs are
 /// wanted or it cannot fork.
-pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
+pub fn serve() -> io::Result<Option<Vec<OsString>>> {
     // Only the thread that forks lives on in the new process. Others would be missing there, and what they had locked would stay locked.
     if std::fs::read_dir("/proc/self/task").map_or(0, Iterator::count) != 1 {
         return Ok(None);
@@ -76,7 +76,7 @@ pub(crate) fn serve() -> io::Result<Option<Vec<OsString>>> {
 }
 
 /// In a forked process that is to stay: asks for huge pages for its heap. To clear them costs more than one run gains.
-pub(crate) fn settle() {
+pub fn settle() {
     #[cfg(target_os = "linux")]
     {
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
@@ -105,7 +105,7 @@ pub(crate) fn settle() {
 }
 
 /// In a forked process whose run has ended well: waits for the arguments of another one.
-pub(crate) fn stay() -> io::Result<Option<Vec<OsString>>> {
+pub fn stay() -> io::Result<Option<Vec<OsString>>> {
     say(STAYS)?;
     let Some(arguments) = request()? else {
         return Ok(None);
@@ -136,7 +136,7 @@ fn say(word: &str) -> io::Result<()> {
 }
 
 /// The sweep's end. Ends the server when it goes.
-pub(crate) struct ForkServer {
+pub struct ForkServer {
     process: Child,
     requests: io::PipeWriter,
     /// Their other end stays open here: else a request to a server that has died would end the sweep, by SIGPIPE.
@@ -166,7 +166,7 @@ struct Heard {
 
 impl ForkServer {
     /// Starts a program that calls [`serve`]; `None` if it cannot fork.
-    pub(crate) fn start(
+    pub fn start(
         command: &mut Command,
         limits: Limits,
         interrupted: &AtomicBool,
@@ -199,7 +199,7 @@ impl ForkServer {
 
     /// Makes one run to its end, or to its limits; nothing is told if the server is gone without one. It is given back if it is still there.
     /// `may_share`: whether its process may make other runs, before and after.
-    pub(crate) fn run(
+    pub fn run(
         mut self,
         arguments: &[OsString],
         may_share: bool,

@@ -21,7 +21,7 @@ use std::{
 static IS_WORKER: AtomicBool = AtomicBool::new(false);
 
 /// Work that simulates a plan once. The `worker` command must list it.
-pub(crate) trait Job: Serialize + DeserializeOwned {
+pub trait Job: Serialize + DeserializeOwned {
     const NAME: &'static str;
     type Output: Serialize + DeserializeOwned;
 
@@ -58,7 +58,7 @@ fn worker_failed(why: impl std::fmt::Display) -> Failure {
 }
 
 /// Returns a command that starts this very program, even if its file has been replaced.
-pub(crate) fn this_program() -> Command {
+pub fn this_program() -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0(std::env::args_os().next().unwrap_or_default());
     command
@@ -87,7 +87,7 @@ fn call_worker(name: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
 }
 
 /// Executes the request in `file`, and replaces it with the result.
-pub(crate) fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Failure> {
+pub fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Failure> {
     IS_WORKER.store(true, Ordering::Relaxed);
     let (plan, job): (String, J) =
         serde_json::from_slice(&fs::read(file).map_err(Failure::io(file))?)
@@ -110,7 +110,7 @@ pub(crate) fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Failur
 }
 
 /// Returns what a job that has measured `cpu_s` CPU-seconds has cost, including the start of its process.
-pub(crate) fn cost(cpu_s: f64) -> f64 {
+pub fn cost(cpu_s: f64) -> f64 {
     if IS_WORKER.load(Ordering::Relaxed) {
         cpu_time::ProcessTime::now().as_duration().as_secs_f64()
     } else {
@@ -121,7 +121,7 @@ pub(crate) fn cost(cpu_s: f64) -> f64 {
 /// Starts this program again without address space randomization, from which hashbrown and ahash take their seeds.
 ///
 /// It returns if randomization is off already, or cannot be turned off, as under Docker's default seccomp profile.
-pub(crate) fn restart_with_fixed_addresses() {
+pub fn restart_with_fixed_addresses() {
     // SAFETY: these calls read and set flags of this process, which take effect at the next `exec`.
     #[allow(unsafe_code, reason = "rustix has no `personality`")]
     let is_changed = unsafe {

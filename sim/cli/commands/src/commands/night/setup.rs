@@ -176,12 +176,12 @@ impl Setup {
         let url = args
             .git
             .as_deref()
-            .or(known(env!("SQUALL_ORIGIN_URL")))
+            .or(known(crate::artifacts::ORIGIN_URL))
             .ok_or_else(|| missing("--git URL, or --binary PATH"))?;
         let commit = args
             .rev
             .as_deref()
-            .or(known(env!("SQUALL_COMMIT")))
+            .or(known(crate::artifacts::COMMIT))
             .ok_or_else(|| missing("--rev COMMIT"))?;
         let remote = Path::new(url)
             .canonicalize()

@@ -1,12 +1,11 @@
 //! `--format NAME`: one of the registry's formats, of those that can write what a command has to tell.
 
-use crate::failure::Failure;
 use clap::{
     Arg, Command, Error,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
     error::ErrorKind,
 };
-use squall_report::{CannotWrite, Format, Kind};
+use squall_report::{Format, Kind};
 use std::ffi::OsStr;
 
 /// What a history can be written in.
@@ -50,11 +49,5 @@ impl TypedValueParser for FormatOf {
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         Some(Box::new(self.names()))
-    }
-}
-
-impl From<CannotWrite> for Failure {
-    fn from(e: CannotWrite) -> Failure {
-        Failure::Usage(e.to_string())
     }
 }

@@ -4,11 +4,11 @@ use crate::failure::Failure;
 use std::path::{Path, PathBuf};
 
 /// The build command and output directory of a Cargo project.
-pub(crate) struct Project {
+pub struct Project {
     /// The shell command that makes a release build.
-    pub(crate) build: &'static str,
+    pub build: &'static str,
     /// The directory in which that command leaves binaries.
-    pub(crate) release_dir: &'static str,
+    pub release_dir: &'static str,
 }
 
 /// A workspace whose own `.cargo/config.toml` has the simulator's flags, such as a checkout of Squall.
@@ -25,7 +25,7 @@ const HARNESS: Project = Project {
 
 impl Project {
     /// Returns the layout of the project in the current directory.
-    pub(crate) fn here() -> Project {
+    pub fn here() -> Project {
         if Path::new(squall_init::HARNESS_CONFIG).exists() {
             HARNESS
         } else {
@@ -34,20 +34,20 @@ impl Project {
     }
 
     /// Returns the layout that builds the binary at `path`, or `None` if it is not a release build of a project.
-    pub(crate) fn building(path: &str) -> Option<Project> {
+    pub fn building(path: &str) -> Option<Project> {
         [WORKSPACE, HARNESS].into_iter().find(|project| {
             Path::new(path.trim_start_matches("./")).starts_with(project.release_dir)
         })
     }
 
     /// Returns the path of the running program's release build.
-    pub(crate) fn binary(&self) -> PathBuf {
+    pub fn binary(&self) -> PathBuf {
         Path::new(self.release_dir).join(program_name())
     }
 }
 
 /// Returns the file name of the running program.
-pub(crate) fn program_name() -> &'static str {
+pub fn program_name() -> &'static str {
     squall_report::program()
         .rsplit('/')
         .next()
@@ -55,7 +55,7 @@ pub(crate) fn program_name() -> &'static str {
 }
 
 /// Checks that the current directory is inside the sources of the running program, which `command` has to rebuild.
-pub(crate) fn require_sources(command: &str) -> Result<(), Failure> {
+pub fn require_sources(command: &str) -> Result<(), Failure> {
     let name = program_name();
     let marker = if name == "squall" {
         "sim/cli/Cargo.toml"

@@ -15,13 +15,13 @@ use std::{
 };
 
 /// What to look for when one plan gives two different runs.
-pub(crate) const NONDETERMINISM_CAUSES: &str = "likely causes: iterating over a map whose hasher is seeded from an address (ahash, \
+pub const NONDETERMINISM_CAUSES: &str = "likely causes: iterating over a map whose hasher is seeded from an address (ahash, \
     hashbrown, dashmap: use std's HashMap, a BTreeMap or a fixed seed); ordering or hashing by pointer; values that `main` reads before the \
     simulation starts, such as the time, random numbers or the environment; a thread started in `main`; a build without --cfg tokio_unstable";
 
 /// A command's failure. It is printed once, on standard error, and determines the exit code.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// A file could not be read or written.
     Io(String, io::Error),
     /// The scenario has errors.
@@ -40,11 +40,11 @@ pub(crate) enum Failure {
 
 /// A run that did something unsupported, or made no progress.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Aborted {
+pub struct Aborted {
     is_stuck: bool,
     message: String,
     /// The command that repeats the run, if its plan was saved.
-    pub(crate) replay: Option<String>,
+    pub replay: Option<String>,
 }
 
 impl Aborted {
@@ -52,7 +52,7 @@ impl Aborted {
     const NO_PROGRESS: &str = "harness/no-progress";
 
     /// Returns its record in a sweep.
-    pub(crate) fn record(&self, scenario: &str, seed: &str) -> Record {
+    pub fn record(&self, scenario: &str, seed: &str) -> Record {
         let (ending, fingerprint) = if self.is_stuck {
             (Ending::TimedOut, Self::NO_PROGRESS)
         } else {
@@ -77,7 +77,7 @@ impl Aborted {
     }
 
     /// Returns the exit code of a sweep, or as an error the first of its aborted runs if only those made it [`Exit::Harness`].
-    pub(crate) fn refine(exit: Exit, sweep: &Sweep) -> Result<Exit, Failure> {
+    pub fn refine(exit: Exit, sweep: &Sweep) -> Result<Exit, Failure> {
         let failures = sweep.failures();
         let without_verdict = failures
             .iter()
@@ -97,12 +97,12 @@ impl Aborted {
 }
 
 impl Failure {
-    pub(crate) fn io(path: &Path) -> impl FnOnce(io::Error) -> Failure + '_ {
+    pub fn io(path: &Path) -> impl FnOnce(io::Error) -> Failure + '_ {
         move |e| Failure::Io(path.display().to_string(), e)
     }
 
     /// Returns the closest exit code that [`Exit`] has a variant for.
-    pub(crate) fn exit(&self) -> Exit {
+    pub fn exit(&self) -> Exit {
         match self {
             Failure::Io(..) | Failure::Usage(_) => Exit::Usage,
             Failure::NonDeterminism(_) => Exit::NonDeterminism,
@@ -113,7 +113,7 @@ impl Failure {
     }
 
     /// Returns the exit code of the process.
-    pub(crate) fn code(&self) -> u8 {
+    pub fn code(&self) -> u8 {
         let Failure::Aborted(aborted) = self else {
             return self.exit() as u8;
         };
@@ -126,7 +126,7 @@ impl Failure {
 }
 
 /// Writes to standard output or error without taking its lock, which the thread of an aborted run may hold for ever.
-pub(crate) fn write_unlocked(stream: impl AsFd, text: &str) -> io::Result<()> {
+pub fn write_unlocked(stream: impl AsFd, text: &str) -> io::Result<()> {
     File::from(stream.as_fd().try_clone_to_owned()?).write_all(text.as_bytes())
 }
 
@@ -162,5 +162,11 @@ impl From<RunError> for Failure {
             }),
             None => Failure::Run(e),
         }
+    }
+}
+
+impl From<squall_report::CannotWrite> for Failure {
+    fn from(e: squall_report::CannotWrite) -> Failure {
+        Failure::Usage(e.to_string())
     }
 }

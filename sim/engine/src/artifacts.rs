@@ -23,20 +23,21 @@ use std::{
 /// What squall itself was made of.
 const SOURCE: &str = env!("SQUALL_SOURCE");
 const LOCK: &str = env!("SQUALL_LOCK");
-const COMMIT: &str = env!("SQUALL_COMMIT");
+pub const COMMIT: &str = env!("SQUALL_COMMIT");
+pub const ORIGIN_URL: &str = env!("SQUALL_ORIGIN_URL");
 
 /// The code that runs here.
-pub(crate) struct Code {
+pub struct Code {
     /// Tells it from any other: a hash of squall's sources; of another program, whose service it has built in, of its whole binary.
-    pub(crate) source: String,
+    pub source: String,
     /// The commit of squall; of another program the one that is checked out here.
-    pub(crate) commit: String,
+    pub commit: String,
     /// Whether it is another program, and there is a commit here.
-    pub(crate) is_committed: bool,
+    pub is_committed: bool,
 }
 
 /// The code that runs here, asked once.
-pub(crate) fn code() -> &'static Code {
+pub fn code() -> &'static Code {
     static CODE: LazyLock<Code> = LazyLock::new(|| {
         let squall = || Code {
             source: SOURCE.to_string(),
@@ -64,7 +65,7 @@ pub(crate) fn code() -> &'static Code {
 }
 
 /// The commit that is checked out here.
-pub(crate) fn commit_here() -> Option<String> {
+pub fn commit_here() -> Option<String> {
     let out = Command::new("git")
         .args(["rev-parse", "HEAD"])
         .stderr(Stdio::null())
@@ -76,7 +77,7 @@ pub(crate) fn commit_here() -> Option<String> {
 }
 
 /// The version of the files in a report directory.
-pub(crate) const FORMAT: u64 = 1;
+pub const FORMAT: u64 = 1;
 
 /// What is found in a report directory, but for the report formats. It is written into every directory of runs.
 const PAGE: &str = include_str!("reports_page.md");
@@ -92,10 +93,10 @@ fn page() -> String {
 }
 
 /// The file of a saved failure that holds its [`FailureSummary`].
-pub(crate) const SUMMARY: &str = "failure.json";
+pub const SUMMARY: &str = "failure.json";
 
 /// The file of a saved failure that holds its story as text.
-pub(crate) const STORY: &str = "story.txt";
+pub const STORY: &str = "story.txt";
 
 /// A run that took more CPU-seconds is not repeated for its logs and messages, because that counts towards a sweep's limits.
 const TRACED_CPU_MAX_S: f64 = 10.0;
@@ -105,7 +106,7 @@ const RUNS: &str = "runs";
 
 /// A directory for the runs of one command, named by the time it began: `2026-11-23T21-07-25Z`, and a
 /// number behind that if that is taken.
-pub(crate) fn new_directory(reports: &Path) -> Result<PathBuf, Failure> {
+pub fn new_directory(reports: &Path) -> Result<PathBuf, Failure> {
     let runs = reports.join(RUNS);
     fs::create_dir_all(&runs).map_err(Failure::io(&runs))?;
     #[allow(
@@ -154,13 +155,13 @@ fn link_latest(reports: &Path, dir: &Path) {
 }
 
 /// Where a run is kept within the directory of its command.
-pub(crate) fn place(dir: &Path, plan: &Plan) -> PathBuf {
+pub fn place(dir: &Path, plan: &Plan) -> PathBuf {
     dir.join(&plan.name)
         .join(plan.seed.as_deref().unwrap_or("plan"))
 }
 
 /// How to run it again.
-pub(crate) fn replay_command(dir: &Path) -> String {
+pub fn replay_command(dir: &Path) -> String {
     CommandLine::replay(dir).to_string()
 }
 
@@ -184,7 +185,7 @@ fn run_json(plan: &Plan, judged: &Judged) -> Value {
 }
 
 /// The name of this machine, as its system tells it.
-pub(crate) fn machine() -> &'static str {
+pub fn machine() -> &'static str {
     static NAME: std::sync::OnceLock<String> = std::sync::OnceLock::new();
     let told = || {
         fs::read_to_string("/proc/sys/kernel/hostname")
@@ -227,7 +228,7 @@ fn with_trace(plan: &Plan, judged: &Judged, summary: &FailureSummary) -> RunRepo
 }
 
 /// Writes a run in this format. A page also gets the violated rules, and the log lines and messages around the violation.
-pub(crate) fn render(format: &Format, plan: &Plan, judged: &Judged) -> Result<String, Failure> {
+pub fn render(format: &Format, plan: &Plan, judged: &Judged) -> Result<String, Failure> {
     if format.name != Format::HTML.name {
         return Ok(format.run(&judged.report, &judged.run.history)?);
     }
@@ -240,12 +241,7 @@ pub(crate) fn render(format: &Format, plan: &Plan, judged: &Judged) -> Result<St
 }
 
 /// Writes everything about a run into `dir`, atomically: what was there is replaced.
-pub(crate) fn keep(
-    plan: &Plan,
-    source: Option<&str>,
-    judged: &Judged,
-    dir: &Path,
-) -> Result<(), Failure> {
+pub fn keep(plan: &Plan, source: Option<&str>, judged: &Judged, dir: &Path) -> Result<(), Failure> {
     // Processes that share a sweep may save the same run at the same time.
     let fresh = dir.with_extension(format!(
         "partial-{}-{}",
@@ -314,7 +310,7 @@ fn pretty(value: &Value) -> String {
 }
 
 /// A sentence when a report directory was written by other code than this, or by a newer one.
-pub(crate) fn differs(dir: &Path) -> Result<Option<String>, Failure> {
+pub fn differs(dir: &Path) -> Result<Option<String>, Failure> {
     let path = dir.join("run.json");
     let Ok(text) = fs::read_to_string(&path) else {
         return Ok(None);
@@ -349,7 +345,7 @@ pub(crate) fn differs(dir: &Path) -> Result<Option<String>, Failure> {
 }
 
 /// What a report directory says of its run: its digest, and if it was stopped, how many entries that is of.
-pub(crate) fn digest_of(dir: &Path) -> Option<(String, Option<usize>)> {
+pub fn digest_of(dir: &Path) -> Option<(String, Option<usize>)> {
     let run: Value = serde_json::from_str(&fs::read_to_string(dir.join("run.json")).ok()?).ok()?;
     let stopped = run["stopped"].as_bool() == Some(true);
     let entries = if stopped {
