@@ -38,7 +38,6 @@ const FLOORS: &[(&str, i32)] = &[
     ("squall-init", 0),
     ("squall-input", -1),
     ("squall-linear", 0),
-    ("squall-protogen", 0),
     ("squall-env", 0),
     ("squall-build", -1),
     ("squall-collections", -1),

@@ -19,7 +19,8 @@ const COMPLETIONS: &[(&str, &str)] = &[
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The repository that projects written by `squall init` depend on [default: the remote `origin`, unless it is local]
+    /// The repository that projects written by `squall init` depend on [default: the remote
+    /// `origin`, unless it is local]
     #[arg(long, value_name = "URL")]
     git: Option<String>,
 }
@@ -37,7 +38,8 @@ pub(crate) fn run(args: &Args) -> Result {
     };
     if url.is_none() {
         eprintln!(
-            "warning: no remote has this commit, so this build's `squall init` will need --git or --path. Pass --git URL to set a default"
+            "warning: no remote has this commit, so this build's `squall init` will need --git or \
+             --path. Pass --git URL to set a default"
         );
     }
     let target = target_dir()?;
@@ -47,7 +49,8 @@ pub(crate) fn run(args: &Args) -> Result {
     let stage = dist.join(&name);
     remove_dir(&stage)?;
 
-    // Separate builds keep the server's features, such as tokio's multi-thread runtime, out of the simulator.
+    // Separate builds keep the server's features, such as tokio's multi-thread runtime, out of the
+    // simulator.
     for (package, binaries) in PACKAGES {
         output(
             cargo(&["build", "--release", "--locked", "--package", package])

@@ -8,7 +8,8 @@ use std::{
     path::Path,
 };
 
-/// Returns a list of the dependencies of `packages`, followed by each distinct licence text and the crates that ship it.
+/// Returns a list of the dependencies of `packages`, followed by each distinct licence text and the
+/// crates that ship it.
 pub(crate) fn third_party(packages: &[&str], host: &str) -> Result<String> {
     let mut tree = cargo(&[
         "tree",

@@ -19,6 +19,8 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 enum Task {
     /// Build a tarball with the binaries, shell completions and licences in target/dist
     Dist(dist::Args),
+    /// Regenerate the Rust code for the .proto files
+    Protogen,
     /// Regenerate the lock files that `squall init` writes, using the versions in Cargo.lock
     TemplateLocks,
 }
@@ -26,6 +28,7 @@ enum Task {
 fn main() -> ExitCode {
     let result = match Task::parse() {
         Task::Dist(args) => dist::run(&args),
+        Task::Protogen => protogen(),
         Task::TemplateLocks => template_locks::run(),
     };
     result.map_or_else(
@@ -35,6 +38,13 @@ fn main() -> ExitCode {
         },
         |()| ExitCode::SUCCESS,
     )
+}
+
+/// Runs the `protogen` binary. It is separate so that other tasks need not build its dependencies.
+fn protogen() -> Result {
+    let mut command = cargo(&["run", "--quiet", "--locked", "--package", "xtask"]);
+    print!("{}", output(command.args(["--bin", "protogen"]))?);
+    Ok(())
 }
 
 /// Returns the top directory of the repository.

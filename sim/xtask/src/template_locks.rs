@@ -15,7 +15,8 @@ pub(crate) fn run() -> Result {
             .arg(root()),
     )?;
     for (workspace, template) in LOCKS {
-        // Cargo keeps the versions of an existing lock file and drops the packages that the workspace does not use.
+        // Cargo keeps the versions of an existing lock file and drops the packages that the
+        // workspace does not use.
         let dir = project.join(workspace);
         copy(&root().join("Cargo.lock"), &dir.join("Cargo.lock"))?;
         output(cargo(&["update", "--quiet", "--workspace"]).current_dir(&dir))?;

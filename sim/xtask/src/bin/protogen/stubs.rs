@@ -1,4 +1,6 @@
-//! The client and the server of a service, on `squall_rpc::stubs`. Clients and traits have the names and the methods that tonic would give them.
+//! Generates the client and server of a gRPC service, on top of `squall_rpc::stubs`.
+//!
+//! The clients and traits have the names and methods that tonic would generate.
 
 use heck::ToSnakeCase as _;
 use prost_build::{Comments, Method, Service, ServiceGenerator};
@@ -26,6 +28,7 @@ fn path(service: &Service, method: &Method) -> String {
     format!("/{}/{}", full_name(service), method.proto_name)
 }
 
+/// Returns the name of the function in `squall_rpc::stubs` for this kind of method.
 fn kind(method: &Method) -> &'static str {
     match (method.client_streaming, method.server_streaming) {
         (false, false) => "unary",
@@ -50,13 +53,13 @@ fn client(service: &Service) -> String {
             ),
             false => (format!("IntoRequest<super::{input_type}>"), "into_request"),
         };
-        let answer = match method.server_streaming {
+        let response = match method.server_streaming {
             true => format!("Calling<'_, tonic::Streaming<super::{output_type}>>"),
             false => format!("Answer<'_, super::{output_type}>"),
         };
         let (docs, kind, path) = (docs(&method.comments), kind(method), path(service, method));
         format!(
-            "{docs} pub fn {name}(&mut self, request: impl tonic::{request}) -> stubs::{answer} {{
+            "{docs} pub fn {name}(&mut self, request: impl tonic::{request}) -> stubs::{response} {{
                 stubs::{kind}(&mut self.0, {path:?}, request.{into}())
             }}"
         )
@@ -82,7 +85,7 @@ fn client(service: &Service) -> String {
 }
 
 fn server(service: &Service) -> String {
-    let (mut declared, mut added) = (String::new(), String::new());
+    let (mut trait_items, mut registrations) = (String::new(), String::new());
     for method in &service.methods {
         let Method {
             name,
@@ -91,7 +94,7 @@ fn server(service: &Service) -> String {
             output_type,
             ..
         } = method;
-        let (mut request, mut answer) = (
+        let (mut request, mut response) = (
             format!("super::{input_type}"),
             format!("super::{output_type}"),
         );
@@ -99,16 +102,16 @@ fn server(service: &Service) -> String {
             request = format!("tonic::Streaming<{request}>");
         }
         if method.server_streaming {
-            declared += &format!(
-                "type {proto_name}Stream: futures_util::Stream<Item = Result<{answer}, Status>> + Send + 'static;"
+            trait_items += &format!(
+                "type {proto_name}Stream: futures_util::Stream<Item = Result<{response}, Status>> + Send + 'static;"
             );
-            answer = format!("Self::{proto_name}Stream");
+            response = format!("Self::{proto_name}Stream");
         }
-        declared += &docs(&method.comments);
-        declared += &format!(
-            "async fn {name}(&self, request: Request<{request}>) -> Result<Response<{answer}>, Status>;"
+        trait_items += &docs(&method.comments);
+        trait_items += &format!(
+            "async fn {name}(&self, request: Request<{request}>) -> Result<Response<{response}>, Status>;"
         );
-        added += &format!(
+        registrations += &format!(
             "all.{}({:?}, &service, |s, r| s.{name}(r));",
             kind(method),
             path(service, method)
@@ -124,12 +127,12 @@ fn server(service: &Service) -> String {
         "pub mod {module}_server {{
             use squall_rpc::stubs::Methods;
             use tonic::{{Request, Response, Status}};
-            {docs} #[tonic::async_trait] pub trait {name}: Send + Sync + 'static {{ {declared} }}
+            {docs} #[tonic::async_trait] pub trait {name}: Send + Sync + 'static {{ {trait_items} }}
             /// Its methods, to be served.
             pub fn methods(service: impl {name}) -> Methods {{
                 let service = std::sync::Arc::new(service);
                 let mut all = Methods::of({full_name:?});
-                {added}
+                {registrations}
                 all
             }}
         }}"
