@@ -425,7 +425,7 @@ mod tests {
         for (cluster, key) in [
             ("heartbeat: 200ms", "heartbeat"),
             ("election_timeout: 1s..2s", "election_timeout"),
-            ("prompt_elections: true", "prompt_elections"),
+            ("prompt_elections: true", "eager_elections"),
             ("pre_vote: false", "pre_vote"),
             ("snapshot_every: 7", "snapshot_every"),
             ("disk: { sync: 9ms }", "disk"),

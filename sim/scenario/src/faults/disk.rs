@@ -32,7 +32,7 @@ arguments! {
         /// whose disks
         target: OfNodes,
         /// how much can still be allocated
-        leaves: Bytes = Bytes(0),
+        leaves as "free_space": Bytes = Bytes(0),
         /// how long that goes on
         lasts ["for"]: Span,
     }
@@ -44,7 +44,7 @@ arguments! {
         /// whose disks
         target: OfNodes,
         /// what fails
-        fails: Set<DiskAccess> = Set(vec![DiskAccess::Sync]),
+        fails as "operations": Set<DiskAccess> = Set(vec![DiskAccess::Sync]),
         /// how
         errno: Errno = Errno::Eio,
         /// how often
@@ -56,7 +56,7 @@ arguments! {
     }
     check |it, check| {
         if it.fails.0.is_empty() {
-            check.wrong("fails", "`fails` must list at least one operation").help = Some("for example `fails: [sync]`".to_string());
+            check.wrong("fails", "`operations` must list at least one operation").help = Some("for example `operations: [sync]`".to_string());
         }
     }
 }
@@ -116,7 +116,7 @@ impl Kind for Slow {
 impl Kind for Full {
     const NAME: &'static str = "disk-full";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { full: { target: leader, leaves: 8KiB, for: 5s } }";
+    const EXAMPLE: &'static str = "disk: { full: { target: leader, free_space: 8KiB, for: 5s } }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         let leaves = Bytes(*draws.pick(&[0, 0, 4 << 10, 100 << 10]));
@@ -139,7 +139,7 @@ impl Kind for Full {
 impl Kind for IoError {
     const NAME: &'static str = "disk-io-error";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { io-error: { target: leader, fails: [sync], rate: 20%, for: 1s, restart_after: 500ms } }";
+    const EXAMPLE: &'static str = "disk: { io-error: { target: leader, operations: [sync], rate: 20%, for: 1s, restart_after: 500ms } }";
 
     fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
         use DiskAccess::{Sync, Write};

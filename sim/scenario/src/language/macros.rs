@@ -126,6 +126,18 @@ macro_rules! argument {
     (@describe (flat) $into:ident, $key:expr, $lines:expr, $ty:ty, $default:expr) => {
         <$ty as $crate::language::Arguments>::describe($into)
     };
+    (@aliases () () $key:expr, $ty:ty) => {
+        None
+    };
+    (@aliases () ($standard:literal) $key:expr, $ty:ty) => {
+        Some($crate::language::Alias {
+            original: $key,
+            standard: $standard,
+        })
+    };
+    (@aliases (flat) () $key:expr, $ty:ty) => {
+        <$ty as $crate::language::Arguments>::aliases()
+    };
     (@fix () $value:expr, $draws:ident, $key:expr) => {
         $crate::language::Value::plan($value, &$draws.at($key))
     };
@@ -154,7 +166,11 @@ macro_rules! arguments {
     (
         $(#[doc = $about:literal])*
         $vis:vis struct $written:ident => $planned:ident, $what:literal {
-            $($(#[doc = $doc:literal])* $(@$flat:ident)? $name:ident $([$key:literal])? : $ty:ty $(= $default:expr)?),* $(,)?
+            $(
+                $(#[doc = $doc:literal])*
+                $(@$flat:ident)? $name:ident $([$key:literal])? $(as $standard:literal)?
+                : $ty:ty $(= $default:expr)?
+            ),* $(,)?
         }
         $(check $check:expr)?
     ) => {
@@ -168,14 +184,18 @@ macro_rules! arguments {
 
         $crate::language::arguments! {
             @impl $written $planned [$($about)*] $what
-            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($ty) ($($default)?)),* }
+            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($($standard)?) ($ty) ($($default)?)),* }
             ($($check)?)
         }
     };
     (
         $(#[doc = $about:literal])*
         $vis:vis struct $written:ident, $what:literal {
-            $($(#[doc = $doc:literal])* $(@$flat:ident)? $name:ident $([$key:literal])? : $ty:ty $(= $default:expr)?),* $(,)?
+            $(
+                $(#[doc = $doc:literal])*
+                $(@$flat:ident)? $name:ident $([$key:literal])? $(as $standard:literal)?
+                : $ty:ty $(= $default:expr)?
+            ),* $(,)?
         }
         $(check $check:expr)?
     ) => {
@@ -185,13 +205,18 @@ macro_rules! arguments {
 
         $crate::language::arguments! {
             @impl $written $written [$($about)*] $what
-            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($ty) ($($default)?)),* }
+            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($($standard)?) ($ty) ($($default)?)),* }
             ($($check)?)
         }
     };
     (
         @impl $written:ident $planned:ident [$($about:literal)*] $what:literal
-        { $([$($doc:literal)*] ($($flat:ident)?) $name:ident ($($key:literal)?) ($ty:ty) ($($default:expr)?)),* }
+        {
+            $(
+                [$($doc:literal)*] ($($flat:ident)?) $name:ident ($($key:literal)?)
+                ($($standard:literal)?) ($ty:ty) ($($default:expr)?)
+            ),*
+        }
         ($($check:expr)?)
     ) => {
         impl $crate::language::Arguments for $written {
@@ -201,6 +226,9 @@ macro_rules! arguments {
 
             #[allow(unused_variables, reason = "there may be no arguments, and no check")]
             fn take(d: &mut $crate::Decoder, fields: &mut $crate::yaml::Fields<'_>) -> Option<Self> {
+                for alias in <Self as $crate::language::Arguments>::aliases() {
+                    fields.alias(d, alias);
+                }
                 $(
                     let $name = $crate::language::argument!(
                         @take ($($flat)?) d, fields, $crate::language::argument!(@key $name $($key)?), $ty,
@@ -233,6 +261,15 @@ macro_rules! arguments {
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*
+            }
+
+            fn aliases() -> Vec<$crate::language::Alias> {
+                ::std::iter::empty()
+                    $(.chain($crate::language::argument!(
+                        @aliases ($($flat)?) ($($standard)?)
+                        $crate::language::argument!(@key $name $($key)?), $ty
+                    )))*
+                    .collect()
             }
 
             #[allow(unused_variables, reason = "there may be no arguments")]

@@ -25,6 +25,7 @@ pub mod schema;
 
 pub use crate::vocabulary::Argument;
 pub(crate) use crate::vocabulary::joined;
+pub use crate::yaml::Alias;
 pub use canonical::canonical;
 pub use draws::Draws;
 pub use macros::{argument, arguments, as_written, word_value, words};
@@ -98,6 +99,11 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// Each of them, for documentation and schema.
     fn describe(into: &mut Vec<Argument>);
 
+    /// Returns the keys that have two spellings.
+    fn aliases() -> Vec<Alias> {
+        vec![]
+    }
+
     /// Draws what is left to a seed: each argument from a stream of its own, so that one never changes another.
     fn resolve(&self, draws: &Draws) -> Self::Planned;
 
@@ -151,7 +157,11 @@ impl<A: Arguments> Value for A {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::mapping(&arguments_of::<A>(), vocabulary)
+        let mut schema = schema::mapping(&arguments_of::<A>(), vocabulary);
+        for alias in A::aliases() {
+            schema::add_alias(&mut schema, alias);
+        }
+        schema
     }
 
     fn plan(&self, draws: &Draws) -> Self::Planned {
@@ -197,6 +207,12 @@ fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
 pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
     let mut all = Vec::new();
     A::describe(&mut all);
+    for Alias { original, standard } in A::aliases() {
+        for argument in all.iter_mut().filter(|argument| argument.name == original) {
+            argument.name = standard;
+            argument.about += &format!("; formerly `{original}`");
+        }
+    }
     all
 }
 
@@ -294,10 +310,11 @@ pub fn take<T: Value>(
     key: &'static str,
     default: Option<T>,
 ) -> Option<T> {
+    let spelling = fields.spelling(key);
     match default.or_else(T::absent) {
         None => {
             let node = fields.need(d, key)?;
-            d.key = key;
+            d.key = spelling;
             T::read(d, node)
         }
         Some(default) => {
@@ -306,7 +323,7 @@ pub fn take<T: Value>(
             } else {
                 fields.take_of_plans(key)
             };
-            d.key = key;
+            d.key = spelling;
             node.map_or(Some(default), |node| T::read(d, node))
         }
     }

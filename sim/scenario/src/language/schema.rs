@@ -1,6 +1,9 @@
 //! JSON Schema (draft-07), piece by piece.
 
-use crate::vocabulary::{Argument, Vocabulary};
+use crate::{
+    vocabulary::{Argument, Vocabulary},
+    yaml::Alias,
+};
 use serde_json::{Map, Value as Json, json};
 
 /// A mapping with these keys and no others.
@@ -22,6 +25,34 @@ pub fn mapping(arguments: &[Argument], vocabulary: &Vocabulary) -> Json {
         .map(|argument| argument.name)
         .collect();
     closed(properties, &needed)
+}
+
+/// Makes the schema of a mapping accept the original spelling of a key in place of the standard
+/// one, and marks that spelling as deprecated.
+///
+/// # Panics
+/// Panics if `mapping` has no property with the standard spelling.
+pub fn add_alias(mapping: &mut Json, Alias { original, standard }: Alias) {
+    let mut property = mapping["properties"][standard].clone();
+    assert!(property.is_object(), "the schema has no key `{standard}`");
+    let notice = format!("Deprecated: write `{standard}`.");
+    property["deprecated"] = true.into();
+    // Editors that use VS Code's language server read this keyword instead.
+    property["deprecationMessage"] = notice.as_str().into();
+    property["description"] = notice.into();
+    mapping["properties"][original] = property;
+    mapping["dependencies"][original] = json!({ "not": { "required": [standard] } });
+
+    if let Some(required) = mapping.get_mut("required").and_then(Json::as_array_mut)
+        && let Some(index) = required.iter().position(|key| key == standard)
+    {
+        required.remove(index);
+        let either = json!({ "anyOf": [{ "required": [standard] }, { "required": [original] }] });
+        match &mut mapping["allOf"] {
+            Json::Array(constraints) => constraints.push(either),
+            none => *none = json!([either]),
+        }
+    }
 }
 
 /// One of these.

@@ -3,7 +3,7 @@
 use crate::{
     Decoder, Gives, Vocabulary,
     effect::Party,
-    language::{Check, Value, arguments, as_written, nothing_given, schema},
+    language::{Arguments, Check, Value, arguments, as_written, nothing_given, schema},
     values::{Each, Number, Probability, Span, format_duration, whole_range, whole_range_schema},
     yaml::{Kind, Node},
 };
@@ -23,7 +23,7 @@ arguments! {
         /// how long a follower waits for its leader before it starts an election, drawn each time. A single duration T means T..2T
         election_timeout: Each = Each(Span::millis(300, 600)),
         /// whether a follower's patience begins with the last heartbeat; else it begins later by the longest `election_timeout`
-        prompt_elections: bool = false,
+        prompt_elections as "eager_elections": bool = false,
         /// how many entries there are from one snapshot to the next
         snapshot_every: Number<1, 1_000_000> = Number(500),
         /// over how many groups of replicas the data is spread; with more than one, shards can move
@@ -103,8 +103,12 @@ fn check(it: &Cluster, check: &mut Check<'_>) {
     }
     if let Some(gives) = check.gives() {
         for key in it.unheeded(gives) {
+            let alias = Cluster::aliases()
+                .into_iter()
+                .find(|alias| alias.original == key);
+            let standard = alias.map_or(key, |alias| alias.standard);
             check
-                .wrong(key, format!("this system does not support `{key}`"))
+                .wrong(key, format!("this system does not support `{standard}`"))
                 .help = Some("remove it".to_string());
         }
     }

@@ -76,22 +76,22 @@ const LATER: Duration = Duration::from_secs(1);
 
 arguments! {
     /// How soon each single operation is answered while nothing is wrong.
-    pub struct Prompt, "`prompt`" {
+    pub struct Prompt, "`latency_bound`" {
         /// the longest that an operation may take that is asked when the faults are over and every client was served again. What waits by
         /// its own wish, or changes members, may take longer
         within: Duration,
         /// how long the load goes on for that, once every client was served again
-        lasts: Duration = Duration::from_secs(5),
+        lasts as "duration": Duration = Duration::from_secs(5),
     }
     check |it, check| {
         if it.within.is_zero() {
             check.wrong("within", "`within` must be greater than 0").help = Some("for example 2s".to_string());
         }
         if it.lasts < it.within {
-            check.wrong("lasts", "the load ends before any operation can be late").help = Some("make `lasts` longer than `within`".to_string());
+            check.wrong("lasts", "the load ends before any operation can be late").help = Some("make `duration` longer than `within`".to_string());
         }
         if it.lasts > LASTS_MAX {
-            check.wrong("lasts", "`lasts` must be at most 1m").help = Some("run more seeds instead".to_string());
+            check.wrong("lasts", "`duration` must be at most 1m").help = Some("run more seeds instead".to_string());
         }
     }
 }
@@ -109,7 +109,7 @@ impl Prompt {
     pub(crate) fn misfit(&self, liveness: &Liveness) -> Option<String> {
         (self.patience() * 2 > liveness.within).then(|| {
             let (patience, within) = (format_duration(self.patience()), format_duration(liveness.within));
-            format!("`prompt` makes clients wait {patience} for a response, which is more than half of `liveness.within` ({within})")
+            format!("`latency_bound` makes clients wait {patience} for a response, which is more than half of `liveness.within` ({within})")
         })
     }
 }
@@ -206,7 +206,7 @@ impl Value for Expect {
 
 arguments! {
     /// What a scenario is worth: with this change it must fail.
-    pub struct Bites, "`bites`" {
+    pub struct Bites, "`sensitivity`" {
         /// parts of a scenario that take the place of its own: a planted bug, a setting
         with: Part,
         /// the checker that must find it

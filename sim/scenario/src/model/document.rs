@@ -15,9 +15,9 @@ use super::{
 };
 use crate::{
     Decoder, FORMAT, Vocabulary,
-    language::{Argument, Value, arguments, arguments_of, as_written},
+    language::{Alias, Argument, Arguments, Value, arguments, arguments_of, as_written},
     values::{Number, format_duration},
-    yaml::{Diagnostic, Node, Place},
+    yaml::{Diagnostic, Kind, Node, Place},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -98,7 +98,7 @@ arguments! {
         /// how soon a connected quorum must serve writes while faults last
         quorum_writes: Option<QuorumWrites>,
         /// how soon each single operation is answered while nothing is wrong
-        prompt: Option<Prompt>,
+        prompt as "latency_bound": Option<Prompt>,
         /// which judge; without it, every one that applies
         checkers: Option<Names<CheckerName>>,
         /// events that must happen over a sweep of 20 seeds or more; a scenario in which they never do is vacuous, and says so
@@ -106,7 +106,7 @@ arguments! {
         /// what the run is expected to show
         expect: Expect,
         /// with which change it must fail, and by whom
-        bites: Option<Bites>,
+        bites as "sensitivity": Option<Bites>,
     }
     check |it, check| {
         // A saved plan must always load, and a scenario that expects a violation may use such timings on purpose.
@@ -263,6 +263,33 @@ impl Scenario {
     }
 }
 
+/// Returns a scenario's tree with the standard spelling of each key, so that two trees can be
+/// merged by key. Lists are left alone, because a merge replaces them whole.
+pub(super) fn with_standard_keys(tree: &Node) -> Node {
+    fn respell(node: &mut Node, aliases: Vec<Alias>) {
+        for Alias { original, standard } in aliases {
+            // If both spellings are present, the decoder must see them to report the error.
+            if node.get(standard).is_none()
+                && let Some((key, _)) = node.entry_mut(original)
+            {
+                key.kind = Kind::Scalar(standard.to_string());
+            }
+        }
+    }
+    let mut tree = tree.clone();
+    respell(&mut tree, Written::aliases());
+    for (key, aliases) in [
+        ("cluster", Cluster::aliases()),
+        ("swarm", SwarmSection::aliases()),
+        ("latency_bound", Prompt::aliases()),
+    ] {
+        if let Some((_, value)) = tree.entry_mut(key) {
+            respell(value, aliases);
+        }
+    }
+    tree
+}
+
 /// The schema of a scenario.
 pub(crate) fn scenario_schema(vocabulary: &Vocabulary) -> Json {
     let mut schema = Written::schema(vocabulary);
@@ -290,8 +317,8 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("liveness", arguments_of::<Liveness>()),
         ("available", arguments_of::<Available>()),
         ("quorum_writes", arguments_of::<QuorumWrites>()),
-        ("prompt", arguments_of::<Prompt>()),
+        ("latency_bound", arguments_of::<Prompt>()),
         ("expect", arguments_of::<Violation>()),
-        ("bites", arguments_of::<Bites>()),
+        ("sensitivity", arguments_of::<Bites>()),
     ]
 }

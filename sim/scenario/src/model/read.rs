@@ -2,7 +2,7 @@
 
 use super::{
     cluster::Cluster,
-    document::Written,
+    document::{Written, with_standard_keys},
     growth::last_possible_node,
     limits::DURATION_MAX,
     loads::Workloads,
@@ -83,8 +83,11 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     // With its change it is a scenario, too. What is wrong with that is told once the scenario itself is right.
     if let Some(bites) = bites.filter(|_| d.mistakes.is_empty()) {
         let tree = merged(
-            &without(tree, &["bites", "sometimes", "expect"]),
-            bites.with.tree(),
+            &without(
+                &with_standard_keys(tree),
+                &["sensitivity", "sometimes", "expect"],
+            ),
+            &with_standard_keys(bites.with.tree()),
         );
         if let Some(changed) = Written::read(d, &tree) {
             let checkers = changed.checkers.clone().unwrap_or(Names(vec![]));
@@ -107,7 +110,7 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
         }
         name_keys(&mut d.mistakes, &tree);
         for mistake in &mut d.mistakes {
-            mistake.message = format!("with `bites.with` applied: {}", mistake.message);
+            mistake.message = format!("with `sensitivity.with` applied: {}", mistake.message);
         }
     }
     Some(scenario)

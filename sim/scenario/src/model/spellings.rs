@@ -5,13 +5,20 @@ use serde_json::{Value as Json, json};
 
 /// Widens a schema and all its subschemas in place.
 pub(crate) fn widen(schema: &mut Json) {
-    let required = schema
-        .get("required")
-        .and_then(Json::as_array)
-        .cloned()
-        .unwrap_or_default();
+    let items = |list: &Json| list.as_array().cloned().unwrap_or_default();
+    let constraints = items(&schema["allOf"]);
+    let mut required = items(&schema["required"]);
+    // A required key with two spellings is required through `anyOf`.
+    for spelling in constraints
+        .iter()
+        .flat_map(|constraint| items(&constraint["anyOf"]))
+    {
+        required.extend(items(&spelling["required"]));
+    }
     // Alternatives such as `at` and `every` are required through `oneOf`.
-    let is_alternative = schema.get("allOf").is_some();
+    let is_alternative = constraints
+        .iter()
+        .any(|constraint| constraint.get("anyOf").is_none());
     for (key, property) in schema
         .get_mut("properties")
         .and_then(Json::as_object_mut)
@@ -90,12 +97,11 @@ fn add_alternative(schema: &mut Json, alternative: Json) {
     if let Some(any) = schema.get_mut("anyOf").and_then(Json::as_array_mut) {
         return any.push(alternative);
     }
-    let description = schema
-        .as_object_mut()
-        .and_then(|map| map.remove("description"));
+    let annotations = ["description", "deprecated", "deprecationMessage"]
+        .map(|key| Some((key, schema.as_object_mut()?.remove(key)?)));
     *schema = json!({ "anyOf": [schema.take(), alternative] });
-    if let Some(description) = description {
-        schema["description"] = description;
+    for (key, value) in annotations.into_iter().flatten() {
+        schema[key] = value;
     }
 }
 

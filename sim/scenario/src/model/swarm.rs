@@ -21,7 +21,7 @@ arguments! {
         /// out of these kinds; without it, of all
         kinds: Names<KindName>,
         /// up to two kinds more, out of these families; what else a seed means does not change
-        also: Names<Family>,
+        also as "extra_families": Names<Family>,
         /// what else each seed draws, instead of what the scenario says
         vary: Names<Vary>,
     }

@@ -166,7 +166,7 @@ fn ambiguous_text_is_rejected_with_its_cause() {
         ("one-follower", "folowers", "did you mean `followers`?"),
         ("one-follower", "client", "did you mean `c1`"),
         ("one-follower", "node2", "did you mean `n2`?"),
-        ("one-follower", "2", "`{ fixed: 2 }`"),
+        ("one-follower", "2", "`{ nodes: 2 }`"),
     ] {
         let error = only_error(&edited(from, to));
         assert!(
@@ -196,6 +196,112 @@ fn errors_point_at_the_anchor_once_or_at_the_alias_that_causes_them() {
         ((6, 45), true),
         "{error:?}"
     );
+}
+
+const STANDARD_KEYS: &str = "\
+format: 1
+name: x
+cluster: { eager_elections: true }
+workloads: [notes: {}]
+duration: 10s
+faults:
+  - { at: 1s, disk: { full: { target: { nodes: 2 }, free_space: 1KiB, for: 1s..2s } } }
+  - { at: 2s, disk: { io-error: { target: one, operations: [write], for: 1s } } }
+swarm: { families: [network], extra_families: [clock] }
+latency_bound: { within: 1s, duration: 3s }
+";
+
+fn original_keys() -> String {
+    [
+        ("eager_elections", "prompt_elections"),
+        ("nodes", "fixed"),
+        ("free_space", "leaves"),
+        ("operations", "fails"),
+        ("extra_families", "also"),
+        ("latency_bound", "prompt"),
+        ("duration: 3s", "lasts: 3s"),
+    ]
+    .into_iter()
+    .fold(STANDARD_KEYS.to_string(), |text, (from, to)| {
+        text.replace(from, to)
+    })
+}
+
+#[test]
+fn both_spellings_of_a_key_give_a_plan_with_the_original_one() {
+    for seed in 0..4 {
+        let text = planned(STANDARD_KEYS, seed).to_yaml_text();
+        assert_eq!(text, planned(&original_keys(), seed).to_yaml_text());
+        for key in [
+            "prompt_elections:",
+            "leaves:",
+            "fails:",
+            "prompt:",
+            "lasts:",
+        ] {
+            assert!(text.contains(key), "{key} is missing from:\n{text}");
+        }
+    }
+}
+
+#[test]
+fn rejects_both_spellings_in_one_mapping() {
+    let error = only_error(&format!("{STANDARD_KEYS}prompt: {{ within: 1s }}\n"));
+    assert_eq!(
+        error.message,
+        "a scenario cannot have both `latency_bound` and `prompt`"
+    );
+    assert_eq!(error.position(), (11, 1));
+    let error = only_error(&STANDARD_KEYS.replace("nodes: 2", "fixed: 2, nodes: 2"));
+    assert_eq!(
+        error.message,
+        "a target cannot have both `nodes` and `fixed`"
+    );
+}
+
+#[test]
+fn suggests_the_standard_spelling() {
+    for typo in ["latency_bond", "promt"] {
+        let error = only_error(&STANDARD_KEYS.replace("latency_bound", typo));
+        assert_eq!(error.help.as_deref(), Some("did you mean `latency_bound`?"));
+    }
+    let help = only_error(&format!("{STANDARD_KEYS}zzz: 1\n"))
+        .help
+        .unwrap();
+    assert!(
+        help.contains("`sensitivity`") && !help.contains("bites"),
+        "{help}"
+    );
+}
+
+#[test]
+fn sensitivity_overrides_a_key_in_either_spelling() {
+    let checker = planned(STANDARD_KEYS, 0).service.checkers[0];
+    for base in [STANDARD_KEYS.to_string(), original_keys()] {
+        for change in [
+            "sensitivity: { with: { cluster: { eager_elections: no }, prompt: { duration: 4s } }",
+            "bites: { with: { cluster: { prompt_elections: no }, latency_bound: { lasts: 4s } }",
+        ] {
+            let source = format!("{base}{change}, violation: {checker} }}\n");
+            let changed = parse("x", &source).unwrap().bitten.unwrap();
+            assert!(!changed.cluster.prompt_elections);
+            assert_eq!(changed.prompt.unwrap().lasts.as_secs(), 4);
+        }
+    }
+}
+
+#[test]
+fn schema_deprecates_the_original_spelling_and_reference_lists_the_standard_one() {
+    let schema = crate::schema(&crate::Vocabulary::default());
+    assert_eq!(schema["properties"]["bites"]["deprecated"], true);
+    assert_eq!(schema["properties"]["sensitivity"].get("deprecated"), None);
+    assert_eq!(
+        schema["dependencies"]["bites"]["not"]["required"][0],
+        "sensitivity"
+    );
+    let (_, top_level) = &crate::parts()[0];
+    let argument = top_level.iter().find(|key| key.name == "sensitivity");
+    assert!(argument.unwrap().about.ends_with("formerly `bites`"));
 }
 
 fn growing(cluster: &str, faults: &[&str]) -> String {

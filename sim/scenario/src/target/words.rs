@@ -10,7 +10,7 @@ use crate::{
     language::{Draws, Part, Value, Visit, schema},
     values::Number,
     vocabulary::every,
-    yaml::{Diagnostic, Kind, Node},
+    yaml::{Alias, Diagnostic, Kind, Node},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -44,7 +44,7 @@ pub const TARGET_WORDS: &[(&str, &str)] = &[
     ),
     ("n1", "that node"),
     ("[n1, n3]", "those nodes"),
-    ("fixed: 2", "this many nodes, at random"),
+    ("nodes: 2", "this many nodes, at random"),
     (
         "follower: 2",
         "the second follower in order of name; a plan has this for one-follower",
@@ -69,6 +69,12 @@ const WORDS: &[(&str, Target)] = &[
     ("subject", Target::SUBJECT),
     ("clients", Target::Clients),
 ];
+
+/// The key of a target that is a number of random nodes, as in `{ nodes: 2 }`.
+const NODE_COUNT: Alias = Alias {
+    original: "fixed",
+    standard: "nodes",
+};
 
 /// The holder of a system.
 fn holder(service: &Service) -> Vec<Holder> {
@@ -110,7 +116,7 @@ fn singular_hint(text: &str) -> Option<String> {
         ))
     } else if let Some(number) = number.filter(|_| words.is_empty()) {
         Some(format!(
-            "write `n{number}` for that node, or `{{ fixed: {number} }}` for that many random nodes"
+            "write `n{number}` for that node, or `{{ nodes: {number} }}` for that many random nodes"
         ))
     } else {
         number
@@ -151,6 +157,7 @@ impl Value for Target {
             Kind::List(_) => Some(Target::named_ones(parties(decoder, node)?)),
             Kind::Map(_) => {
                 let mut fields = decoder.fields(node, "a target")?;
+                fields.alias(decoder, NODE_COUNT);
                 let (key, value) =
                     fields.one_of(decoder, &["fixed", "follower", "clients", "as"])?;
                 if key == "as" {
@@ -206,10 +213,11 @@ impl Value for Target {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        let counted = ["fixed", "follower", "clients"].map(|key| {
+        let mut counted = [NODE_COUNT.standard, "follower", "clients"].map(|key| {
             let count = [(key.to_string(), schema::integer(1, 64))];
             schema::closed(count.into_iter().collect(), &[key])
         });
+        schema::add_alias(&mut counted[0], NODE_COUNT);
         let bound = [("as".to_string(), schema::pattern("^[A-Za-z0-9_-]{1,80}$"))];
         let mut any = vec![
             schema::words(

@@ -1,7 +1,7 @@
 //! Decodes the tree by hand, so that every error is found and reported with its position.
 
 use super::{
-    Diagnostic, Kind, Node, Place,
+    Alias, Diagnostic, Kind, Node, Place,
     hints::{closest, is_same_word, lookalike, meant, quoted, suggest},
 };
 use squall_input::excerpt;
@@ -191,6 +191,7 @@ impl<S> Decoder<S> {
             left: Vec::new(),
             known: Vec::new(),
             taken: Vec::new(),
+            aliases: Vec::new(),
         };
         let mut seen = BTreeSet::new();
         for (key, value) in entries {
@@ -237,13 +238,69 @@ pub struct Fields<'n> {
     left: Vec<(&'n str, Place, &'n Node)>,
     known: Vec<&'static str>,
     taken: Vec<(&'static str, Place)>,
+    aliases: Vec<Alias>,
 }
 
 impl<'n> Fields<'n> {
+    /// Accepts a second spelling for a key. Call this before taking the key, which the other
+    /// methods still identify by [`Alias::original`].
+    ///
+    /// If the mapping has both spellings, reports an error at the later one.
+    pub fn alias<S>(&mut self, decoder: &mut Decoder<S>, alias: Alias) {
+        self.aliases.push(alias);
+        let Alias { original, standard } = alias;
+        let index = |key: &str| self.left.iter().position(|(name, ..)| *name == key);
+        if let (Some(a), Some(b)) = (index(original), index(standard)) {
+            let (_, place, _) = self.left.remove(a.max(b));
+            let message = format!(
+                "{} cannot have both `{standard}` and `{original}`",
+                self.what
+            );
+            let help = format!("`{original}` is the old name of `{standard}`: remove it");
+            decoder
+                .mistakes
+                .push(Diagnostic::new(place, message).help(help));
+        }
+    }
+
+    /// Returns the standard spelling of `key`, which is `key` itself unless it has an alias.
+    fn standard<'k>(&self, key: &'k str) -> &'k str {
+        let alias = self.aliases.iter().find(|alias| alias.original == key);
+        alias.map_or(key, |alias| alias.standard)
+    }
+
+    /// Returns the index in `left` of `key` in either spelling.
+    fn index_of(&self, key: &str) -> Option<usize> {
+        let spellings = [key, self.standard(key)];
+        self.left
+            .iter()
+            .position(|(name, ..)| spellings.contains(name))
+    }
+
+    /// Returns the spelling of `key` that the mapping uses. Call this before taking the key.
+    pub(crate) fn spelling(&self, key: &'static str) -> &'static str {
+        match self.index_of(key) {
+            Some(index) if self.left[index].0 == key => key,
+            _ => self.standard(key),
+        }
+    }
+
+    /// Suggests which of `keys` was meant by the unknown key `name`. A misspelling of a deprecated
+    /// key leads to the standard one.
+    fn suggestion(&self, name: &str, keys: &[&str]) -> Option<String> {
+        meant(name, keys).or_else(|| {
+            let is_close = |alias: &&Alias| {
+                keys.contains(&alias.standard) && closest(name, &[alias.original]).is_some()
+            };
+            let alias = self.aliases.iter().find(is_close)?;
+            Some(format!("did you mean `{}`?", alias.standard))
+        })
+    }
+
     /// Takes a key's value, if the key is there.
     pub fn take(&mut self, key: &'static str) -> Option<&'n Node> {
-        self.known.push(key);
-        let at = self.left.iter().position(|(name, ..)| *name == key)?;
+        self.known.push(self.standard(key));
+        let at = self.index_of(key)?;
         let (.., node) = self.left.remove(at);
         self.taken.push((key, node.place));
         Some(node)
@@ -273,29 +330,30 @@ impl<'n> Fields<'n> {
 
     /// A key's value, without taking it.
     pub fn peek(&self, key: &str) -> Option<&'n Node> {
-        self.left
-            .iter()
-            .find(|(name, ..)| *name == key)
-            .map(|(.., node)| *node)
+        self.index_of(key).map(|index| self.left[index].2)
     }
 
     /// Takes a key's value; its absence is a mistake.
     pub fn need<S>(&mut self, decoder: &mut Decoder<S>, key: &'static str) -> Option<&'n Node> {
+        let standard = self.standard(key);
         match self.take(key) {
             Some(node) => Some(node),
             // A misspelt one is more likely than none.
             None => match self
                 .left
                 .iter()
-                .position(|(name, ..)| closest(name, &[key]).is_some())
+                .position(|(name, ..)| closest(name, &[standard, key]).is_some())
             {
                 Some(at) => {
                     let (name, place, _) = self.left.remove(at);
-                    decoder.wrong(self.unknown(name, place).maybe_help(meant(name, &[key])))
+                    decoder.wrong(
+                        self.unknown(name, place)
+                            .maybe_help(self.suggestion(name, &[standard])),
+                    )
                 }
                 None => decoder.wrong(Diagnostic::new(
                     self.place,
-                    format!("{} needs the key `{key}`", self.what),
+                    format!("{} needs the key `{standard}`", self.what),
                 )),
             },
         }
@@ -307,39 +365,30 @@ impl<'n> Fields<'n> {
         decoder: &mut Decoder<S>,
         keys: &[&'static str],
     ) -> Option<(&'static str, &'n Node)> {
-        let places: Vec<(&str, Place)> = self
-            .left
-            .iter()
-            .map(|(name, place, _)| (*name, *place))
-            .collect();
-        let place = |key: &str| {
-            places
-                .iter()
-                .find(|(name, _)| *name == key)
-                .map_or(self.place, |(_, place)| *place)
-        };
         let mut found: Vec<_> = keys
             .iter()
-            .map(|key| (*key, place(key)))
-            .collect::<Vec<_>>()
-            .into_iter()
-            .filter_map(|(key, place)| Some((key, self.take(key)?, place)))
+            .filter_map(|&key| {
+                let place = self.index_of(key).map(|index| self.left[index].1);
+                let spelling = self.spelling(key);
+                Some((key, self.take(key)?, spelling, place?))
+            })
             .collect();
         found.sort_by_key(|(.., place)| (place.line, place.column));
         match found[..] {
-            [(key, node, _)] => Some((key, node)),
+            [(key, node, ..)] => Some((key, node)),
             [] => decoder.wrong(self.missing(keys)),
-            [_, (second, _, place), ..] => decoder.wrong(Diagnostic::new(
+            [(.., first, _), (.., second, place), ..] => decoder.wrong(Diagnostic::new(
                 place,
-                format!(
-                    "{} cannot have both `{}` and `{second}`",
-                    self.what, found[0].0
-                ),
+                format!("{} cannot have both `{first}` and `{second}`", self.what),
             )),
         }
     }
 
     fn missing(&self, keys: &[&str]) -> Diagnostic {
+        let keys: &[&str] = &keys
+            .iter()
+            .map(|key| self.standard(key))
+            .collect::<Vec<_>>();
         let mut diagnostic = Diagnostic::new(
             self.place,
             format!("{} needs one of the keys {}", self.what, quoted(keys)),
@@ -351,7 +400,7 @@ impl<'n> Fields<'n> {
         if let Some((place, help)) = self
             .left
             .iter()
-            .find_map(|(name, place, _)| Some((*place, meant(name, keys)?)))
+            .find_map(|(name, place, _)| Some((*place, self.suggestion(name, keys)?)))
         {
             (diagnostic.place, diagnostic.help) = (place, Some(help));
         }
@@ -407,10 +456,13 @@ impl<'n> Fields<'n> {
                         value.column == place.column && value.line + 1 == place.line
                     }) {
                         // An empty value is positioned at its key, so this is an empty key with the same indentation on the line above.
-                        Some((above, _)) if meant(name, &self.known).is_none() => {
+                        Some((above, _)) if self.suggestion(name, &self.known).is_none() => {
+                            let above = self.standard(above);
                             format!("if it belongs to `{above}`, indent it further")
                         }
-                        _ => suggest(name, &self.known),
+                        _ => self
+                            .suggestion(name, &self.known)
+                            .unwrap_or_else(|| suggest(name, &self.known)),
                     }
                 }
             };

@@ -2,6 +2,7 @@
 //!
 //! Scalars stay text until the decoder expects a type, so `no` never becomes a boolean by accident.
 
+mod alias;
 mod decode;
 mod diagnostic;
 mod emit;
@@ -11,6 +12,7 @@ mod spaces;
 mod tree;
 mod typed;
 
+pub use alias::Alias;
 pub use decode::{Decoder, Fields};
 pub(crate) use decode::{invalid, name_keys};
 pub use diagnostic::{Diagnostic, Diagnostics, Place};

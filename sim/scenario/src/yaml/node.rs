@@ -46,6 +46,16 @@ impl Node {
             .map(|(_, value)| value)
     }
 
+    /// Returns the entry with this key for modification, if this is a mapping that has the key.
+    pub(crate) fn entry_mut(&mut self, key: &str) -> Option<&mut (Node, Node)> {
+        let Kind::Map(entries) = &mut self.kind else {
+            return None;
+        };
+        entries
+            .iter_mut()
+            .find(|(name, _)| name.as_text() == Some(key))
+    }
+
     /// Whether this is YAML's null: nothing at all, or an unquoted `~` or `null`. A quoted scalar is longer in the source than its text.
     pub(crate) fn is_null(&self) -> bool {
         self.as_text()
