@@ -1,130 +1,137 @@
-//! A kept run in one file, which runs again on another machine.
+//! Exports a saved run as a zip archive, which can be replayed on another machine.
 
-use crate::{artifacts::code, failure::Failure};
+use crate::{Error, artifacts::SavedRun, build_info, input};
 use std::{
     fs,
     io::{self, Cursor, Write as _},
     path::{Path, PathBuf},
 };
 use tempfile::TempDir;
+use walkdir::WalkDir;
 use zip::{DateTime, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
-/// What somebody gives a command to work on: a report directory, a plan, or either in one file.
-pub struct Given {
-    /// Where it is now.
+/// The first bytes of a zip archive.
+const ZIP_MAGIC: &[u8] = b"PK";
+
+/// A saved run or plan that a user named, unpacked into a temporary directory if necessary.
+pub struct RunInput {
+    /// The saved run's directory or the plan's file. It is valid until this value is dropped.
     pub path: PathBuf,
-    /// What was unpacked goes with it.
+    /// The path that the user gave.
+    original: PathBuf,
     unpacked: Option<TempDir>,
 }
 
-impl Given {
-    /// Unpacks a `.zip`, and what comes from standard input (`-`) or a pipe: a `.zip` or a plan.
-    pub fn open(path: &Path) -> Result<Given, Failure> {
-        let from_input = crate::input::is_stream(path);
-        let is_zip = path.is_file()
-            && path
-                .extension()
-                .is_some_and(|e| e.eq_ignore_ascii_case("zip"));
-        if !(from_input || is_zip) {
-            return Ok(Given {
-                path: path.to_path_buf(),
-                unpacked: None,
-            });
+impl RunInput {
+    /// Opens a saved run's directory, a plan, or an archive from [`export`]. A plan or archive can
+    /// also come from standard input (`-`) or a pipe.
+    pub fn open(path: &Path) -> Result<RunInput, Error> {
+        let opened = |actual: PathBuf, unpacked| RunInput {
+            path: actual,
+            original: path.to_path_buf(),
+            unpacked,
+        };
+        let is_stream = input::is_stream(path);
+        let extension = path.extension();
+        let is_zip = path.is_file() && extension.is_some_and(|e| e.eq_ignore_ascii_case("zip"));
+        if !(is_stream || is_zip) {
+            return Ok(opened(path.to_path_buf(), None));
         }
-        let bytes = squall_input::read_bytes(path).map_err(Failure::io(path))?;
-        let dir = tempfile::tempdir().map_err(Failure::io(path))?;
-        if from_input && !bytes.starts_with(b"PK") {
-            let plan = dir.path().join("plan.yaml");
-            fs::write(&plan, bytes).map_err(Failure::io(&plan))?;
-            return Ok(Given {
-                path: plan,
-                unpacked: Some(dir),
-            });
+        let bytes = squall_input::read_bytes(path).map_err(Error::io(path))?;
+        let dir = tempfile::tempdir().map_err(Error::io(path))?;
+        let plan = SavedRun::new(dir.path()).plan_path();
+        if is_stream && !bytes.starts_with(ZIP_MAGIC) {
+            fs::write(&plan, bytes).map_err(Error::io(&plan))?;
+            return Ok(opened(plan, Some(dir)));
         }
         extract(bytes, &dir, path)?;
-        if !dir.path().join("plan.yaml").exists() {
-            return Err(Failure::Usage(format!(
-                "{} holds no plan.yaml: `{} export` writes such files",
-                path.display(),
-                squall_report::program()
-            )));
+        if !plan.exists() {
+            let path = path.to_path_buf();
+            return Err(Error::NotASavedRun { path });
         }
-        Ok(Given {
-            path: dir.path().to_path_buf(),
-            unpacked: Some(dir),
-        })
+        Ok(opened(dir.path().to_path_buf(), Some(dir)))
     }
 
-    /// What to call this file of it: what was unpacked has no name that lasts.
-    pub fn name(&self, given: &Path, file: &Path) -> String {
-        if self.unpacked.is_some() {
-            given.display().to_string()
-        } else {
-            file.display().to_string()
+    /// Returns the name to show for `file`, a file of this input. A temporary file is shown as the
+    /// path that the user gave.
+    pub fn display_name(&self, file: &Path) -> String {
+        match self.unpacked {
+            Some(_) => self.original.display().to_string(),
+            None => file.display().to_string(),
         }
     }
 }
 
-fn extract(bytes: Vec<u8>, dir: &TempDir, path: &Path) -> Result<(), Failure> {
-    let unzipped = ZipArchive::new(Cursor::new(bytes)).and_then(|mut zip| zip.extract(dir.path()));
-    unzipped.map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))
+/// Extracts `bytes`, the contents of the archive at `path`, into `dir`.
+fn extract(bytes: Vec<u8>, dir: &TempDir, path: &Path) -> Result<(), Error> {
+    ZipArchive::new(Cursor::new(bytes))
+        .and_then(|mut zip| zip.extract(dir.path()))
+        .map_err(|error| Error::invalid_file(path, error))
 }
 
-/// A .zip, unpacked for as long as the directory is held.
-pub fn unzip(path: &Path) -> Result<TempDir, Failure> {
-    let bytes = fs::read(path).map_err(Failure::io(path))?;
-    let dir = tempfile::tempdir().map_err(Failure::io(path))?;
-    // Whoever gives something else learns what is wanted.
-    if !bytes.starts_with(b"PK") {
-        return Err(Failure::Usage(format!(
-            "{} is neither a directory nor a .zip",
-            path.display()
-        )));
+/// Extracts a zip archive into a temporary directory.
+pub fn unzip(path: &Path) -> Result<TempDir, Error> {
+    let bytes = fs::read(path).map_err(Error::io(path))?;
+    let dir = tempfile::tempdir().map_err(Error::io(path))?;
+    if !bytes.starts_with(ZIP_MAGIC) {
+        return Err(Error::invalid_file(path, "neither a directory nor a .zip"));
     }
     extract(bytes, &dir, path).map(|()| dir)
 }
 
-/// Every file below a directory, in order.
-fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut all = vec![];
-    for entry in fs::read_dir(dir)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            all.extend(files(&path)?)
-        } else {
-            all.push(path)
-        }
-    }
-    all.sort();
-    Ok(all)
+/// An archive that [`export`] wrote.
+#[derive(Debug)]
+pub struct Archive {
+    /// The archive's path.
+    pub path: PathBuf,
+    /// The number of files in it.
+    pub files: usize,
 }
 
-/// Writes a report directory into one file. The same directory gives the same bytes.
-pub fn pack(dir: &Path, out: &Path) -> Result<usize, Failure> {
-    let write = || -> io::Result<usize> {
-        let mut zip = ZipWriter::new(Cursor::new(vec![]));
-        let options = SimpleFileOptions::default().last_modified_time(DateTime::default());
-        let files = files(dir)?;
-        for file in &files {
-            let name: Vec<_> = file
-                .strip_prefix(dir)
-                .unwrap_or(file)
-                .iter()
-                .map(|part| part.to_string_lossy())
-                .collect();
-            zip.start_file(name.join("/"), options)?;
-            zip.write_all(&fs::read(file)?)?;
-        }
-        zip.set_comment(format!(
-            "a run of squall {}, commit {}: `squall replay` takes this file",
-            env!("CARGO_PKG_VERSION"),
-            code().commit
-        ))?;
-        let bytes = zip.finish()?.into_inner();
-        let partial = out.with_extension("partial");
-        fs::write(&partial, bytes)?;
-        fs::rename(&partial, out)?;
-        Ok(files.len())
+/// Writes a saved run into a zip archive. The same files always give the same bytes.
+///
+/// `out` defaults to `<scenario>-<seed>.zip` in the current directory.
+pub fn export(saved: &SavedRun, out: Option<&Path>) -> Result<Archive, Error> {
+    let dir = saved.dir();
+    if !saved.plan_path().exists() {
+        let path = dir.to_path_buf();
+        return Err(Error::NotASavedRun { path });
+    }
+    let path = match out {
+        Some(out) => out.to_path_buf(),
+        None => default_name(&dir.canonicalize().map_err(Error::io(dir))?),
     };
-    write().map_err(Failure::io(out))
+    let files = write_archive(dir, &path).map_err(Error::io(&path))?;
+    Ok(Archive { path, files })
+}
+
+/// Names an archive after the last two components of `dir`.
+fn default_name(dir: &Path) -> PathBuf {
+    let parts: Vec<_> = dir.iter().map(|part| part.to_string_lossy()).collect();
+    format!("{}.zip", parts[parts.len().saturating_sub(2)..].join("-")).into()
+}
+
+/// Atomically writes the files below `dir` into an archive, and returns their number.
+fn write_archive(dir: &Path, out: &Path) -> io::Result<usize> {
+    let mut zip = ZipWriter::new(Cursor::new(vec![]));
+    let options = SimpleFileOptions::default().last_modified_time(DateTime::default());
+    let mut count = 0;
+    for entry in WalkDir::new(dir).follow_links(true).sort_by_file_name() {
+        let entry = entry?;
+        if !entry.file_type().is_dir() {
+            let name = entry.path().strip_prefix(dir).unwrap_or(entry.path());
+            zip.start_file(name.to_string_lossy(), options)?;
+            zip.write_all(&fs::read(entry.path())?)?;
+            count += 1;
+        }
+    }
+    zip.set_comment(format!(
+        "a run saved by squall {}, commit {}: pass this file to `squall replay`",
+        env!("CARGO_PKG_VERSION"),
+        build_info::current().commit
+    ))?;
+    let partial = out.with_extension("partial");
+    fs::write(&partial, zip.finish()?.into_inner())?;
+    fs::rename(&partial, out)?;
+    Ok(count)
 }

@@ -5,6 +5,8 @@
 //!
 //! A forked process may [`stay`] (the fuzzers' persistent mode): it writes the mark itself and reads the next request, or an empty line, at which it ends.
 
+#![allow(missing_docs)]
+
 use crate::supervise::{Ended, Limits, Output, STDERR_MAX, keep_limits, resident};
 use rustix::process::{Pid, Signal, WaitOptions, getpid, getppid, kill_process_group, waitpid};
 use std::{

@@ -1,6 +1,6 @@
 //! Reads scenario and plan files, so that every command accepts the same encodings, gzip, `-` and pipes.
 
-use crate::failure::Failure;
+use crate::Error;
 use sha2::{Digest, Sha256};
 use std::{
     fs,
@@ -18,41 +18,37 @@ pub fn is_stream(path: &Path) -> bool {
         || fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
 }
 
-fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
+fn bytes(path: &Path) -> Result<Vec<u8>, Error> {
     if !is_stream(path) {
-        return fs::read(path).map_err(Failure::io(path));
+        return fs::read(path).map_err(Error::io(path));
     }
     let mut streams = STREAMS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((_, bytes)) = streams.iter().find(|(known, _)| known == path) {
         return Ok(bytes.clone());
     }
-    let bytes = squall_input::read_bytes(path).map_err(Failure::io(path))?;
+    let bytes = squall_input::read_bytes(path).map_err(Error::io(path))?;
     streams.push((path.to_path_buf(), bytes.clone()));
     Ok(bytes)
 }
 
 /// The text of a scenario or plan. Bytes that are not text are reported like any other error in a scenario.
-pub fn read(path: &Path) -> Result<String, Failure> {
+pub fn read(path: &Path) -> Result<String, Error> {
     squall_scenario::decode(&path.display().to_string(), bytes(path)?)
-        .map_err(|errors| Failure::Scenario(Box::new(errors)))
+        .map_err(|errors| Error::Scenario(Box::new(errors)))
 }
 
 /// Replaces each stream among the paths with a copy in `REPORTS/stdin`, which child processes and later commands can read.
-pub fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Failure> {
+pub fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Error> {
     let persist = |path: &PathBuf| {
         if !is_stream(path) {
             return Ok(path.clone());
         }
         let (text, dir) = (read(path)?, reports.join("stdin"));
-        let hash: String = Sha256::digest(text.as_bytes())
-            .iter()
-            .take(6)
-            .map(|byte| format!("{byte:02x}"))
-            .collect();
+        let hash = hex::encode(&Sha256::digest(text.as_bytes())[..6]);
         let copy = dir.join(format!("{hash}.yaml"));
         fs::create_dir_all(&dir)
             .and_then(|()| fs::write(&copy, text))
-            .map_err(Failure::io(&copy))?;
+            .map_err(Error::io(&copy))?;
         Ok(copy)
     };
     paths.iter().map(persist).collect()

@@ -1,41 +1,46 @@
-//! Ctrl-C, SIGTERM and SIGHUP: what is done by then is kept and told. A second one ends the process at once.
+//! Turns Ctrl-C, SIGTERM and SIGHUP into a cancellation flag.
 
 use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGPIPE, SIGTERM},
-    flag,
+    flag::{register, register_conditional_default, register_conditional_shutdown},
 };
 use std::sync::{
     Arc, OnceLock,
     atomic::{AtomicBool, Ordering},
 };
 
-/// Becomes true when somebody wants the work to end.
-pub fn interrupted() -> &'static Arc<AtomicBool> {
+/// Returns a flag that the first of these signals sets. A second signal exits the process at once.
+///
+/// The first call installs the signal handlers. Pass the flag as an operation's `cancel` argument,
+/// so that an interrupted operation still saves and returns its results.
+pub fn flag() -> &'static Arc<AtomicBool> {
     static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
     FLAG.get_or_init(|| {
-        let asked = Arc::new(AtomicBool::new(false));
+        let flag = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP]
             .into_iter()
             .filter(|signal| *signal != SIGHUP || !is_ignored(SIGHUP))
         {
-            // Where a handler cannot be set the signal does what it always does.
-            let _ = flag::register_conditional_shutdown(signal, 128 + signal, asked.clone());
-            let _ = flag::register(signal, asked.clone());
+            // If a handler cannot be installed, the signal keeps its default action.
+            _ = register_conditional_shutdown(signal, 128 + signal, flag.clone());
+            _ = register(signal, flag.clone());
         }
-        asked
+        flag
     })
 }
 
-/// During this work, a write to a socket whose peer has died is an error. Else it ends the process, as one to a closed standard output is to.
-pub fn despite_broken_pipes<T>(work: impl FnOnce() -> T) -> T {
-    let is_over = Arc::new(AtomicBool::new(false));
-    let _ = flag::register_conditional_default(SIGPIPE, is_over.clone());
-    let done = work();
-    is_over.store(true, Ordering::Relaxed);
-    done
+/// Runs `work` with SIGPIPE ignored, so that a write to a closed socket returns an error.
+///
+/// Afterwards SIGPIPE terminates the process, as is usual when standard output is closed.
+pub fn ignoring_sigpipe<T>(work: impl FnOnce() -> T) -> T {
+    let is_done = Arc::new(AtomicBool::new(false));
+    _ = register_conditional_default(SIGPIPE, is_done.clone());
+    let result = work();
+    is_done.store(true, Ordering::Relaxed);
+    result
 }
 
-/// Whether the process was started so that a signal does nothing, as `nohup` does. Only where /proc tells.
+/// Returns true if this process ignores the signal, as under `nohup`. It needs `/proc`.
 fn is_ignored(signal: i32) -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status

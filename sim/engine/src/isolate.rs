@@ -1,12 +1,11 @@
-//! Runs a plan in a fresh process, so that statics and thread-locals of a service cannot carry over from one run to the next.
+//! Runs a plan in a fresh process, so that a service's statics and thread-locals cannot carry over
+//! from one run to the next.
 //!
-//! A command may simulate once in its own process. Every further run is a [`Job`], which this program executes again as `worker NAME FILE`.
-//! The file holds the request, and then the result. A pack that declares that its runs may share a process skips all this.
+//! An operation may simulate once in the calling process. Every further run is a [`Job`], which a
+//! worker process executes. A temporary file carries the request and then the response. Jobs of a
+//! pack that allows runs to share a process are executed directly.
 
-use crate::{
-    Exit, Systems,
-    failure::{Aborted, Failure},
-};
+use crate::{Aborted, Error, Exit, Systems, process, scenario};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_run::RunError;
 use squall_scenario::Plan;
@@ -18,129 +17,124 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-static IS_WORKER: AtomicBool = AtomicBool::new(false);
+/// The first argument of every worker process. The second one selects the worker's mode.
+pub(crate) const WORKER_FLAG: &str = "--squall-worker";
 
-/// Work that simulates a plan once. The `worker` command must list it.
+/// The mode of a worker that executes one [`Job`].
+pub(crate) const JOB_MODE: &str = "job";
+
+/// True once this program is known to check for [`WORKER_FLAG`]. Without that check, a worker
+/// would run `main` as usual and start workers of its own, without end.
+static WORKERS_ENABLED: AtomicBool = AtomicBool::new(false);
+
+/// True in a process that was started for a [`Job`].
+static IS_JOB_WORKER: AtomicBool = AtomicBool::new(false);
+
+/// Work that simulates a plan once. Each implementation must be listed in `worker.rs`.
 pub trait Job: Serialize + DeserializeOwned {
+    /// The name that identifies the job on a worker's command line.
     const NAME: &'static str;
+    /// The job's result.
     type Output: Serialize + DeserializeOwned;
 
     /// Does the work in this process.
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Failure>;
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error>;
 
-    /// Does the work in a fresh process, if the plan's system needs one.
-    fn run(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Failure> {
+    /// Does the work in a fresh process if the plan's system needs one, and otherwise in this one.
+    fn run(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         if systems.get(&plan.system)?.may_share_process() {
             return self.execute(plan, systems);
         }
         let request = serde_json::to_vec(&(plan.to_yaml_text(), self)).map_err(worker_failed)?;
-        match serde_json::from_slice(&call_worker(Self::NAME, &request)?).map_err(worker_failed)? {
-            Reply::Done(output) => Ok(output),
-            Reply::Aborted(aborted) => Err(Failure::Aborted(aborted)),
-            Reply::Harness(why) => Err(Failure::Run(RunError::Harness(why))),
-            Reply::Failed { exit, text } => Err(Failure::Forwarded { exit, text }),
+        let response = call_worker(Self::NAME, &request)?;
+        match serde_json::from_slice(&response).map_err(worker_failed)? {
+            Response::Done(output) => Ok(output),
+            Response::Aborted(aborted) => Err(Error::Aborted(aborted)),
+            Response::Harness(message) => Err(Error::harness(message)),
+            Response::NonDeterminism(message) => Err(Error::NonDeterminism(message)),
+            Response::Failed { exit, message } => Err(Error::Worker { exit, message }),
         }
     }
 }
 
+/// The serializable form of a job's result.
 #[derive(Serialize, Deserialize)]
-enum Reply<T> {
+enum Response<T> {
     Done(T),
     Aborted(Aborted),
     Harness(String),
-    Failed { exit: Exit, text: String },
+    NonDeterminism(String),
+    Failed { exit: Exit, message: String },
 }
 
-fn worker_failed(why: impl std::fmt::Display) -> Failure {
-    Failure::Run(RunError::Harness(format!(
-        "a worker process gave no result: {why}"
-    )))
+fn worker_failed(reason: impl std::fmt::Display) -> Error {
+    Error::harness(format!("a worker process gave no result: {reason}"))
 }
 
-/// Returns a command that starts this very program, even if its file has been replaced.
-pub fn this_program() -> Command {
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0(std::env::args_os().next().unwrap_or_default());
-    command
+/// Records that this program serves worker requests.
+pub(crate) fn enable_workers() {
+    WORKERS_ENABLED.store(true, Ordering::Relaxed);
 }
 
-fn call_worker(name: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
-    let file = tempfile::NamedTempFile::new().map_err(Failure::io(&std::env::temp_dir()))?;
-    fs::write(file.path(), request).map_err(Failure::io(file.path()))?;
-    let mut worker = this_program();
-    // The original arguments are for `ps`, and for the `run.json` of a saved run.
-    worker
-        .args(["worker", name])
-        .arg(file.path())
-        .arg("--")
-        .args(std::env::args_os().skip(1));
-    // Ctrl-C is for the command, which lets the current run finish.
-    let status = worker
-        .stdin(Stdio::null())
-        .process_group(0)
-        .status()
-        .map_err(worker_failed)?;
+/// Fails with [`Error::WorkersNotEnabled`] unless this program serves worker requests.
+pub(crate) fn require_workers() -> Result<(), Error> {
+    let enabled = WORKERS_ENABLED.load(Ordering::Relaxed);
+    enabled.then_some(()).ok_or(Error::WorkersNotEnabled)
+}
+
+/// Returns a command that starts this program as a worker in the given mode.
+pub(crate) fn worker_command(mode: &str) -> Result<Command, Error> {
+    require_workers()?;
+    let mut command = process::this_program();
+    command.args([WORKER_FLAG, mode]);
+    Ok(command)
+}
+
+fn call_worker(job: &str, request: &[u8]) -> Result<Vec<u8>, Error> {
+    let mut worker = worker_command(JOB_MODE)?;
+    let file = tempfile::NamedTempFile::new().map_err(Error::io(&std::env::temp_dir()))?;
+    fs::write(file.path(), request).map_err(Error::io(file.path()))?;
+    // The worker ignores the parent's arguments. They appear in `ps` and in a saved `run.json`.
+    worker.arg(job).arg(file.path());
+    worker.arg("--").args(std::env::args_os().skip(1));
+    // A separate process group keeps Ctrl-C from the worker, so that its run can finish.
+    worker.stdin(Stdio::null()).process_group(0);
+    let status = worker.status().map_err(worker_failed)?;
     if !status.success() {
         return Err(worker_failed(status));
     }
-    fs::read(file.path()).map_err(Failure::io(file.path()))
+    fs::read(file.path()).map_err(Error::io(file.path()))
 }
 
-/// Executes the request in `file`, and replaces it with the result.
-pub fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Failure> {
-    IS_WORKER.store(true, Ordering::Relaxed);
-    let (plan, job): (String, J) =
-        serde_json::from_slice(&fs::read(file).map_err(Failure::io(file))?)
-            .map_err(worker_failed)?;
+/// Executes the request in `file`, and replaces it with the response.
+pub(crate) fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Error> {
+    IS_JOB_WORKER.store(true, Ordering::Relaxed);
+    let request = fs::read(file).map_err(Error::io(file))?;
+    let (plan, job): (String, J) = serde_json::from_slice(&request).map_err(worker_failed)?;
     let execute = || {
-        let scenario = squall_scenario::parse("plan", &plan, &systems.vocabulary())
-            .map_err(|e| Failure::Scenario(Box::new(e)))?;
+        let scenario = scenario::parse("plan", &plan, systems)?.scenario;
         job.execute(&Plan::try_from(scenario).map_err(worker_failed)?, systems)
     };
-    let reply = match execute() {
-        Ok(output) => Reply::Done(output),
-        Err(Failure::Aborted(aborted)) => Reply::Aborted(aborted),
-        Err(Failure::Run(RunError::Harness(why))) => Reply::Harness(why),
-        Err(failure) => Reply::Failed {
-            exit: failure.exit(),
-            text: failure.to_string(),
+    let response = match execute() {
+        Ok(output) => Response::Done(output),
+        Err(Error::Aborted(aborted)) => Response::Aborted(aborted),
+        Err(Error::Run(RunError::Harness(message))) => Response::Harness(message),
+        Err(Error::NonDeterminism(message)) => Response::NonDeterminism(message),
+        Err(error) => Response::Failed {
+            exit: error.exit(),
+            message: error.to_string(),
         },
     };
-    fs::write(file, serde_json::to_vec(&reply).map_err(worker_failed)?).map_err(Failure::io(file))
+    let response = serde_json::to_vec(&response).map_err(worker_failed)?;
+    fs::write(file, response).map_err(Error::io(file))
 }
 
-/// Returns what a job that has measured `cpu_s` CPU-seconds has cost, including the start of its process.
-pub fn cost(cpu_s: f64) -> f64 {
-    if IS_WORKER.load(Ordering::Relaxed) {
+/// Returns the CPU-seconds to charge for a job that measured `cpu_s` itself. In a worker, this
+/// includes starting the process.
+pub(crate) fn job_cpu_s(cpu_s: f64) -> f64 {
+    if IS_JOB_WORKER.load(Ordering::Relaxed) {
         cpu_time::ProcessTime::now().as_duration().as_secs_f64()
     } else {
         cpu_s
-    }
-}
-
-/// Starts this program again without address space randomization, from which hashbrown and ahash take their seeds.
-///
-/// It returns if randomization is off already, or cannot be turned off, as under Docker's default seccomp profile.
-pub fn restart_with_fixed_addresses() {
-    // SAFETY: these calls read and set flags of this process, which take effect at the next `exec`.
-    #[allow(unsafe_code, reason = "rustix has no `personality`")]
-    let is_changed = unsafe {
-        let flags = libc::personality(0xffff_ffff);
-        // The kernel clears the flag for a privileged program, which would restart for ever.
-        let can_change = flags >= 0
-            && flags & libc::ADDR_NO_RANDOMIZE == 0
-            && libc::getauxval(libc::AT_SECURE) == 0;
-        can_change && libc::personality((flags | libc::ADDR_NO_RANDOMIZE) as libc::c_ulong) >= 0
-    };
-    if is_changed
-        && let (Ok(program), Some(name)) = (std::env::current_exe(), std::env::args_os().next())
-    {
-        // If this fails, the program continues as it is.
-        drop(
-            Command::new(program)
-                .arg0(name)
-                .args(std::env::args_os().skip(1))
-                .exec(),
-        );
     }
 }

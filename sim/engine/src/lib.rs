@@ -1,24 +1,57 @@
-//! Runs, sweeps, shrinks and explains scenarios.
-
-#![allow(missing_docs)]
+//! Runs, sweeps, shrinks and explains Squall scenarios.
+//!
+//! This is the library behind the `squall` command line. It never prints: functions return typed
+//! results and [`Error`]s, and long operations report progress through a callback.
+//!
+//! | To | Use |
+//! | --- | --- |
+//! | register the systems under test | [`Systems`] |
+//! | load a scenario and plan it for a seed | [`scenario`] |
+//! | run and check one plan, or a range of seeds | [`run`] |
+//! | save a run, or load a saved one | [`artifacts`], [`bundle`] |
+//!
+//! # Worker processes
+//!
+//! Sweeps, and runs of systems that cannot share a process, execute the current program again as
+//! a worker. A program that uses them must call [`serve_if_worker`] at the top of `main`:
+//!
+//! ```no_run
+//! use squall_engine::{Error, Systems, run, scenario};
+//! use std::process::ExitCode;
+//!
+//! fn main_with(systems: Systems) -> Result<ExitCode, Error> {
+//!     if let Some(code) = squall_engine::serve_if_worker(&systems) {
+//!         return Ok(code);
+//!     }
+//!     let plan = scenario::load("partition.yaml".as_ref(), &[], &systems)?.plan(7);
+//!     let checked = run::run_once(&plan, &systems)?;
+//!     print!("{}", checked.to_text());
+//!     Ok(checked.exit().into())
+//! }
+//! ```
 
 pub mod artifacts;
+pub mod build_info;
 pub mod bundle;
+pub mod clock;
+mod error;
 mod exit_code;
-pub mod failure;
 pub mod fork_server;
+pub mod history;
 pub mod input;
 pub mod interrupt;
 pub mod isolate;
+pub mod process;
 pub mod project;
-pub mod session;
+pub mod run;
+pub mod scenario;
 pub mod supervise;
+mod systems;
+#[allow(missing_docs)]
+pub mod trials;
+mod worker;
 
+pub use error::{Aborted, Error, NONDETERMINISM_CAUSES};
 pub use exit_code::Exit;
-
-use squall_run::Pack;
-use std::sync::Arc;
-
-/// The systems that scenarios can test.
-#[derive(Clone)]
-pub struct Systems(pub Vec<Arc<dyn Pack>>);
+pub use systems::Systems;
+pub use worker::serve_if_worker;

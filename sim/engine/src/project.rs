@@ -1,6 +1,6 @@
 //! Describes how to rebuild the running program from the sources in the current directory.
 
-use crate::failure::Failure;
+use crate::Error;
 use std::path::{Path, PathBuf};
 
 /// The build command and output directory of a Cargo project.
@@ -25,7 +25,7 @@ const HARNESS: Project = Project {
 
 impl Project {
     /// Returns the layout of the project in the current directory.
-    pub fn here() -> Project {
+    pub fn current() -> Project {
         if Path::new(squall_init::HARNESS_CONFIG).exists() {
             HARNESS
         } else {
@@ -55,14 +55,14 @@ pub fn program_name() -> &'static str {
 }
 
 /// Checks that the current directory is inside the sources of the running program, which `command` has to rebuild.
-pub fn require_sources(command: &str) -> Result<(), Failure> {
+pub fn require_sources(command: &str) -> Result<(), Error> {
     let name = program_name();
     let marker = if name == "squall" {
         "sim/cli/Cargo.toml"
     } else {
         "Cargo.toml"
     };
-    let here = std::env::current_dir().map_err(Failure::io(Path::new(".")))?;
+    let here = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
     if here.ancestors().any(|dir| dir.join(marker).exists()) {
         return Ok(());
     }
@@ -71,8 +71,11 @@ pub fn require_sources(command: &str) -> Result<(), Failure> {
     } else {
         "the project that contains the harness"
     };
-    Err(Failure::Usage(format!(
-        "`{name} {command}` rebuilds {name} and needs its sources, but {} has no {marker}. Run it in {sources}, or pass --build COMMAND",
-        here.display()
-    )))
+    Err(Error::SourcesNotFound {
+        program: name,
+        command: command.to_string(),
+        dir: here,
+        manifest: marker,
+        expected_in: sources,
+    })
 }

@@ -1,5 +1,7 @@
 //! One child process, with a limit on its time and its memory.
 
+#![allow(missing_docs)]
+
 use std::{
     io::{self, Read},
     process::{Child, Command, Stdio},

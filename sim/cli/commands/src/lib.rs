@@ -3,13 +3,11 @@
 mod commands;
 mod format;
 mod reference;
+mod seed_range;
 mod terminal;
 
 pub use squall_engine::Exit;
-use squall_engine::{
-    Systems, artifacts, bundle, failure, fork_server, input, interrupt, isolate, project, session,
-    supervise,
-};
+use squall_engine::{Systems, process};
 
 use clap::{CommandFactory, Parser, Subcommand};
 use squall_run::Pack;
@@ -84,17 +82,14 @@ enum Command {
     /// One run of a sweep for each line of standard input, in forked processes
     #[command(hide = true)]
     Seeds,
-    /// One run for another process of this program
-    #[command(hide = true)]
-    Worker(commands::worker::Args),
 }
 
 /// Parses the command line and does what it says, with these systems under test.
 pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
-    if let Some(path) = std::env::args().next() {
-        squall_report::was_started_as(&path);
+    let systems = Systems::new(systems);
+    if let Some(code) = squall_engine::serve_if_worker(&systems) {
+        return code;
     }
-    let systems = Systems(systems);
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(e) => {
@@ -117,8 +112,8 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
             | Command::Explain(_)
             | Command::Keep(_)
     );
-    if simulates && systems.0.iter().any(|pack| !pack.may_share_process()) {
-        isolate::restart_with_fixed_addresses();
+    if simulates && systems.all().iter().any(|pack| !pack.may_share_process()) {
+        process::restart_with_fixed_addresses();
     }
     let done = match cli.command {
         Command::Run(args) => commands::run::run(&args, &systems),
@@ -150,13 +145,12 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         }
         Command::Seed(args) => commands::seed::run(&args, &systems),
         Command::Seeds => commands::seed::serve(&systems),
-        Command::Worker(args) => commands::worker::run(&args, &systems),
     };
     match done {
         Ok(exit) => exit.into(),
-        Err(failure) => {
-            _ = failure::write_unlocked(std::io::stderr(), &failure.to_string());
-            failure.code().into()
+        Err(error) => {
+            terminal::print_error(&error);
+            error.code().into()
         }
     }
 }

@@ -6,7 +6,7 @@
 mod tables;
 mod topics;
 
-use crate::{Systems, failure::Failure};
+use squall_engine::{Error, Systems};
 use std::{fs, io, path::Path};
 use topics::{Page, slug};
 
@@ -34,21 +34,21 @@ pub(crate) fn text(systems: &Systems) -> String {
 /// Writes one file per topic into `dir`, with `README.md` as the index, and returns the number of files.
 ///
 /// Fails before writing anything if that would replace a file that this function did not generate.
-pub(crate) fn write(systems: &Systems, dir: &Path) -> Result<usize, Failure> {
+pub(crate) fn write(systems: &Systems, dir: &Path) -> Result<usize, Error> {
     let pages = topics::pages(systems);
     for path in pages.iter().map(|page| dir.join(&page.file)) {
         match fs::read(&path) {
             Ok(old) if !old.starts_with(MARKER.as_bytes()) => {
                 let path = path.display();
-                return Err(Failure::Usage(format!(
+                return Err(Error::Usage(format!(
                     "{path} exists and is not a generated page; remove it or choose another directory"
                 )));
             }
-            Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(Failure::io(&path)(e)),
+            Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(Error::io(&path)(e)),
             _ => {}
         }
     }
-    fs::create_dir_all(dir).map_err(Failure::io(dir))?;
+    fs::create_dir_all(dir).map_err(Error::io(dir))?;
     for (index, Page { file, text, .. }) in pages.iter().enumerate() {
         let footer = if index == 0 {
             String::new()
@@ -59,7 +59,7 @@ pub(crate) fn write(systems: &Systems, dir: &Path) -> Result<usize, Failure> {
             "{MARKER} --out DIR`. Do not edit: the source is in sim/cli/src/reference/. -->\n\n{text}{footer}"
         );
         let path = dir.join(file);
-        fs::write(&path, content).map_err(Failure::io(&path))?;
+        fs::write(&path, content).map_err(Error::io(&path))?;
     }
     Ok(pages.len())
 }

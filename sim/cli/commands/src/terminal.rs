@@ -1,128 +1,112 @@
-//! What people read on a terminal: as wide as that is, with colours that say something, and how far long work is.
+//! Terminal output: line width, colours, errors and progress.
 
 use console::{Style, Term, colors_enabled};
+use squall_engine::{Error, Exit, NONDETERMINISM_CAUSES, clock::unix_ms, process::write_unlocked};
 use std::{
     io::IsTerminal as _,
     sync::atomic::{AtomicU64, Ordering},
 };
 
-/// How wide the terminal is that standard output goes to; `None`: it goes elsewhere.
+/// Returns the terminal's width, or `None` if standard output is not a terminal.
 pub(crate) fn columns() -> Option<usize> {
     Term::stdout()
         .size_checked()
         .map(|(_, columns)| usize::from(columns))
 }
 
-/// Prints a report for people. (`NO_COLOR` and `CLICOLOR_FORCE` say whether there are colours where it is not clear.)
+/// Prints a text report, fitted to the terminal's width. Colours honour `NO_COLOR` and
+/// `CLICOLOR_FORCE`.
 pub(crate) fn show(text: &str) {
-    let text = columns().map_or_else(
-        || text.to_string(),
-        |columns| squall_report::fit(text, columns),
-    );
-    print!(
-        "{}",
-        if colors_enabled() {
-            painted(&text)
-        } else {
-            text
-        }
-    );
-}
-
-/// Verdicts are red, yellow or green, and faults magenta.
-fn painted(text: &str) -> String {
-    let style = |word: &str| {
-        let style = Style::new().force_styling(true).bold();
-        match word {
-            "INVALID" | "invalid" | "FAIL" => Some(style.red()),
-            "UNKNOWN" | "unknown" => Some(style.yellow()),
-            "VALID" | "PASS" => Some(style.green()),
-            _ => None,
-        }
+    let text = match columns() {
+        Some(columns) => squall_report::fit(text, columns),
+        None => text.to_string(),
     };
-    let paint = |line: &str| {
-        // The verdict on a run stands first, that of a checker in the second column of a table.
-        let word = if line.starts_with(' ') {
-            line.split_whitespace().nth(1)
-        } else {
-            line.split_whitespace().next()
-        };
-        let faults: String = line.chars().filter(|c| *c == '█').collect();
-        match word.and_then(|word| Some((word, style(word)?))) {
-            Some((word, style)) => line.replacen(word, &style.apply_to(word).to_string(), 1),
-            None if !faults.is_empty() && line.contains(&faults) => line.replacen(
-                &faults,
-                &Style::new()
-                    .force_styling(true)
-                    .magenta()
-                    .apply_to(&faults)
-                    .to_string(),
-                1,
-            ),
-            None => line.to_string(),
-        }
+    if colors_enabled() {
+        print!("{}", colorize(&text))
+    } else {
+        print!("{text}")
+    }
+}
+
+/// Prints an error, and any advice for it, on standard error.
+pub(crate) fn print_error(error: &Error) {
+    let text = match error {
+        // Diagnostics have their own `error:` labels.
+        Error::Scenario(_) => error.to_string(),
+        Error::Worker { exit, message } if *exit == Exit::Scenario => message.clone(),
+        Error::NonDeterminism(_) => format!("error: {error}\n{NONDETERMINISM_CAUSES}\n"),
+        Error::Aborted(aborted) => match &aborted.replay {
+            Some(replay) => format!("error: {error}\nreplay      {replay}\n"),
+            None => format!("error: {error}\n"),
+        },
+        _ => format!("error: {error}\n"),
     };
-    text.split_inclusive('\n')
-        .map(|line| {
-            paint(line.trim_end_matches('\n')) + if line.ends_with('\n') { "\n" } else { "" }
-        })
-        .collect()
+    _ = write_unlocked(std::io::stderr(), &text);
 }
 
-/// Seconds on a clock that only measures how long work may go on, and when to tell of it.
-pub(crate) fn wall_s() -> u64 {
-    wall_ms() / 1000
+/// Colours verdicts red, yellow or green, and the bars of faults magenta.
+fn colorize(text: &str) -> String {
+    text.split('\n')
+        .map(colorize_line)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
-/// The same in milliseconds.
-pub(crate) fn wall_ms() -> u64 {
-    #[allow(
-        clippy::disallowed_methods,
-        reason = "it is told to people, and decides nothing in a run"
-    )]
-    let now = std::time::SystemTime::now();
-    now.duration_since(std::time::UNIX_EPOCH)
-        .map_or(0, |since| since.as_millis() as u64)
+fn colorize_line(line: &str) -> String {
+    // A run's verdict starts its line. A checker's verdict is the second column of an indented
+    // table.
+    let column = usize::from(line.starts_with(' '));
+    let word = line.split_whitespace().nth(column).unwrap_or_default();
+    let bar: String = line.chars().filter(|c| *c == '█').collect();
+    let style = Style::new().force_styling(true);
+    let (part, style) = match word {
+        "INVALID" | "invalid" | "FAIL" => (word, style.bold().red()),
+        "UNKNOWN" | "unknown" => (word, style.bold().yellow()),
+        "VALID" | "PASS" => (word, style.bold().green()),
+        _ if !bar.is_empty() => (bar.as_str(), style.magenta()),
+        _ => return line.to_string(),
+    };
+    line.replacen(part, &style.apply_to(part).to_string(), 1)
 }
 
-/// Tells how far long work is, on standard error: on a terminal in one line that is written over, elsewhere in a line now and then.
+/// A progress line on standard error. On a terminal it is redrawn in place. In a log, a new line
+/// is added at intervals.
 pub(crate) struct Progress {
     term: Term,
     is_terminal: bool,
-    told: AtomicU64,
+    /// The time of the last log line, in milliseconds since the Unix epoch.
+    last_logged_ms: AtomicU64,
 }
 
 impl Progress {
-    /// A log gets no more than a line in so many seconds.
-    const EVERY: u64 = 15;
+    const LOG_INTERVAL_MS: u64 = 15_000;
 
     pub(crate) fn new() -> Progress {
         Progress {
             term: Term::stderr(),
             is_terminal: std::io::stderr().is_terminal(),
-            told: AtomicU64::new(wall_s()),
+            last_logged_ms: AtomicU64::new(unix_ms()),
         }
     }
 
-    /// It is so far.
-    pub(crate) fn say(&self, text: impl FnOnce() -> String) {
-        let now = wall_s();
+    /// Shows the current progress. `text` is called only if a line is due.
+    pub(crate) fn update(&self, text: impl FnOnce() -> String) {
+        let now = unix_ms();
         if self.is_terminal {
             let columns = usize::from(self.term.size().1).saturating_sub(1);
+            let line: String = text().chars().take(columns).collect();
             self.clear();
-            let _ = self
-                .term
-                .write_str(&text().chars().take(columns).collect::<String>());
-        } else if now >= self.told.load(Ordering::Relaxed) + Progress::EVERY {
-            self.told.store(now, Ordering::Relaxed);
+            _ = self.term.write_str(&line);
+        } else if now >= self.last_logged_ms.load(Ordering::Relaxed) + Self::LOG_INTERVAL_MS {
+            self.last_logged_ms.store(now, Ordering::Relaxed);
             eprintln!("{}", text());
         }
     }
 
-    /// Something else is told now.
+    /// Erases the progress line, so that other output can be printed.
     pub(crate) fn clear(&self) {
         if self.is_terminal {
-            let _ = self.term.clear_line();
+            _ = self.term.clear_line();
         }
     }
 }
@@ -135,24 +119,23 @@ impl Drop for Progress {
 
 #[cfg(test)]
 mod tests {
-    use super::painted;
+    use super::colorize;
 
     #[test]
-    fn colours_say_what_is_wrong() {
-        let text = "INVALID  s (seed 1)\n\n checker  verdict\n raft     valid\n watch    invalid  gap\n  split   ███  invalid\nan invalid word";
-        let colours = painted(text);
-        assert_eq!(console::strip_ansi_codes(&colours), text);
-        let painted: Vec<&str> = colours
+    fn colours_only_verdicts_and_fault_bars() {
+        let text = "INVALID  s (seed 1)\n\n checker  verdict\n raft     valid\n \
+                    watch    invalid  gap\n  split   ███  invalid\nan invalid word";
+        let colored = colorize(text);
+        assert_eq!(console::strip_ansi_codes(&colored), text);
+        let spans: Vec<&str> = colored
             .split("\u{1b}[")
             .filter_map(|part| part.split_once('m'))
             .map(|(_, text)| text)
             .collect();
         assert!(
-            painted.contains(&"INVALID")
-                && painted.contains(&"invalid")
-                && painted.contains(&"███"),
-            "{colours:?}"
+            spans.contains(&"INVALID") && spans.contains(&"invalid") && spans.contains(&"███"),
+            "{colored:?}"
         );
-        assert_eq!(colours.matches("\u{1b}[0m").count(), 3, "{colours:?}");
+        assert_eq!(colored.matches("\u{1b}[0m").count(), 3, "{colored:?}");
     }
 }

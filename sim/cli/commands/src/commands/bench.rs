@@ -1,11 +1,7 @@
 //! `squall bench`: CPU-seconds, not wall-clock.
 
 use super::bench_instructions;
-use crate::{
-    Exit, Systems,
-    failure::Failure,
-    session::{rss_mb, run_once},
-};
+use squall_engine::{Error, Exit, Systems, process::rss_mb, run::run_once};
 use squall_judge::Judgement;
 use squall_report::Format;
 use squall_scenario::plan;
@@ -45,7 +41,7 @@ struct World {
 /// What the speed bars are measured on.
 const WORLD: &str = include_str!("bench_world.yaml");
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     match &args.what {
         What::World(world) if world.instructions.are_asked() => {
             world.instructions.run(&world.scenarios, world.seed)
@@ -55,18 +51,21 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     }
 }
 
-fn bench_world(args: &World, systems: &Systems) -> Result<Exit, Failure> {
+fn bench_world(args: &World, systems: &Systems) -> Result<Exit, Error> {
     let (name, text) = match &args.scenarios[..] {
         [_, _, ..] => {
-            return Err(Failure::Usage(
+            return Err(Error::Usage(
                 "several scenarios go with --instructions".to_string(),
             ));
         }
-        [path] => (path.display().to_string(), crate::input::read(path)?),
+        [path] => (
+            path.display().to_string(),
+            squall_engine::input::read(path)?,
+        ),
         [] => ("bench_world.yaml".to_string(), WORLD.to_string()),
     };
     let scenario = squall_scenario::parse(&name, &text, &systems.vocabulary())
-        .map_err(|d| Failure::Scenario(Box::new(d)))?;
+        .map_err(|d| Error::Scenario(Box::new(d)))?;
     let (mut speeds, mut rates, mut shares, mut rss_early) =
         (Vec::new(), Vec::new(), Vec::new(), 0.0);
     let mut peak = 0f64;

@@ -2,9 +2,9 @@
 //!
 //! With the feature `compare` the crates porcupine-rs and todc-utils are measured beside it, on the same histories.
 
-use crate::{Exit, failure::Failure, session::peak_rss_mb};
 use cpu_time::ProcessTime;
 use serde_json::{Value as Json, json};
+use squall_engine::{Error, Exit, process::peak_rss_mb};
 use squall_etcd_model::checks::{generate, linearizable};
 use squall_history::{stream, write_jsonl};
 use squall_linear::{Effort, Found, MODELS, Options, RawHistory, formats};
@@ -63,7 +63,7 @@ pub(crate) struct Args {
 /// How long a row of another checker may take.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     if let Some(n) = args.differential {
         return differential(n, args.seed);
     }
@@ -101,7 +101,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
 }
 
 /// Decides random histories in every way, and says where two ways differ.
-fn differential(n: u64, seed: u64) -> Result<Exit, Failure> {
+fn differential(n: u64, seed: u64) -> Result<Exit, Error> {
     let (mut legal, mut illegal) = (0u64, 0u64);
     for i in 0..n {
         let mut draws = stream(seed.wrapping_add(i), "differential");
@@ -125,14 +125,14 @@ fn differential(n: u64, seed: u64) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-fn write_generated(file: &Path, spec: generate::Spec) -> Result<(), Failure> {
-    let mut out = BufWriter::new(File::create(file).map_err(Failure::io(file))?);
+fn write_generated(file: &Path, spec: generate::Spec) -> Result<(), Error> {
+    let mut out = BufWriter::new(File::create(file).map_err(Error::io(file))?);
     write_jsonl(
         generate::generate(spec).map(squall_history::Entry::untyped),
         &mut out,
     )
     .and_then(|()| out.flush())
-    .map_err(Failure::io(file))
+    .map_err(Error::io(file))
 }
 
 struct Rows {
@@ -205,9 +205,9 @@ fn child(arguments: &[&str]) -> Option<Json> {
     serde_json::from_str(text.lines().last()?).ok()
 }
 
-fn recorded(dir: &Path, times: u64, rows: &mut Rows) -> Result<(), Failure> {
+fn recorded(dir: &Path, times: u64, rows: &mut Rows) -> Result<(), Error> {
     let path = dir.join("etcd/VERDICTS");
-    let verdicts = fs::read_to_string(&path).map_err(Failure::io(&path))?;
+    let verdicts = fs::read_to_string(&path).map_err(Error::io(&path))?;
     let etcd: Vec<(PathBuf, &str)> = verdicts
         .lines()
         .filter_map(|line| line.split_once(' '))
@@ -307,8 +307,8 @@ fn recorded(dir: &Path, times: u64, rows: &mut Rows) -> Result<(), Failure> {
     Ok(())
 }
 
-fn generated(args: &Args, rows: &mut Rows) -> Result<(), Failure> {
-    let dir = tempfile::tempdir().map_err(Failure::io(Path::new("a temporary directory")))?;
+fn generated(args: &Args, rows: &mut Rows) -> Result<(), Error> {
+    let dir = tempfile::tempdir().map_err(Error::io(Path::new("a temporary directory")))?;
     let file = dir.path().join("history.jsonl");
     for (name, ops, clients, keys, unknown) in [
         ("1,000,000 operations, 10 clients", 1_000_000, 10, 100, 0),
@@ -372,10 +372,10 @@ fn generated(args: &Args, rows: &mut Rows) -> Result<(), Failure> {
 }
 
 /// One history, one checker, some times over.
-fn measure(file: &Path, engine: &str, times: u64) -> Result<Json, Failure> {
-    let text = fs::read_to_string(file).map_err(Failure::io(file))?;
+fn measure(file: &Path, engine: &str, times: u64) -> Result<Json, Error> {
+    let text = fs::read_to_string(file).map_err(Error::io(file))?;
     let started = ProcessTime::now();
-    let bad = |e: String| Failure::Usage(format!("{}: {e}", file.display()));
+    let bad = |e: String| Error::Usage(format!("{}: {e}", file.display()));
     let (format, history) =
         formats::read(&text, formats::ReadOptions::default()).map_err(|e| bad(e.to_string()))?;
     let read_ms = started.elapsed().as_secs_f64() * 1e3;

@@ -1,7 +1,7 @@
 //! `squall bench world --instructions`: what runs cost, whatever else the machine does meanwhile.
 
-use crate::{Exit, failure::Failure};
 use serde::{Deserialize, Serialize};
+use squall_engine::{Error, Exit};
 use std::{
     collections::BTreeMap,
     fs, io,
@@ -44,7 +44,7 @@ struct Baseline {
 }
 
 /// What this binary executes for one run of a scenario, in millions. Starting and reading the scenario are in it.
-fn count(binary: &Path, scenario: Option<&Path>, seed: u64) -> Result<u64, Failure> {
+fn count(binary: &Path, scenario: Option<&Path>, seed: u64) -> Result<u64, Error> {
     let mut command = Command::new("valgrind");
     command
         .args([
@@ -59,9 +59,9 @@ fn count(binary: &Path, scenario: Option<&Path>, seed: u64) -> Result<u64, Failu
         .args(["--runs", "1", "--seed", &seed.to_string()]);
     let out = command.output().map_err(|e| match e.kind() {
         io::ErrorKind::NotFound => {
-            Failure::Usage("instructions are counted by valgrind: install it".to_string())
+            Error::Usage("instructions are counted by valgrind: install it".to_string())
         }
-        _ => Failure::Usage(format!("valgrind: {e}")),
+        _ => Error::Usage(format!("valgrind: {e}")),
     })?;
     let said = String::from_utf8_lossy(&out.stderr);
     // ==123== I refs:        1,234,567
@@ -72,7 +72,7 @@ fn count(binary: &Path, scenario: Option<&Path>, seed: u64) -> Result<u64, Failu
         .next();
     match refs.and_then(|number| number.parse::<u64>().ok()) {
         Some(refs) if out.status.success() => Ok(refs / 1_000_000),
-        _ => Err(Failure::Usage(format!(
+        _ => Err(Error::Usage(format!(
             "{} did not end well under valgrind:\n{said}",
             binary.display()
         ))),
@@ -85,14 +85,14 @@ impl Args {
     }
 
     /// Counts them, of the usual scenario if none is named.
-    pub(crate) fn run(&self, scenarios: &[PathBuf], seed: u64) -> Result<Exit, Failure> {
+    pub(crate) fn run(&self, scenarios: &[PathBuf], seed: u64) -> Result<Exit, Error> {
         let mine =
-            std::env::current_exe().map_err(|e| Failure::Usage(format!("this binary: {e}")))?;
+            std::env::current_exe().map_err(|e| Error::Usage(format!("this binary: {e}")))?;
         let kept = match &self.baseline {
             Some(path) if !self.write => {
-                let text = fs::read_to_string(path).map_err(Failure::io(path))?;
+                let text = fs::read_to_string(path).map_err(Error::io(path))?;
                 serde_json::from_str(&text)
-                    .map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))?
+                    .map_err(|e| Error::Usage(format!("{}: {e}", path.display())))?
             }
             _ => Baseline::default(),
         };
@@ -127,7 +127,7 @@ impl Args {
             let text = serde_json::to_string_pretty(&counted)
                 .expect("names and numbers can be written")
                 + "\n";
-            fs::write(path, text).map_err(Failure::io(path))?;
+            fs::write(path, text).map_err(Error::io(path))?;
         }
         if grown {
             println!(

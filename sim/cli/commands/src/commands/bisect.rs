@@ -1,11 +1,11 @@
 //! `squall bisect`: finds the first commit at which a plan fails. It runs `git bisect` in a temporary worktree.
 
-use crate::{
-    Exit, Systems,
-    bundle::Given,
-    commands::shrink::{load_plan, smallest_plan},
-    failure::Failure,
+use squall_engine::{
+    Error, Exit, Systems,
+    artifacts::smallest_plan_path,
+    bundle::RunInput,
     project::{self, Project},
+    scenario::load_plan,
 };
 use std::{
     fs,
@@ -57,15 +57,15 @@ struct Tree {
     dir: TempDir,
 }
 
-fn git(dir: &Path, args: &[&str]) -> Result<String, Failure> {
+fn git(dir: &Path, args: &[&str]) -> Result<String, Error> {
     let out = Command::new("git")
         .args(args)
         .current_dir(dir)
         .output()
-        .map_err(Failure::io(Path::new("git")))?;
+        .map_err(Error::io(Path::new("git")))?;
     match out.status.success() {
         true => Ok(String::from_utf8_lossy(&out.stdout).trim().to_string()),
-        false => Err(Failure::Usage(format!(
+        false => Err(Error::Usage(format!(
             "git {}: {}",
             args.join(" "),
             String::from_utf8_lossy(&out.stderr).trim()
@@ -74,9 +74,9 @@ fn git(dir: &Path, args: &[&str]) -> Result<String, Failure> {
 }
 
 impl Tree {
-    fn at(commit: &str) -> Result<Tree, Failure> {
+    fn at(commit: &str) -> Result<Tree, Error> {
         let repository = PathBuf::from(git(Path::new("."), &["rev-parse", "--show-toplevel"])?);
-        let dir = tempfile::tempdir().map_err(Failure::io(Path::new("a temporary directory")))?;
+        let dir = tempfile::tempdir().map_err(Error::io(Path::new("a temporary directory")))?;
         let tree = Tree { repository, dir };
         git(
             &tree.repository,
@@ -112,11 +112,11 @@ impl Drop for Tree {
     }
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     // From now on a signal ends what runs, and then this.
-    let interrupted = crate::interrupt::interrupted();
-    let given = Given::open(&args.plan)?;
-    let path = smallest_plan(&given.path)?;
+    let interrupted = squall_engine::interrupt::flag();
+    let given = RunInput::open(&args.plan)?;
+    let path = smallest_plan_path(&given.path)?;
     // What is no plan would be skipped at each commit, after its build.
     load_plan(&path, systems)?;
     if args.build.is_none() {
@@ -134,11 +134,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
                 &format!("{name}^{{commit}}"),
             ],
         )
-        .map_err(|_| Failure::Usage(format!("`{name}` is not a commit of this repository")))
+        .map_err(|_| Error::Usage(format!("`{name}` is not a commit of this repository")))
     };
     let (good, bad) = (resolve(&args.good)?, resolve(&args.bad)?);
     if good == bad {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "--good {} and --bad {} are the same commit",
             args.good, args.bad
         )));
@@ -149,15 +149,15 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     )
     .is_ok()
     {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "--bad {} is an ancestor of --good {}: swap them",
             args.bad, args.good
         )));
     }
     let tree = Tree::at(&bad)?;
     let plan = tree.dir.path().join("plan.yaml");
-    fs::copy(&path, &plan).map_err(Failure::io(&path))?;
-    let project = Project::here();
+    fs::copy(&path, &plan).map_err(Error::io(&path))?;
+    let project = Project::current();
     let binary = args.binary.clone().unwrap_or_else(|| project.binary());
     let binary = if binary.components().count() == 1 {
         Path::new(".").join(binary)
@@ -176,7 +176,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             .env("REPLAY", REPLAY)
             .stdout(Stdio::from(std::io::stderr()))
             .status()
-            .map_err(Failure::io(Path::new("sh")))
+            .map_err(Error::io(Path::new("sh")))
     };
     let is_interrupted = || interrupted.load(std::sync::atomic::Ordering::Relaxed);
     // git trusts both ends, and would blame an innocent commit if either were wrong.
@@ -211,7 +211,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
                 format!("the replay gave no verdict (exit code {code}). Choose another commit")
             }
         };
-        return Err(Failure::Usage(format!("{flag} {name}: {problem}")));
+        return Err(Error::Usage(format!("{flag} {name}: {problem}")));
     }
     git(&dir, &["checkout", "--quiet", "--force", "--detach", &bad])?;
     git(&dir, &["bisect", "start", &bad, &good])?;

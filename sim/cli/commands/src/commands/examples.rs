@@ -1,6 +1,7 @@
 //! `squall examples`: writes the bundled scenarios, so that an installed binary needs no checkout.
 
-use crate::{Exit, Systems, commands::schema, failure::Failure};
+use crate::commands::schema;
+use squall_engine::{Error, Exit, Systems};
 use std::{fs, io, path::PathBuf};
 
 /// The path and contents of each bundled scenario. The build script generates this table.
@@ -13,7 +14,7 @@ pub(crate) struct Args {
     dir: PathBuf,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let schema = schema::text(systems);
     let (mut written, mut unchanged, mut edited) = (0, 0, 0);
     for (name, contents) in SCENARIOS
@@ -33,11 +34,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let parent = path.parent().unwrap_or(&args.dir);
-                fs::create_dir_all(parent).map_err(Failure::io(parent))?;
-                fs::write(&path, contents).map_err(Failure::io(&path))?;
+                fs::create_dir_all(parent).map_err(Error::io(parent))?;
+                fs::write(&path, contents).map_err(Error::io(&path))?;
                 written += 1;
             }
-            Err(error) => return Err(Failure::io(&path)(error)),
+            Err(error) => return Err(Error::io(&path)(error)),
         }
     }
     println!(

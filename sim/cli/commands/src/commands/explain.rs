@@ -5,14 +5,17 @@ mod lab;
 
 use self::lab::{Lab, Narrowed, TRIALS_FOR_CLAIM, narrowed};
 use crate::{
-    Exit, Systems,
-    bundle::Given,
-    commands::shrink::{Wanted, broken, earliest, fresh, load_plan, smallest_plan},
-    commands::trials::TraceResponse,
-    failure::Failure,
-    isolate::Job,
-    session::{Judged, run_once},
+    commands::shrink::{Wanted, broken, earliest, fresh},
     terminal::{Progress, show},
+};
+use squall_engine::{
+    Error, Exit, Systems,
+    artifacts::smallest_plan_path,
+    bundle::RunInput,
+    isolate::Job,
+    run::{CheckedRun, run_once},
+    scenario::load_plan,
+    trials::TraceResponse,
 };
 use squall_history::{CompletedOp, EffectChange, EffectResult, EntryKind, OpEnd, SimTime, View};
 use squall_judge::every;
@@ -39,15 +42,15 @@ const DRAWN_ANEW: u64 = 12;
 /// So long after the violation, whoever sees it has seen it.
 const AFTER: Duration = Duration::from_millis(50);
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
-    let interrupted = crate::interrupt::interrupted();
-    let given = Given::open(&args.plan)?;
-    let path = smallest_plan(&given.path)?;
-    let name = given.name(&args.plan, &path);
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let interrupted = squall_engine::interrupt::flag();
+    let given = RunInput::open(&args.plan)?;
+    let path = smallest_plan_path(&given.path)?;
+    let name = given.display_name(&path);
     let plan = load_plan(&path, systems)?;
     let judged = run_once(&plan, systems)?;
     let Some((wanted, at)) = earliest(&judged) else {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{name} does not fail: there is nothing to explain"
         )));
     };
@@ -120,7 +123,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     })
 }
 
-fn summary(judged: &Judged, wanted: &Wanted) -> String {
+fn summary(judged: &CheckedRun, wanted: &Wanted) -> String {
     broken(judged)
         .find(|(name, _)| *name == wanted.checker)
         .map(|(_, witness)| flat(&witness.summary))
@@ -135,7 +138,7 @@ fn flat(text: &str) -> String {
 }
 
 /// What led to the last answer that shows the failure, message by message.
-fn answer(lab: &mut Lab<'_>, plan: &Plan, judged: &Judged) -> Result<(), Failure> {
+fn answer(lab: &mut Lab<'_>, plan: &Plan, judged: &CheckedRun) -> Result<(), Error> {
     let Some((_, witness)) = broken(judged).find(|(name, _)| *name == lab.wanted.checker) else {
         return Ok(());
     };
@@ -179,7 +182,7 @@ fn answer(lab: &mut Lab<'_>, plan: &Plan, judged: &Judged) -> Result<(), Failure
 }
 
 /// Whom faults hit in the run, and what becomes of it if they spare one of these.
-fn hit(lab: &mut Lab<'_>, plan: &Plan, worlds: &[u64], judged: &Judged) {
+fn hit(lab: &mut Lab<'_>, plan: &Plan, worlds: &[u64], judged: &CheckedRun) {
     let mut all = BTreeSet::new();
     for entry in &judged.run.history {
         let EntryKind::Effect(effect) = &entry.what else {

@@ -1,6 +1,6 @@
 //! `squall init`: writes an example service, its harness and two scenarios.
 
-use crate::{Exit, failure::Failure};
+use squall_engine::{Error, Exit};
 use squall_init::Source;
 use std::path::PathBuf;
 
@@ -19,14 +19,14 @@ pub(crate) struct Args {
     path: Option<PathBuf>,
 }
 
-pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     let source = match &args.path {
         Some(checkout) => Source::path(checkout),
         None => Source::git(args.git.as_deref(), args.rev.as_deref()),
     };
     let summary = source
         .and_then(|source| squall_init::create(&args.dir, &source))
-        .map_err(|error| Failure::Usage(error.to_string()))?;
+        .map_err(|error| Error::Usage(error.to_string()))?;
     println!("{summary}");
     Ok(Exit::Ok)
 }

@@ -1,11 +1,9 @@
 //! `squall keep`: a failing plan becomes a regression, which every sweep runs first.
 
-use crate::{
-    Exit, Systems,
-    artifacts::code,
-    commands::shrink::{load_plan, smallest_plan, wanted},
-    failure::Failure,
-    session::run_once,
+use crate::commands::shrink::wanted;
+use squall_engine::{
+    Error, Exit, Systems, artifacts::smallest_plan_path, build_info, run::run_once,
+    scenario::load_plan,
 };
 use squall_scenario::Expect;
 use std::{fs, path::PathBuf};
@@ -22,8 +20,8 @@ pub(crate) struct Args {
     into: PathBuf,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
-    let path = smallest_plan(&args.plan)?;
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let path = smallest_plan_path(&args.plan)?;
     let plan = load_plan(&path, systems)?;
     let name = args
         .name
@@ -34,13 +32,13 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             .bytes()
             .all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
     {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "`{name}` is not a name of letters, digits and dashes"
         )));
     }
     let (old, seed) = (plan.name.clone(), plan.seed.clone().unwrap_or_default());
     let Some((wanted, _)) = wanted(&plan, &run_once(&plan, systems)?) else {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} does not fail: there is nothing to keep",
             path.display()
         )));
@@ -55,7 +53,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             within_seeds: 1,
         },
     };
-    let source = crate::input::read(&path)?;
+    let source = squall_engine::input::read(&path)?;
     let comments: String = source
         .lines()
         .take_while(|line| line.starts_with('#'))
@@ -63,18 +61,18 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         .collect();
     let text = format!(
         "{comments}# Kept from `{old}`, seed {seed}, found at commit {}.\n{}",
-        code().commit,
+        build_info::current().commit,
         plan.to_yaml_text()
     );
-    fs::create_dir_all(&args.into).map_err(Failure::io(&args.into))?;
+    fs::create_dir_all(&args.into).map_err(Error::io(&args.into))?;
     let out = args.into.join(format!("{name}.yaml"));
     if out.exists() {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} exists: give another --name",
             out.display()
         )));
     }
-    fs::write(&out, text).map_err(Failure::io(&out))?;
+    fs::write(&out, text).map_err(Error::io(&out))?;
     println!("{}: every sweep runs it first", out.display());
     Ok(Exit::Ok)
 }

@@ -1,7 +1,7 @@
 //! `squall lint`: reports every error in scenarios and plans, without running them.
 
-use crate::{Exit, Systems, commands::sweep::files, failure::Failure, input};
 use serde_json::json;
+use squall_engine::{Error, Exit, Systems, input, scenario::find_files};
 use squall_scenario::parse;
 use std::path::PathBuf;
 
@@ -15,8 +15,8 @@ pub(crate) struct Args {
     json: bool,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
-    let files = files(&args.paths)?;
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let files = find_files(&args.paths)?;
     if files.is_empty() {
         eprintln!("nothing is selected: there is no .yaml in there");
         return Ok(Exit::Nothing);
@@ -29,7 +29,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         {
             Ok(Ok(_)) => continue,
             Ok(Err(diagnostics)) => diagnostics,
-            Err(Failure::Scenario(diagnostics)) => *diagnostics,
+            Err(Error::Scenario(diagnostics)) => *diagnostics,
             Err(failure) => return Err(failure),
         };
         errors += diagnostics.all.len();

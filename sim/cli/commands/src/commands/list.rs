@@ -1,6 +1,6 @@
 //! `squall list`: prints the registries of faults, workloads, checkers and other names, or the scenario reference.
 
-use crate::{Exit, Systems, failure::Failure};
+use squall_engine::{Error, Exit, Systems};
 use squall_history::Event;
 use squall_judge::Checker;
 use squall_report::{Format, Kind, REGISTRY};
@@ -94,10 +94,10 @@ fn row(name: &str, about: &str) -> [String; 2] {
     [name.to_string(), about.to_string()]
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     if let Some(dir) = &args.out {
         if !matches!(args.what, What::Reference) {
-            return Err(Failure::Usage(
+            return Err(Error::Usage(
                 "`--out` applies only to `list reference`".to_string(),
             ));
         }

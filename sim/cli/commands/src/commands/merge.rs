@@ -1,9 +1,6 @@
 //! `squall merge`: combines the shards of a sweep into the result that one machine would have produced.
 
 use crate::{
-    Exit,
-    artifacts::new_directory,
-    bundle::unzip,
     commands::sweep::{
         finish,
         item::{Chosen, expected, items},
@@ -12,9 +9,9 @@ use crate::{
         state::{Asked, MergedShard, record, record_files},
         with_junit,
     },
-    failure::Failure,
     terminal::columns,
 };
+use squall_engine::{Error, Exit, artifacts::create_report_dir, bundle::unzip};
 use squall_report::{Added, CommandLine, Record, Sweep};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -55,13 +52,13 @@ struct Part {
     first: String,
 }
 
-fn find(dir: &Path, depth: u32, into: &mut Vec<PathBuf>) -> Result<(), Failure> {
+fn find(dir: &Path, depth: u32, into: &mut Vec<PathBuf>) -> Result<(), Error> {
     if dir.join("sweep.json").is_file() {
         into.push(dir.to_path_buf());
         return Ok(());
     }
-    for entry in fs::read_dir(dir).map_err(Failure::io(dir))? {
-        let entry = entry.map_err(Failure::io(dir))?;
+    for entry in fs::read_dir(dir).map_err(Error::io(dir))? {
+        let entry = entry.map_err(Error::io(dir))?;
         // A link, such as `latest`, leads to what is found anyway.
         if depth > 0 && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             find(&entry.path(), depth - 1, into)?;
@@ -71,11 +68,11 @@ fn find(dir: &Path, depth: u32, into: &mut Vec<PathBuf>) -> Result<(), Failure> 
 }
 
 impl Part {
-    fn read(dir: PathBuf) -> Result<Part, Failure> {
+    fn read(dir: PathBuf) -> Result<Part, Error> {
         let (asked, files) = (Asked::read(&dir)?, record_files(&dir)?);
         let mut first = String::new();
         if let Some(file) = files.first() {
-            let opened = fs::File::open(file).map_err(Failure::io(file))?;
+            let opened = fs::File::open(file).map_err(Error::io(file))?;
             _ = BufReader::new(opened).read_line(&mut first);
         }
         Ok(Part {
@@ -149,7 +146,7 @@ impl Part {
 }
 
 /// Gives the parts written by release 1657bdb, which list no scenarios, those of an earlier merge or those that their records imply.
-fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Failure> {
+fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Error> {
     let scenarios = match parts.iter().find(|part| !part.asked.scenarios.is_empty()) {
         Some(part) => part.asked.scenarios.clone(),
         None => legacy::infer_scenarios(
@@ -168,16 +165,16 @@ fn complete_legacy_parts(parts: &mut [Part]) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     with_junit(&args.output, || merge_all(args))
 }
 
-fn merge_all(args: &Args) -> Result<Exit, Failure> {
+fn merge_all(args: &Args) -> Result<Exit, Error> {
     let (mut found, mut unpacked): (Vec<PathBuf>, Vec<TempDir>) = Default::default();
     for given in &args.parts {
         let dir = if given.is_dir() && given.ancestors().any(Path::is_symlink) {
             // `latest` is about to point at the directory that this command creates.
-            fs::canonicalize(given).map_err(Failure::io(given))?
+            fs::canonicalize(given).map_err(Error::io(given))?
         } else if given.is_dir() {
             given.clone()
         } else {
@@ -187,7 +184,7 @@ fn merge_all(args: &Args) -> Result<Exit, Failure> {
         let before = found.len();
         find(&dir, DEPTH, &mut found)?;
         if found.len() == before {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{} contains no sweep: no sweep.json was found",
                 given.display()
             )));
@@ -204,22 +201,22 @@ fn merge_all(args: &Args) -> Result<Exit, Failure> {
         .iter()
         .find_map(|part| Some((part, part.differs(one, args.trust_commit)?)))
     {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} and {} are not shards of one sweep: they ran {what}",
             one.dir.display(),
             other.dir.display()
         )));
     }
-    let dir = new_directory(&args.reports)?;
+    let dir = create_report_dir(&args.reports)?;
     let path = dir.join("records.jsonl");
-    let mut out = BufWriter::new(fs::File::create_new(&path).map_err(Failure::io(&path))?);
+    let mut out = BufWriter::new(fs::File::create_new(&path).map_err(Error::io(&path))?);
     let (mut sweep, mut shards) = (Sweep::default(), BTreeSet::new());
     let is_sharded = parts.iter().any(|part| part.asked.shard.is_some());
     for part in &parts {
         let records = merge(part, &dir, &mut sweep, &mut out)?;
         shards.extend(part.shards(records, is_sharded));
     }
-    out.flush().map_err(Failure::io(&path))?;
+    out.flush().map_err(Error::io(&path))?;
     // Only the shards that stopped early are excused when this result is merged again, not the whole sweep.
     let mut asked = one.asked.clone();
     (asked.shard, asked.ended, asked.ended_after, asked.merged) =
@@ -285,15 +282,15 @@ type Batch = Vec<(Vec<u8>, Record)>;
 const BATCH: usize = 256;
 
 /// Reads the records of a file, and hands them over in order.
-fn read(file: &Path, over: &SyncSender<Batch>) -> Result<(), Failure> {
+fn read(file: &Path, over: &SyncSender<Batch>) -> Result<(), Error> {
     let mut lines =
-        BufReader::with_capacity(1 << 18, fs::File::open(file).map_err(Failure::io(file))?);
+        BufReader::with_capacity(1 << 18, fs::File::open(file).map_err(Error::io(file))?);
     let mut batch = Batch::new();
     loop {
         let mut line = vec![];
         if lines
             .read_until(b'\n', &mut line)
-            .map_err(Failure::io(file))?
+            .map_err(Error::io(file))?
             == 0
         {
             _ = over.send(batch);
@@ -311,12 +308,7 @@ fn read(file: &Path, over: &SyncSender<Batch>) -> Result<(), Failure> {
 }
 
 /// Adds the records of a shard and copies its saved runs. Returns the number of records.
-fn merge(
-    part: &Part,
-    dir: &Path,
-    sweep: &mut Sweep,
-    out: &mut impl Write,
-) -> Result<usize, Failure> {
+fn merge(part: &Part, dir: &Path, sweep: &mut Sweep, out: &mut impl Write) -> Result<usize, Error> {
     std::thread::scope(|scope| {
         let (over, batches) = sync_channel::<Batch>(4);
         let reads = scope.spawn(move || part.files.iter().try_for_each(|file| read(file, &over)));
@@ -338,11 +330,11 @@ fn merge(
                     && !sweep.has(&record.scenario, &record.seed),
             );
             if sweep.add(record) != Added::Again {
-                out.write_all(&line).map_err(Failure::io(dir))?;
+                out.write_all(&line).map_err(Error::io(dir))?;
             }
         }
         reads.join().unwrap_or_else(|_| {
-            Err(Failure::Run(squall_run::RunError::Harness(
+            Err(Error::Run(squall_run::RunError::Harness(
                 "reading records panicked".to_string(),
             )))
         })?;
@@ -351,7 +343,7 @@ fn merge(
 }
 
 /// Where the run of a record is kept from now on, if it was kept.
-fn kept_here(record: &Record, part: &Part, dir: &Path) -> Result<Option<String>, Failure> {
+fn kept_here(record: &Record, part: &Part, dir: &Path) -> Result<Option<String>, Error> {
     let Some(kept) = &record.kept else {
         return Ok(None);
     };
@@ -367,15 +359,15 @@ fn kept_here(record: &Record, part: &Part, dir: &Path) -> Result<Option<String>,
     let (from, to) = (part.dir.join(&place), dir.join(&place));
     let now = to.display().to_string();
     if from.is_dir() && !to.exists() {
-        copy(&from, &to, (kept, &now)).map_err(Failure::io(&to))?;
+        copy(&from, &to, (kept, &now)).map_err(Error::io(&to))?;
     }
     Ok(to.exists().then_some(now))
 }
 
 /// The same record, kept elsewhere.
-fn with_kept(line: &[u8], kept: &str) -> Result<Vec<u8>, Failure> {
+fn with_kept(line: &[u8], kept: &str) -> Result<Vec<u8>, Error> {
     let read = serde_json::from_slice::<Record>(line);
-    let record = read.map_err(|e| Failure::Usage(format!("invalid record: {e}")))?;
+    let record = read.map_err(|e| Error::Usage(format!("invalid record: {e}")))?;
     Ok(Record {
         kept: Some(kept.to_string()),
         ..record

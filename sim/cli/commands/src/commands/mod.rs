@@ -1,4 +1,4 @@
-//! The commands: one file each.
+//! The subcommands, one module each.
 
 #[cfg(feature = "etcd")]
 pub(crate) mod bench;
@@ -29,6 +29,4 @@ pub(crate) mod schema;
 pub(crate) mod seed;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
-pub(crate) mod trials;
 pub(crate) mod tune;
-pub(crate) mod worker;

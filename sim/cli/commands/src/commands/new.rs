@@ -1,6 +1,6 @@
 //! `squall new`: a scenario to begin with.
 
-use crate::{Exit, Systems, failure::Failure};
+use squall_engine::{Error, Exit, Systems};
 use std::{fs, io, path::PathBuf};
 
 #[derive(clap::Args)]
@@ -9,7 +9,7 @@ pub(crate) struct Args {
     path: PathBuf,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let stem = args
         .path
         .file_stem()
@@ -24,7 +24,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             "{}: give a file such as my-first.yaml, named with letters, digits and dashes",
             args.path.display()
         );
-        return Err(Failure::Usage(text));
+        return Err(Error::Usage(text));
     }
     // Of the system that is meant where none is named.
     let Some((pack, workload)) = systems
@@ -32,7 +32,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         .first()
         .and_then(|pack| Some((pack, pack.workloads().first()?)))
     else {
-        return Err(Failure::Usage(
+        return Err(Error::Usage(
             "there is no system whose clients ask anything".to_string(),
         ));
     };
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         .create_new(true)
         .open(&args.path);
     let written = file.and_then(|mut file| io::Write::write_all(&mut file, text.as_bytes()));
-    written.map_err(Failure::io(&args.path))?;
+    written.map_err(Error::io(&args.path))?;
     let command = |name: &str| squall_report::CommandLine::new(name).path(&args.path);
     println!(
         "{}: edit it, `{}`, `{}`",

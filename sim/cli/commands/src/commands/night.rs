@@ -7,7 +7,7 @@ mod kubernetes;
 mod setup;
 mod template;
 
-use crate::{Exit, failure::Failure};
+use squall_engine::{Error, Exit};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -28,7 +28,7 @@ enum What {
     Page(history::Page),
 }
 
-pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     match &args.what {
         What::Init(args) => init::run(args),
         What::Add(args) => history::add(args),

@@ -1,6 +1,6 @@
 //! `squall plan`: what a seed makes of a scenario.
 
-use crate::{Exit, Systems, failure::Failure, session::load};
+use squall_engine::{Error, Exit, Systems, scenario::load};
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
@@ -15,7 +15,7 @@ pub(crate) struct Args {
     bug: Vec<String>,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let scenario = load(&args.scenario, &args.bug, systems)?.scenario;
     print!(
         "{}",

@@ -4,7 +4,7 @@
 //! This is how a false alarm on the original would show. Time is real here: it is the one run that cannot be
 //! repeated.
 
-use crate::{Exit, Systems, failure::Failure, session::load};
+use squall_engine::{Error, Exit, Systems, scenario::load};
 use squall_env::{Env, LocalInstant, real::TokioEnv};
 use squall_history::{Entry, EntryKind, History, SimTime, View, write_jsonl};
 use squall_judge::{check_all, every};
@@ -45,7 +45,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 /// How long each last read is tried.
 const LAST_READS: Duration = Duration::from_secs(5);
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let scenario = load(&args.scenario, &[], systems)?.scenario;
     let plan = plan(&scenario, args.seed);
     if !plan.faults.is_empty() {
@@ -56,17 +56,17 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
-    let runtime = runtime.map_err(|e| Failure::Usage(format!("cannot start: {e}")))?;
+    let runtime = runtime.map_err(|e| Error::Usage(format!("cannot start: {e}")))?;
     let system = systems.get(&plan.system)?;
     let own = system.checkers();
-    let history = crate::interrupt::despite_broken_pipes(|| {
+    let history = squall_engine::interrupt::ignoring_sigpipe(|| {
         runtime.block_on(record(&plan, system, &args.endpoints))
     })?;
     if let Some(path) = &args.history {
-        let mut file = BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
+        let mut file = BufWriter::new(fs::File::create(path).map_err(Error::io(path))?);
         write_jsonl(&history, &mut file)
             .and_then(|()| file.flush())
-            .map_err(Failure::io(path))?;
+            .map_err(Error::io(path))?;
     }
     let view = View::new(&history);
     let ops = view.ops();
@@ -138,14 +138,14 @@ async fn record(
     plan: &Plan,
     system: Arc<dyn Pack>,
     endpoints: &[SocketAddr],
-) -> Result<History, Failure> {
+) -> Result<History, Error> {
     let mut options = plan.client_options.clone();
     if options.timeout == ClientOptions::default().timeout {
         options.timeout = OP_TIMEOUT;
     }
     let nodes = endpoints.len() as u32;
     if let Some(node) = options.only(1, nodes).filter(|node| node.0 > nodes) {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "clients ask only {node}, but n{nodes} is the last of the endpoints"
         )));
     }
@@ -173,9 +173,9 @@ async fn record(
             "clients of the system `{}` are simulated only: it cannot be recorded",
             system.name()
         );
-        return Err(Failure::Usage(why));
+        return Err(Error::Usage(why));
     }
-    system.is_new(endpoints).await.map_err(Failure::Usage)?;
+    system.is_new(endpoints).await.map_err(Error::Usage)?;
     let leftovers = system.leftovers();
     let connect: Connect = Arc::new(move |client: Newcomer| {
         system
@@ -202,7 +202,7 @@ async fn record(
     for client in running {
         client
             .await
-            .map_err(|e| Failure::Run(RunError::Harness(format!("a client ended badly: {e}"))))?;
+            .map_err(|e| Error::Run(RunError::Harness(format!("a client ended badly: {e}"))))?;
     }
     notes.write(EntryKind::Healed {
         within: WITHIN.as_nanos() as u64,

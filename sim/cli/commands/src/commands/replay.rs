@@ -1,16 +1,18 @@
 //! `squall replay`: a plan, run again exactly.
 
-use super::{
-    run::{Asked, Output, finish_one, jobs, parting},
-    shrink::{load_plan, plan_path},
+use super::run::{Mode, Output, run_and_print};
+use crate::terminal;
+use squall_engine::{
+    Error, Exit, Systems,
+    artifacts::{SavedDigest, SavedRun},
+    bundle::RunInput,
+    run::{run_once, run_traced},
 };
-use crate::{
-    Exit, Systems,
-    artifacts::{differs, digest_of},
-    bundle::Given,
-    failure::Failure,
-    session::{run_once, run_traced},
-    terminal,
+use squall_engine::{
+    artifacts::plan_path,
+    history::{self, first_difference},
+    run::isolated_history,
+    scenario::load_plan,
 };
 use squall_history::{ClientId, Entry, EntryKind, History, NodeId, Party, SimTime};
 use squall_report::{CommandLine, Format, Moment};
@@ -80,10 +82,10 @@ fn window(text: &str) -> Result<(SimTime, SimTime), String> {
     }
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
-    let given = Given::open(&args.plan)?;
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let given = RunInput::open(&args.plan)?;
     let path = plan_path(&given.path);
-    let name = given.name(&args.plan, &path);
+    let name = given.display_name(&path);
     let replay = if args.plan == Path::new("-") {
         CommandLine::new("replay").arg("-")
     } else {
@@ -92,7 +94,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     .to_string();
     let plan = load_plan(&path, systems)?;
     let other_code = if given.path.is_dir() {
-        differs(&given.path)?
+        SavedRun::new(&given.path).build_mismatch()?
     } else {
         None
     };
@@ -105,7 +107,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let at = SimTime(0) + until;
         let (run, moment) = squall_run::run_to(&plan, pack, at)?;
         let Some((holdings, on_the_wire)) = moment else {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "the run ends at {}: there is nothing at {at}",
                 SimTime(0) + run.sim
             )));
@@ -127,14 +129,14 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let mut judged = run_traced(&plan, window, systems)?;
         let end = SimTime(0) + judged.run.sim;
         if window.0 > end {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "the run ends at {end}: nothing is said after that"
             )));
         }
         judged.report.replay = Some(replay);
         let format = args.output.format();
         if !format.shows_messages && format.name != Format::TEXT.name {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "the format `{}` shows no messages: text and html do",
                 format.name
             )));
@@ -143,7 +145,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             let told = &judged.report.told;
             let chain = led_to(told, host, window.1);
             if chain.is_empty() {
-                return Err(Failure::Usage(format!(
+                return Err(Error::Usage(format!(
                     "nothing reached {host} from {} to {}",
                     window.0, window.1
                 )));
@@ -153,7 +155,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         }
         let page = format
             .shows_messages
-            .then(|| crate::artifacts::render(format, &plan, &judged))
+            .then(|| squall_engine::artifacts::render(format, &plan, &judged))
             .transpose()?;
         match page {
             Some(page) => print!("{page}"),
@@ -166,7 +168,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let written = packets
             .write(Vec::new())
             .and_then(|bytes| fs::write(file, &bytes).map(|()| bytes.len()));
-        let bytes = written.map_err(|e| Failure::Usage(format!("{}: {e}", file.display())))?;
+        let bytes = written.map_err(|e| Error::Usage(format!("{}: {e}", file.display())))?;
         println!(
             "{}: {bytes} bytes of packets, from 0 to {}",
             file.display(),
@@ -179,7 +181,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             run_once(&plan, systems)?.run.history,
             history_of(other, &*pack, systems)?,
         );
-        return Ok(match parting(&ours, &theirs) {
+        return Ok(match first_difference(&ours, &theirs) {
             None => {
                 println!("the same run, entry for entry");
                 Exit::Ok
@@ -195,7 +197,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         let Some(kept) = given
             .path
             .is_dir()
-            .then(|| digest_of(&given.path))
+            .then(|| SavedRun::new(&given.path).digest())
             .flatten()
         else {
             return Ok(None);
@@ -206,7 +208,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         another = Some(format!(
             "this is not the run of {}: its digest was {}",
             args.plan.display(),
-            kept.0
+            kept.digest
         ));
         Ok(another.as_ref().map(|text| {
             format!("ANOTHER RUN  {text}; what follows is about the plan as this code runs it")
@@ -215,17 +217,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     // A sweep saves a nondeterministic plan with its two histories, and it takes two runs to reproduce that.
     let mut output = args.output.clone();
     output.recheck |= given.path.join("b.jsonl").exists();
-    let (exit, _) = finish_one(
-        &plan,
-        None,
-        systems,
-        &output,
-        Some(replay),
-        Asked::Valid,
-        compare,
-    )?;
+    let mode = Mode::Replay { command: replay };
+    let exit = run_and_print(&plan, mode, &output, systems, compare)?;
     match another {
-        Some(text) if other_code.is_none() => Err(Failure::NonDeterminism(format!(
+        Some(text) if other_code.is_none() => Err(Error::NonDeterminism(format!(
             "{text}, and the code is the same"
         ))),
         _ => Ok(exit),
@@ -241,7 +236,7 @@ fn show(moment: &Moment<'_>, format: &Format) {
 }
 
 /// The run at each moment at which an event happened.
-fn step(plan: &Plan, event: &str, format: &Format, systems: &Systems) -> Result<Exit, Failure> {
+fn step(plan: &Plan, event: &str, format: &Format, systems: &Systems) -> Result<Exit, Error> {
     let run = run_once(plan, systems)?.run;
     let named = |entry: &Entry| {
         if let EntryKind::Event { event, .. } = &entry.what {
@@ -256,7 +251,7 @@ fn step(plan: &Plan, event: &str, format: &Format, systems: &Systems) -> Result<
     if places.is_empty() {
         let happened: BTreeSet<&str> = run.history.iter().filter_map(named).collect();
         let happened = happened.into_iter().collect::<Vec<_>>().join(", ");
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "`{event}` did not happen in this run. What did: {happened}"
         )));
     }
@@ -280,10 +275,13 @@ fn step(plan: &Plan, event: &str, format: &Format, systems: &Systems) -> Result<
 /// Whether a run is the one that was kept, as far as both of them go.
 fn is_run_of(
     run: &Run,
-    (digest, entries): &(String, Option<usize>),
+    SavedDigest {
+        digest,
+        stopped_after: entries,
+    }: &SavedDigest,
     dir: &Path,
     pack: &dyn Pack,
-) -> Result<bool, Failure> {
+) -> Result<bool, Error> {
     Ok(match entries {
         // The kept one was stopped: it is the beginning of this one.
         Some(entries) if run.history.len() >= *entries => {
@@ -291,26 +289,22 @@ fn is_run_of(
         }
         // This one was: the other way round.
         _ if run.stopped => {
-            kept_history(&dir.join("history.jsonl"), pack)?.starts_with(&run.history)
+            history::read(&dir.join("history.jsonl"), pack)?.starts_with(&run.history)
         }
         Some(_) => false,
         None => run.digest == *digest,
     })
 }
 
-fn kept_history(path: &Path, pack: &dyn Pack) -> Result<History, Failure> {
-    Systems::read_as(path, pack)?.map_err(|e| Failure::Usage(format!("{}: {e}", path.display())))
-}
-
 /// A history: of a report directory, of a file of JSON lines, or of a plan that is run for it.
-fn history_of(path: &Path, pack: &dyn Pack, systems: &Systems) -> Result<History, Failure> {
+fn history_of(path: &Path, pack: &dyn Pack, systems: &Systems) -> Result<History, Error> {
     let kept = if path.is_dir() {
         path.join("history.jsonl")
     } else {
         path.to_path_buf()
     };
     if kept.extension().is_some_and(|e| e == "jsonl") && kept.exists() {
-        return kept_history(&kept, pack);
+        return history::read(&kept, pack);
     }
-    jobs::history_of(&load_plan(&plan_path(path), systems)?, systems)
+    isolated_history(&load_plan(&plan_path(path), systems)?, systems)
 }

@@ -1,6 +1,6 @@
 //! `squall schema`: a JSON Schema of scenarios, for completion in editors.
 
-use crate::{Exit, Systems, failure::Failure};
+use squall_engine::{Error, Exit, Systems};
 
 /// The schema, with the names of these systems, as it stands in `scenarios/schema.json`.
 pub(crate) fn text(systems: &Systems) -> String {
@@ -11,7 +11,7 @@ pub(crate) fn text(systems: &Systems) -> String {
     )
 }
 
-pub(crate) fn run(systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(systems: &Systems) -> Result<Exit, Error> {
     print!("{}", text(systems));
     Ok(Exit::Ok)
 }

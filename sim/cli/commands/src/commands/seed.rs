@@ -1,14 +1,15 @@
 //! `squall seed`: one run of a sweep, in a process of its own. Not for people: it prints one record.
 
-use super::run::jobs::save_plan;
-use crate::{
-    Exit, Systems,
-    artifacts::{keep, place},
-    failure::{Failure, write_unlocked},
-    fork_server,
-    session::{Loaded, load, run_once},
-};
 use clap::Parser as _;
+use squall_engine::artifacts::save_plan;
+use squall_engine::{
+    Error, Exit, Systems,
+    artifacts::{run_dir, save_to},
+    fork_server,
+    process::write_unlocked,
+    run::run_once,
+    scenario::{LoadedScenario, load},
+};
 use squall_history::write_jsonl;
 use squall_report::{Canary, Ending, Meaning, Record};
 use squall_scenario::plan;
@@ -49,13 +50,13 @@ struct Request {
 }
 
 /// `squall seeds`: a run for each line of standard input, in forked processes.
-pub(crate) fn serve(systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn serve(systems: &Systems) -> Result<Exit, Error> {
     fork_server::end_with_parent();
-    systems.0.iter().for_each(|pack| pack.prepare());
+    systems.all().iter().for_each(|pack| pack.prepare());
     let mut asked = fork_server::serve();
-    while let Some(arguments) = asked.map_err(Failure::io(Path::new("standard input")))? {
+    while let Some(arguments) = asked.map_err(Error::io(Path::new("standard input")))? {
         let request =
-            Request::try_parse_from(arguments).map_err(|e| Failure::Usage(e.to_string()))?;
+            Request::try_parse_from(arguments).map_err(|e| Error::Usage(e.to_string()))?;
         if request.stays {
             fork_server::settle();
         }
@@ -68,21 +69,22 @@ pub(crate) fn serve(systems: &Systems) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     if args.ends_with_parent {
-        crate::supervise::end_with_parent();
+        squall_engine::supervise::end_with_parent();
     }
     record(args, systems).map(|_| Exit::Ok)
 }
 
 /// Makes the run, and prints its record.
-fn record(args: &Args, systems: &Systems) -> Result<Ending, Failure> {
+fn record(args: &Args, systems: &Systems) -> Result<Ending, Error> {
     let started = cpu_time::ProcessTime::now();
-    let Loaded { scenario, source } = load(&args.scenario, &args.bug, systems)?;
+    let LoadedScenario { scenario, source } = load(&args.scenario, &args.bug, systems)?;
     let plan = plan(&scenario, args.seed.unwrap_or(0));
     let judged = match run_once(&plan, systems) {
-        Err(Failure::Aborted(aborted)) => {
-            let mut record = aborted.record(&plan.name, plan.seed.as_deref().unwrap_or_default());
+        Err(Error::Aborted(aborted)) => {
+            let mut record =
+                aborted.to_record(&plan.name, plan.seed.as_deref().unwrap_or_default());
             record.canary = plan.expect.checker().map(|checker| Canary {
                 checker: checker.to_string(),
                 caught: false,
@@ -91,28 +93,28 @@ fn record(args: &Args, systems: &Systems) -> Result<Ending, Failure> {
             let saved = args
                 .keep
                 .as_ref()
-                .and_then(|dir| save_plan(&plan, place(dir, &plan)).ok());
-            record.kept = saved.map(|dir| dir.display().to_string());
+                .and_then(|dir| save_plan(&plan, &run_dir(dir, &plan)).ok());
+            record.kept = saved.map(|dir| dir.dir().display().to_string());
             write_unlocked(std::io::stdout(), &format!("\n{}\n", record.to_line()))
-                .map_err(Failure::io(Path::new("standard output")))?;
+                .map_err(Error::io(Path::new("standard output")))?;
             return Ok(record.verdict);
         }
         judged => judged?,
     };
     if let Some(path) = &args.history {
-        let mut file = std::io::BufWriter::new(fs::File::create(path).map_err(Failure::io(path))?);
+        let mut file = std::io::BufWriter::new(fs::File::create(path).map_err(Error::io(path))?);
         write_jsonl(&judged.run.history, &mut file)
             .and_then(|()| file.flush())
-            .map_err(Failure::io(path))?;
+            .map_err(Error::io(path))?;
     }
     let mut record = Record::of(&judged.report, plan.expect.checker());
     // A canary's violation is what it is for.
     let worth_keeping = record.meaning() != Meaning::Met;
     if let Some(dir) = args.keep.as_ref().filter(|_| worth_keeping) {
-        let dir = place(dir, &plan);
+        let dir = run_dir(dir, &plan);
         // The verdict stands, whether it can be kept or not.
-        match keep(&plan, Some(&source), &judged, &dir) {
-            Ok(()) => record.kept = Some(dir.display().to_string()),
+        match save_to(&plan, Some(&source), &judged, &dir) {
+            Ok(_) => record.kept = Some(dir.display().to_string()),
             Err(failure) => {
                 _ = record.reasons.insert(
                     "harness".to_string(),

@@ -7,16 +7,20 @@
 mod errors;
 mod runner;
 
-use super::trials::{SaveTraced, Violation};
-use crate::{
-    Exit, Systems,
-    failure::Failure,
-    isolate::{Job, this_program},
-    session::{Judged, load, run_once},
-};
 use errors::CandidateErrors;
 use runner::Runner;
 pub(crate) use runner::in_parallel;
+use squall_engine::{
+    Error, Exit, Systems,
+    isolate::Job,
+    process::this_program,
+    run::{CheckedRun, run_once},
+};
+use squall_engine::{
+    artifacts::plan_path,
+    scenario::load_plan,
+    trials::{SaveTraced, Violation},
+};
 use squall_history::{SimTime, stream};
 use squall_judge::{Verdict, Witness};
 use squall_report::fingerprint;
@@ -26,7 +30,7 @@ use squall_scenario::{
 };
 use std::{
     fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
@@ -86,45 +90,8 @@ pub(crate) fn fresh(i: u64) -> u64 {
     stream(i, "a fresh world seed").bits() >> 1
 }
 
-/// The plan of a report directory, or the plan itself.
-pub(crate) fn plan_path(path: &Path) -> PathBuf {
-    if path.is_dir() {
-        path.join("plan.yaml")
-    } else {
-        path.to_path_buf()
-    }
-}
-
-/// The same; of a directory the one that was shrunk, if one was.
-pub(crate) fn smallest_plan(path: &Path) -> Result<PathBuf, Failure> {
-    if !path.is_dir() {
-        return Ok(path.to_path_buf());
-    }
-    let found = ["plan.min.yaml", "plan.yaml"]
-        .map(|name| path.join(name))
-        .into_iter()
-        .find(|plan| plan.exists());
-    found.ok_or_else(|| {
-        Failure::Usage(format!(
-            "{} holds neither plan.min.yaml nor plan.yaml",
-            path.display()
-        ))
-    })
-}
-
-pub(crate) fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Failure> {
-    let scenario = load(path, &[], systems)?.scenario;
-    let no_plan = |why| {
-        format!(
-            "{} is a scenario, not a plan ({why}): `squall run` it, or `squall plan` it first",
-            path.display()
-        )
-    };
-    Plan::try_from(scenario).map_err(|why| Failure::Usage(no_plan(why)))
-}
-
 /// The promises that a run broke, each with the checker that says so.
-pub(crate) fn broken(judged: &Judged) -> impl Iterator<Item = (&'static str, &Witness)> {
+pub(crate) fn broken(judged: &CheckedRun) -> impl Iterator<Item = (&'static str, &Witness)> {
     judged.report.verdicts.iter().filter_map(|(name, v)| {
         if let Verdict::Invalid(w) = v {
             Some((*name, &**w))
@@ -135,7 +102,7 @@ pub(crate) fn broken(judged: &Judged) -> impl Iterator<Item = (&'static str, &Wi
 }
 
 /// What the run fails by first: the rest may follow from that.
-pub(crate) fn earliest(judged: &Judged) -> Option<(Wanted, SimTime)> {
+pub(crate) fn earliest(judged: &CheckedRun) -> Option<(Wanted, SimTime)> {
     let (checker, witness) = broken(judged).min_by_key(|(_, witness)| witness.at)?;
     Some((
         Wanted {
@@ -147,7 +114,7 @@ pub(crate) fn earliest(judged: &Judged) -> Option<(Wanted, SimTime)> {
 }
 
 /// What the run fails by: what its scenario expects if that is among it, else the most telling.
-pub(crate) fn wanted(plan: &Plan, judged: &Judged) -> Option<(Wanted, SimTime)> {
+pub(crate) fn wanted(plan: &Plan, judged: &CheckedRun) -> Option<(Wanted, SimTime)> {
     let expected = if let Expect::Violation { checker, .. } = &plan.expect {
         Some(checker.as_str())
     } else {
@@ -169,8 +136,8 @@ pub(crate) fn wanted(plan: &Plan, judged: &Judged) -> Option<(Wanted, SimTime)> 
     ))
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
-    shrink_until(args, systems, crate::interrupt::interrupted())
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    shrink_until(args, systems, squall_engine::interrupt::flag())
 }
 
 /// The same, until somebody interrupts it: what was found so far is written then.
@@ -178,13 +145,13 @@ pub(crate) fn shrink_until(
     args: &Args,
     systems: &Systems,
     interrupted: &AtomicBool,
-) -> Result<Exit, Failure> {
+) -> Result<Exit, Error> {
     if args.out.is_none()
         && !args.plan.is_dir()
         && args.plan.file_name().is_none_or(|name| name != "plan.yaml")
     {
         // Beside a scenario it would be found by sweeps, under the same name.
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} is not in a report directory: say --out where the small plan goes",
             args.plan.display()
         )));
@@ -202,7 +169,7 @@ pub(crate) fn shrink_until(
             .arg(&args.plan)
             .stdout(std::io::stderr())
             .status()
-            .map_err(Failure::io(&path))?;
+            .map_err(Error::io(&path))?;
         return Ok(if status.success() {
             Exit::Ok
         } else {
@@ -211,7 +178,7 @@ pub(crate) fn shrink_until(
     }
     let judged = run_once(&plan, systems)?;
     let Some((wanted, at)) = wanted(&plan, &judged) else {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} does not fail: there is nothing to shrink",
             path.display()
         )));
@@ -279,7 +246,7 @@ pub(crate) fn shrink_until(
     let partial = out.with_extension("partial");
     fs::write(&partial, text)
         .and_then(|()| fs::rename(&partial, &out))
-        .map_err(Failure::io(&out))?;
+        .map_err(Error::io(&out))?;
     let print = |line: String| {
         if args.to_stderr {
             eprintln!("{line}")
@@ -338,7 +305,7 @@ fn say(w: &Weight) -> String {
 }
 
 /// What a reader wants to know before the YAML.
-fn comments(plan: &Plan, wanted: &Wanted, judged: &Judged, lucky: &str) -> String {
+fn comments(plan: &Plan, wanted: &Wanted, judged: &CheckedRun, lucky: &str) -> String {
     let summary = judged.report.verdicts.iter().find_map(|(name, v)| match v {
         Verdict::Invalid(w) if *name == wanted.checker => Some(w.summary.clone()),
         _ => None,

@@ -10,14 +10,7 @@ mod running;
 mod select;
 pub(crate) mod state;
 
-use crate::{
-    Exit, Systems,
-    artifacts::{machine, new_directory},
-    failure::{Aborted, Failure, NONDETERMINISM_CAUSES},
-    session::load,
-    supervise::Limits,
-    terminal::{columns, wall_ms},
-};
+use crate::terminal::columns;
 pub(crate) use args::Args;
 use budget::{Options, millis};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -25,7 +18,11 @@ use item::{Item, expected, items};
 use report::{Output, exit, report, shrink_each, small, write_page};
 use running::{BUDGET_SPENT, Running, Stop};
 use select::Selection;
-pub(crate) use select::{files, selected};
+use squall_engine::scenario::find_files;
+use squall_engine::{
+    Aborted, Error, Exit, NONDETERMINISM_CAUSES, Systems, artifacts::create_report_dir,
+    clock::unix_ms, process::hostname, scenario::load, supervise::Limits,
+};
 use squall_report::{CommandLine, Format, Sweep};
 use state::{Asked, State};
 use std::{
@@ -47,15 +44,15 @@ const COUNT: u64 = 20;
 /// The JUnit report of a shard without runs.
 const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     with_junit(&args.output, || sweep(args, systems))
 }
 
 /// Runs `command`, and ensures that the `--junit` file is red unless it succeeds, even if the process is killed.
 pub(crate) fn with_junit(
     output: &Output,
-    command: impl FnOnce() -> Result<Exit, Failure>,
-) -> Result<Exit, Failure> {
+    command: impl FnOnce() -> Result<Exit, Error>,
+) -> Result<Exit, Error> {
     let write_error = |message: &str| {
         let mut sweep = Sweep::default();
         sweep.context.incomplete = Some(message.to_string());
@@ -67,20 +64,20 @@ pub(crate) fn with_junit(
         .inspect(|exit| _ = (*exit == Exit::Nothing).then(|| write_error("nothing was run")))
         .inspect_err(|failure| {
             // Aborted runs are in the report that has been written already.
-            if !matches!(failure, Failure::Aborted(_)) {
+            if !matches!(failure, Error::Aborted(_)) {
                 _ = write_error(failure.to_string().trim());
             }
         })
 }
 
-fn write_junit(output: &Output, sweep: &Sweep) -> Result<(), Failure> {
+fn write_junit(output: &Output, sweep: &Sweep) -> Result<(), Error> {
     let Some(path) = &output.junit else {
         return Ok(());
     };
     path.parent()
         .map_or(Ok(()), fs::create_dir_all)
-        .map_err(Failure::io(path))?;
-    fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Failure::io(path))
+        .map_err(Error::io(path))?;
+    fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Error::io(path))
 }
 
 /// Prints and writes the reports, and returns the exit code. A verdict takes precedence over a report that could not be written.
@@ -89,23 +86,36 @@ pub(crate) fn finish(
     sweep: &Sweep,
     dir: &Path,
     stop: Option<Stop>,
-) -> Result<Exit, Failure> {
+) -> Result<Exit, Error> {
     let exit = match exit(sweep, stop, sweep.context.strict) {
         Exit::Ok if !sweep.passed() => Exit::Inconclusive,
         exit => exit,
     };
     match report(output, sweep, dir) {
         Err(failure) if exit == Exit::Ok => return Err(failure),
-        Err(failure) => eprint!("{failure}"),
+        Err(failure) => crate::terminal::print_error(&failure),
         Ok(()) => {}
     }
     if exit == Exit::NonDeterminism {
         eprintln!("{NONDETERMINISM_CAUSES}");
     }
-    Aborted::refine(exit, sweep)
+    let failures = sweep.failures();
+    let aborted: Option<Vec<Aborted>> = failures
+        .iter()
+        .filter(|r| r.verdict > squall_report::Ending::Invalid)
+        .map(|r| Aborted::from_record(r))
+        .collect();
+    match aborted
+        .into_iter()
+        .flatten()
+        .min_by_key(|aborted| aborted.is_stuck)
+    {
+        Some(aborted) if exit == Exit::Harness => Err(Error::Aborted(aborted)),
+        _ => Ok(exit),
+    }
 }
 
-fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let (mut asked, dir) = match &args.resume {
         Some(dir) => resume(dir, args)?,
         None => (ask(args, systems)?, PathBuf::new()),
@@ -117,7 +127,7 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         (Some(options.clone()), None, None, vec![]);
     asked.scenarios = Selection::new(&asked, systems)?.chosen(systems);
     if asked.seeds.1 - asked.seeds.0 > SEEDS_MAX {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "a sweep can have at most {SEEDS_MAX} seeds: split the range into several sweeps"
         )));
     }
@@ -142,7 +152,7 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let dir = if args.resume.is_some() {
         dir
     } else {
-        new_directory(&args.reports)?
+        create_report_dir(&args.reports)?
     };
     asked.save(&dir)?;
     let mut state = State::open(&dir)?;
@@ -156,7 +166,7 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             .junit
             .as_ref()
             .map_or(Ok(()), |path| {
-                fs::write(path, EMPTY_JUNIT).map_err(Failure::io(path))
+                fs::write(path, EMPTY_JUNIT).map_err(Error::io(path))
             })
             .map(|()| Exit::Ok);
     }
@@ -178,7 +188,7 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             "note: the time budget is spent; to run more seeds, resume with a new --time-budget"
         );
     }
-    let interrupted = crate::interrupt::interrupted().clone();
+    let interrupted = squall_engine::interrupt::flag().clone();
     let plain = !std::io::stderr().is_terminal();
     let bar = ProgressBar::with_draw_target(
         Some(items.len() as u64),
@@ -199,7 +209,7 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         next: AtomicUsize::new(0),
         interrupted: interrupted.clone(),
         stop: Mutex::new(None),
-        deadline: remaining.map(|remaining| wall_ms().saturating_add(remaining)),
+        deadline: remaining.map(|remaining| unix_ms().saturating_add(remaining)),
         limits: Limits {
             timeout: options.timeout(),
             memory: options.memory_limit,
@@ -215,12 +225,12 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
     let jobs = args
         .jobs
         .unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |n| n.get() as u64));
-    let worked: Vec<Result<(), Failure>> = std::thread::scope(|scope| {
+    let worked: Vec<Result<(), Error>> = std::thread::scope(|scope| {
         // An error stops all workers. The completed runs are still reported.
         let work = || running.work().inspect_err(|_| running.halt(Stop::Failed));
         let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
         let panicked = || {
-            Err(Failure::Run(squall_run::RunError::Harness(
+            Err(Error::Run(squall_run::RunError::Harness(
                 "a worker of the sweep panicked".to_string(),
             )))
         };
@@ -230,7 +240,7 @@ fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
             .collect()
     });
     running.bar.finish_and_clear();
-    let worked = worked.into_iter().collect::<Result<(), Failure>>();
+    let worked = worked.into_iter().collect::<Result<(), Error>>();
     let stop = if worked.is_ok() {
         *running
             .stop
@@ -267,7 +277,7 @@ fn options(args: &Args, stored: Options) -> Options {
     Options {
         time_budget_ms: args.time_budget.map(millis).or(stored.time_budget_ms),
         budget_since: if args.time_budget.is_some() && args.resume.is_some() {
-            wall_ms()
+            unix_ms()
         } else {
             stored.budget_since
         },
@@ -282,16 +292,16 @@ fn options(args: &Args, stored: Options) -> Options {
 }
 
 /// This very program, even when the file that it was started from is replaced while the sweep goes on.
-fn own_binary() -> Result<PathBuf, Failure> {
+fn own_binary() -> Result<PathBuf, Error> {
     let link = PathBuf::from("/proc/self/exe");
     if link.exists() {
         Ok(link)
     } else {
-        std::env::current_exe().map_err(Failure::io(Path::new("squall")))
+        std::env::current_exe().map_err(Error::io(Path::new("squall")))
     }
 }
 
-fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
+fn ask(args: &Args, systems: &Systems) -> Result<Asked, Error> {
     let seeds = match &args.seeds {
         Some(seeds) => seeds.clone(),
         None => {
@@ -304,20 +314,16 @@ fn ask(args: &Args, systems: &Systems) -> Result<Asked, Failure> {
     } else {
         select::regressions()
     };
-    let given = crate::input::persisted(&args.paths, &args.reports)?;
+    let given = squall_engine::input::persisted(&args.paths, &args.reports)?;
     paths.extend(given.iter().cloned());
     if args.bites {
-        paths = bitten(
-            &select::files(&given)?,
-            &args.reports.join("bites"),
-            systems,
-        )?;
+        paths = bitten(&find_files(&given)?, &args.reports.join("bites"), systems)?;
     }
-    Asked::new(&select::files(&paths)?, seeds, args.shard, &args.bug)
+    Asked::new(&find_files(&paths)?, seeds, args.shard, &args.bug)
 }
 
 /// Writes each scenario that has a `bites` section, with that section applied, to a file below `dir`.
-fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBuf>, Failure> {
+fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBuf>, Error> {
     let mut written = Vec::new();
     for file in files {
         let Some(bitten) = load(file, &[], systems)?.scenario.bitten else {
@@ -329,14 +335,14 @@ fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBu
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let (path, fresh) = (
             dir.join(name.strip_suffix(".gz").unwrap_or(&name)),
-            dir.join(format!(".{}-{}", machine(), std::process::id())),
+            dir.join(format!(".{}-{}", hostname(), std::process::id())),
         );
         let write = || {
             fs::create_dir_all(&dir)
                 .and_then(|()| fs::write(&fresh, &text))
                 .and_then(|()| fs::rename(&fresh, &path))
         };
-        write().map_err(Failure::io(&path))?;
+        write().map_err(Error::io(&path))?;
         written.push(path);
     }
     if written.len() < files.len() {
@@ -349,7 +355,7 @@ fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBu
     Ok(written)
 }
 
-fn resume(dir: &str, args: &Args) -> Result<(Asked, PathBuf), Failure> {
+fn resume(dir: &str, args: &Args) -> Result<(Asked, PathBuf), Error> {
     if !args.paths.is_empty()
         || args.seeds.is_some()
         || args.count.is_some()
@@ -359,7 +365,7 @@ fn resume(dir: &str, args: &Args) -> Result<(Asked, PathBuf), Failure> {
         || !args.bug.is_empty()
     {
         let text = "--resume uses the scenarios, seeds, shard and bugs of the original sweep: remove those arguments";
-        return Err(Failure::Usage(text.to_string()));
+        return Err(Error::Usage(text.to_string()));
     }
     let dir = if dir.is_empty() {
         args.reports.join("latest")

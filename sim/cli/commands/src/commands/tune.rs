@@ -1,17 +1,15 @@
 //! `squall tune`: this program once more, optimised by a profile of its own runs. A run executes megabytes of code, most of it once in a while;
 //! the compiler then puts what is hot together, and inlines it.
 
-use crate::{
-    Exit, Systems,
-    commands::sweep::files,
-    failure::Failure,
-    project::{self, Project},
-    session::load,
-    supervise::{self, Limits},
-};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
+use squall_engine::{
+    Error, Exit, Systems,
+    project::{self, Project},
+    scenario::{find_files, load},
+    supervise::{self, Limits},
+};
 use std::{
     fs,
     os::unix::process::CommandExt,
@@ -40,11 +38,11 @@ pub(crate) struct Args {
 /// How often the two programs run in turns, to be compared.
 const ROUNDS: usize = 2;
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     // A mistake is told before anything is built.
-    let files = files(&args.paths)?;
+    let files = find_files(&args.paths)?;
     if files.is_empty() {
-        return Err(Failure::Usage(
+        return Err(Error::Usage(
             "nothing is selected: there is no .yaml in there".to_string(),
         ));
     }
@@ -55,7 +53,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         project::require_sources("tune")?;
     }
     // From now on a signal ends what runs, and then this.
-    crate::interrupt::interrupted();
+    squall_engine::interrupt::flag();
     tune(args).or_else(|failure| {
         if is_interrupted() {
             Ok(Exit::Interrupted)
@@ -66,19 +64,19 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 }
 
 fn is_interrupted() -> bool {
-    crate::interrupt::interrupted().load(Ordering::Relaxed)
+    squall_engine::interrupt::flag().load(Ordering::Relaxed)
 }
 
-fn tune(args: &Args) -> Result<Exit, Failure> {
+fn tune(args: &Args) -> Result<Exit, Error> {
     let name = project::program_name();
     let build = args
         .build
         .clone()
-        .unwrap_or_else(|| format!("{} --bin {name}", Project::here().build));
+        .unwrap_or_else(|| format!("{} --bin {name}", Project::current().build));
     let merger = profdata()?;
-    fs::create_dir_all(&args.out).map_err(Failure::io(&args.out))?;
+    fs::create_dir_all(&args.out).map_err(Error::io(&args.out))?;
     // Each crate is compiled in a directory of its own.
-    let out = fs::canonicalize(&args.out).map_err(Failure::io(&args.out))?;
+    let out = fs::canonicalize(&args.out).map_err(Error::io(&args.out))?;
     let (learning, profiles) = (out.join("learning"), out.join("profiles"));
 
     eprintln!("1 of 3: building a program that counts what it does");
@@ -89,7 +87,7 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
     )?;
     // What ran while it was built (macros, build scripts) has counted, too.
     if profiles.exists() {
-        fs::remove_dir_all(&profiles).map_err(Failure::io(&profiles))?;
+        fs::remove_dir_all(&profiles).map_err(Error::io(&profiles))?;
     }
     eprintln!(
         "2 of 3: learning from {} seeds of each scenario",
@@ -103,7 +101,7 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
     )?;
     if !profiles.exists() {
         let text = "the program did not count what it does: unset RUSTFLAGS, which replaces the flags that `squall tune` gives to cargo";
-        return Err(Failure::Usage(text.to_string()));
+        return Err(Error::Usage(text.to_string()));
     }
     let merged = out.join("merged.profdata");
     output(
@@ -113,10 +111,10 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
             .arg(&profiles),
     )?;
     // Cargo builds anew when the name of a profile changes, not when what is in it does.
-    let hash = Sha256::digest(fs::read(&merged).map_err(Failure::io(&merged))?);
+    let hash = Sha256::digest(fs::read(&merged).map_err(Error::io(&merged))?);
     let name_of_profile: String = hash.iter().take(8).map(|b| format!("{b:02x}")).collect();
     let profile = out.join(name_of_profile).with_extension("profdata");
-    fs::rename(&merged, &profile).map_err(Failure::io(&merged))?;
+    fs::rename(&merged, &profile).map_err(Error::io(&merged))?;
 
     eprintln!("3 of 3: building the program for them");
     cargo(
@@ -125,7 +123,7 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
         &format!("-Cprofile-use={}", profile.display()),
     )?;
     let tuned = out.join("release").join(name);
-    let own = std::env::current_exe().map_err(Failure::io(Path::new(name)))?;
+    let own = std::env::current_exe().map_err(Error::io(Path::new(name)))?;
     let mut cpu_s = [0.0; 2];
     for _ in 0..ROUNDS {
         let (before, after) = (
@@ -137,7 +135,7 @@ fn tune(args: &Args) -> Result<Exit, Failure> {
                 "{} gives other runs than a program that was built from the same sources without its profile",
                 tuned.display()
             );
-            return Err(Failure::NonDeterminism(text));
+            return Err(Error::NonDeterminism(text));
         }
         if before.digest != after.digest {
             println!(
@@ -162,12 +160,7 @@ struct Swept {
     cpu_s: f64,
 }
 
-fn sweep(
-    program: &Path,
-    args: &Args,
-    out: &Path,
-    profiles: Option<&Path>,
-) -> Result<Swept, Failure> {
+fn sweep(program: &Path, args: &Args, out: &Path, profiles: Option<&Path>) -> Result<Swept, Error> {
     let mut command = Command::new(program);
     command
         .arg("sweep")
@@ -185,8 +178,8 @@ fn sweep(
         timeout: Duration::MAX,
         memory: u64::MAX,
     };
-    let said = supervise::run(&mut command, no_limits, crate::interrupt::interrupted())
-        .map_err(Failure::io(program))?;
+    let said = supervise::run(&mut command, no_limits, squall_engine::interrupt::flag())
+        .map_err(Error::io(program))?;
     // A violation is a run like others.
     let swept: Option<Value> = serde_json::from_str(&said.stdout)
         .ok()
@@ -203,7 +196,7 @@ fn sweep(
         })
     };
     let failed = || {
-        Failure::Usage(format!(
+        Error::Usage(format!(
             "{} sweep: {}",
             program.display(),
             said.stderr.trim()
@@ -213,7 +206,7 @@ fn sweep(
 }
 
 /// Builds into a directory, with one more flag of rustc.
-fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Failure> {
+fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Error> {
     // `build.rustflags` on the command line adds to those of the workspace; RUSTFLAGS would replace them.
     let flags = format!("build.rustflags=[{}]", Value::from(flag));
     let mut building = Command::new("sh")
@@ -229,9 +222,9 @@ fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Failure> {
         .stdout(Stdio::from(std::io::stderr()))
         .process_group(0)
         .spawn()
-        .map_err(Failure::io(Path::new("sh")))?;
+        .map_err(Error::io(Path::new("sh")))?;
     let status = loop {
-        if let Some(status) = building.try_wait().map_err(Failure::io(Path::new("sh")))? {
+        if let Some(status) = building.try_wait().map_err(Error::io(Path::new("sh")))? {
             break status;
         }
         if is_interrupted() {
@@ -242,12 +235,12 @@ fn cargo(build: &str, target: &Path, flag: &str) -> Result<(), Failure> {
     if status.success() && !is_interrupted() {
         Ok(())
     } else {
-        Err(Failure::Usage(format!("`{build}` failed: see above")))
+        Err(Error::Usage(format!("`{build}` failed: see above")))
     }
 }
 
 /// Returns the path of `llvm-profdata`, which must match the compiler's version of LLVM.
-fn profdata() -> Result<PathBuf, Failure> {
+fn profdata() -> Result<PathBuf, Error> {
     if let Some(tool) = std::env::var_os("LLVM_PROFDATA") {
         return Ok(tool.into());
     }
@@ -259,16 +252,16 @@ fn profdata() -> Result<PathBuf, Failure> {
     if tool.exists() {
         Ok(tool)
     } else {
-        Err(Failure::Usage(text.to_string()))
+        Err(Error::Usage(text.to_string()))
     }
 }
 
-fn output(command: &mut Command) -> Result<String, Failure> {
+fn output(command: &mut Command) -> Result<String, Error> {
     let name = command.get_program().to_owned();
-    let out = command.output().map_err(Failure::io(Path::new(&name)))?;
+    let out = command.output().map_err(Error::io(Path::new(&name)))?;
     match out.status.success() {
         true => Ok(String::from_utf8_lossy(&out.stdout).trim().to_string()),
-        false => Err(Failure::Usage(format!(
+        false => Err(Error::Usage(format!(
             "{}: {}",
             name.display(),
             String::from_utf8_lossy(&out.stderr).trim()

@@ -1,7 +1,7 @@
 //! Assembles the pages of the scenario reference from the prose in `pages/` and the generated tables.
 
 use super::tables::{self, sections, table};
-use crate::Systems;
+use squall_engine::Systems;
 use squall_scenario::{
     Service,
     faults::{self, Family},

@@ -4,8 +4,9 @@
 //! sorting, explaining) need not ask: a thread looks at the clock and at the memory, too, and where a limit is passed by more
 //! than a little it says what is decided by then, and ends the process.
 
-use crate::{Exit, interrupt::interrupted, session::rss_mb, terminal::Progress};
+use crate::terminal::Progress;
 use cpu_time::ProcessTime;
+use squall_engine::{Exit, interrupt, process::rss_mb};
 use std::{
     io::Write,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -94,7 +95,7 @@ impl Guard {
             Arc::new(Mutex::new(false)),
         );
         let (end, ended) = mpsc::channel();
-        let interrupted = interrupted();
+        let interrupted = interrupt::flag();
         let (tell, may_speak) = (Arc::clone(&over), Arc::clone(&word));
         thread::spawn(move || {
             let progress = Progress::new();
@@ -108,7 +109,7 @@ impl Guard {
                     if cpu() > TELLS_FROM
                         && !*may_speak.lock().unwrap_or_else(PoisonError::into_inner)
                     {
-                        progress.say(&how_far);
+                        progress.update(&how_far);
                     }
                 }
                 true

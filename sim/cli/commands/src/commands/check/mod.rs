@@ -7,16 +7,14 @@ mod render;
 mod source;
 mod values;
 
-use crate::{
-    Exit, Systems,
-    failure::Failure,
-    format::{EXPORTS, FormatOf},
-    interrupt::interrupted,
-    session::{peak_rss_mb, rss_mb},
-};
+use crate::format::{EXPORTS, FormatOf};
 use limits::{Guard, Limits, cpu};
 use render::{head, tell};
 use source::{Source, calls_of, check_records, for_display, is_ours, read};
+use squall_engine::{
+    Error, Exit, Systems, interrupt,
+    process::{peak_rss_mb, rss_mb},
+};
 use squall_history::{History, View};
 use squall_judge::{Verdict, check_each};
 use squall_linear::{
@@ -183,7 +181,7 @@ fn lock(so_far: &Shared) -> MutexGuard<'_, SoFar> {
     so_far.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let args = &deprecated::upgraded(args)?;
     options::validate(args, systems)?;
     // A model that only the histories of one system have.
@@ -227,7 +225,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
         }
         (Source::Other(loaded), None, _) => {
             guard.claim_output();
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{}: checking this {} history requires --model; see `squall list models`",
                 args.file.display(),
                 loaded.format.name()
@@ -327,8 +325,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Failure> {
 }
 
 /// Whether a Squall history has a successful operation. Reads only as far as the first one.
-fn has_success(args: &Args) -> Result<bool, Failure> {
-    let file = File::open(&args.file).map_err(Failure::io(&args.file))?;
+fn has_success(args: &Args) -> Result<bool, Error> {
+    let file = File::open(&args.file).map_err(Error::io(&args.file))?;
     Ok(BufReader::new(file)
         .lines()
         .map_while(Result::ok)
@@ -341,8 +339,8 @@ fn in_one_go(
     at_once: AtOnce,
     guard: &Guard,
     so_far: &Shared,
-) -> Result<Option<Exit>, Failure> {
-    let file = File::open(&args.file).map_err(Failure::io(&args.file))?;
+) -> Result<Option<Exit>, Error> {
+    let file = File::open(&args.file).map_err(Error::io(&args.file))?;
     let mut read = Duration::ZERO;
     let mut is_read = || {
         read = cpu();
@@ -358,7 +356,7 @@ fn in_one_go(
     let decided = at_once(file, &mut is_read, &mut |progress| {
         asked(guard, so_far, progress)
     })
-    .map_err(Failure::io(&args.file))?;
+    .map_err(Error::io(&args.file))?;
     let Some(decided) = decided else {
         return Ok(None);
     };
@@ -404,8 +402,8 @@ fn judge(
     (reads, remarks): (Reads, &[Remark]),
     guard: &Guard,
     so_far: &Shared,
-    by: impl FnOnce(&mut Options<'_>) -> Result<Judged, Failure>,
-) -> Result<Judged, Failure> {
+    by: impl FnOnce(&mut Options<'_>) -> Result<Judged, Error>,
+) -> Result<Judged, Error> {
     let (since, explain) = (Cell::new(None), args.explain.unwrap_or(EXPLAIN));
     let watchdog = |progress: Progress| asked(guard, so_far, progress);
     let may_explain = |_| {
@@ -444,9 +442,9 @@ fn by_model(
     model: &str,
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Failure> {
+) -> Result<Judged, Error> {
     let named = MODELS.iter().find(|m| m.name == model).ok_or_else(|| {
-        Failure::Usage(format!(
+        Error::Usage(format!(
             "{}: the model {model} applies only to histories of its own system; try register or append-kv",
             args.file.display()
         ))
@@ -463,18 +461,18 @@ fn by_model(
         }
         None => (named.judge)(history, options),
     };
-    judged.map_err(|e| Failure::Usage(format!("{}: model {model}: {e}", args.file.display())))
+    judged.map_err(|e| Error::Usage(format!("{}: model {model}: {e}", args.file.display())))
 }
 
 /// Reports the results so far when a limit or an interrupt stops the check.
-fn report_limit(args: &Args, so_far: &SoFar) -> Result<Exit, Failure> {
+fn report_limit(args: &Args, so_far: &SoFar) -> Result<Exit, Error> {
     let limits = [
         args.time_limit
             .map(|limit| format!("--time-limit {}ms", limit.as_millis())),
         args.memory_limit
             .map(|limit| format!("--memory-limit {}MB", limit >> 20)),
     ];
-    let stopped = match interrupted().load(Ordering::Relaxed) {
+    let stopped = match interrupt::flag().load(Ordering::Relaxed) {
         true => "interrupted".to_string(),
         false => format!(
             "stopped by {}",
@@ -541,7 +539,7 @@ fn every_checker(
     pack: &dyn Pack,
     guard: &Guard,
     so_far: &Shared,
-) -> Result<Exit, Failure> {
+) -> Result<Exit, Error> {
     *lock(so_far) = SoFar::Checkers(vec![]);
     for (name, judge) in check_each(&View::new(history), &[], pack.checkers()) {
         if !guard.may_go_on() {

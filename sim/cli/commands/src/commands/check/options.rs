@@ -1,12 +1,12 @@
 //! Rejects options of `squall check` that would have no effect.
 
 use super::{Args, source::is_ours};
-use crate::{Systems, failure::Failure, session::rss_mb};
+use squall_engine::{Error, Systems, process::rss_mb};
 use squall_linear::{Initial, MODELS, txn::Workload};
 
 /// Checks that the model exists and supports every option that was given.
-pub(super) fn validate(args: &Args, systems: &Systems) -> Result<(), Failure> {
-    let reject = |message: &str| Err(Failure::Usage(message.to_string()));
+pub(super) fn validate(args: &Args, systems: &Systems) -> Result<(), Error> {
+    let reject = |message: &str| Err(Error::Usage(message.to_string()));
     if let Some(model) = args.model.as_deref() {
         let of_systems = systems
             .all()

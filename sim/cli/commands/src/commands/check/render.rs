@@ -1,7 +1,7 @@
 //! What `squall check` says: the verdict at once, what explains it when that is known.
 
 use super::Args;
-use crate::{Exit, failure::Failure, interrupt::interrupted};
+use squall_engine::{Error, Exit, interrupt};
 use squall_judge::Judgement;
 use squall_report::{CannotWrite, CheckReport};
 use std::{
@@ -10,13 +10,13 @@ use std::{
 };
 
 /// Says what was found, and how the process ends.
-pub(super) fn tell(args: &Args, check: &CheckReport<'_>) -> Result<Exit, Failure> {
+pub(super) fn tell(args: &Args, check: &CheckReport<'_>) -> Result<Exit, Error> {
     head(args, check)?;
     print!("{}", args.format().check_rest(check)?);
     Ok(match check.judgement() {
         Judgement::Valid => Exit::Ok,
         Judgement::Invalid => Exit::Violation,
-        Judgement::Unknown if interrupted().load(Ordering::Relaxed) => Exit::Interrupted,
+        Judgement::Unknown if interrupt::flag().load(Ordering::Relaxed) => Exit::Interrupted,
         Judgement::Unknown => Exit::Inconclusive,
     })
 }

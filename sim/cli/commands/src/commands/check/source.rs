@@ -1,7 +1,7 @@
 //! Reads the history for `squall check`: Squall's own format or another tool's, from a file, a pipe or standard input.
 
 use super::Args;
-use crate::{Systems, failure::Failure};
+use squall_engine::{Error, Systems};
 use squall_history::{History, ReadError, View, read_jsonl};
 use squall_input::LossyText;
 use squall_linear::{
@@ -32,21 +32,17 @@ pub(super) enum Source {
     Exported(String),
 }
 
-fn invalid(args: &Args, message: impl Display) -> Failure {
+fn invalid(args: &Args, message: impl Display) -> Error {
     let name = if squall_input::is_stdin(&args.file) {
         "standard input".into()
     } else {
         args.file.display().to_string()
     };
-    Failure::Usage(format!("{}: {message}", squall_input::escape(&name)))
+    Error::Usage(format!("{}: {message}", squall_input::escape(&name)))
 }
 
 /// Converts the operations of a native history to calls for the generic models.
-pub(super) fn calls_of(
-    args: &Args,
-    pack: &dyn Pack,
-    view: &View<'_>,
-) -> Result<RawHistory, Failure> {
+pub(super) fn calls_of(args: &Args, pack: &dyn Pack, view: &View<'_>) -> Result<RawHistory, Error> {
     pack.calls()(view).ok_or_else(|| {
         invalid(
             args,
@@ -59,26 +55,26 @@ pub(super) fn calls_of(
 }
 
 /// Whether `path` is a regular file that starts exactly as Squall writes a history. Such a file can be streamed, and opened again.
-pub(super) fn is_ours(path: &Path) -> Result<bool, Failure> {
+pub(super) fn is_ours(path: &Path) -> Result<bool, Error> {
     const HEADER: &[u8] = b"{\"squall_history\"";
-    if squall_input::is_stdin(path) || !fs::metadata(path).map_err(Failure::io(path))?.is_file() {
+    if squall_input::is_stdin(path) || !fs::metadata(path).map_err(Error::io(path))?.is_file() {
         return Ok(false);
     }
     let mut head = Vec::new();
     File::open(path)
         .and_then(|file| file.take(HEADER.len() as u64).read_to_end(&mut head))
-        .map_err(Failure::io(path))?;
+        .map_err(Error::io(path))?;
     Ok(head == HEADER)
 }
 
 /// Reads the whole history, and rejects it if it cannot be checked soundly with these arguments.
-pub(super) fn read(args: &Args, systems: &Systems) -> Result<Source, Failure> {
+pub(super) fn read(args: &Args, systems: &Systems) -> Result<Source, Error> {
     if is_ours(&args.file)? {
         let streamed = match &args.system {
-            None => systems.read(&args.file).ok(),
+            None => systems.read_history(&args.file).ok(),
             Some(name) => {
                 let pack = systems.get(name)?;
-                Systems::read_as(&args.file, &*pack)?
+                squall_engine::history::read(&args.file, &*pack)
                     .ok()
                     .map(|history| (history, pack))
             }
@@ -94,7 +90,7 @@ pub(super) fn read(args: &Args, systems: &Systems) -> Result<Source, Failure> {
             "this is a directory; name the history in it, such as history.edn or history.jsonl",
         ));
     }
-    let bytes = squall_input::read_bytes(&args.file).map_err(Failure::io(&args.file))?;
+    let bytes = squall_input::read_bytes(&args.file).map_err(Error::io(&args.file))?;
     let input = squall_input::decode_lossy(bytes, GZIP_LIMIT)
         .map_err(|error| invalid(args, error.with_position()))?;
     if input
@@ -130,7 +126,7 @@ pub(super) fn read(args: &Args, systems: &Systems) -> Result<Source, Failure> {
     Ok(Source::Other(loaded))
 }
 
-fn native(args: &Args, history: History, pack: Arc<dyn Pack>) -> Result<Source, Failure> {
+fn native(args: &Args, history: History, pack: Arc<dyn Pack>) -> Result<Source, Error> {
     if args.independent || args.nil_is_seen {
         return Err(invalid(
             args,
@@ -151,7 +147,7 @@ fn parse_native(
     args: &Args,
     systems: &Systems,
     input: LossyText,
-) -> Result<(History, Arc<dyn Pack>), Failure> {
+) -> Result<(History, Arc<dyn Pack>), Error> {
     if let Some(at) = input
         .text
         .find(char::REPLACEMENT_CHARACTER)
@@ -260,7 +256,7 @@ pub(super) fn check_records(
     args: &Args,
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Failure> {
+) -> Result<Judged, Error> {
     squall_etcd_model::robustness::check(history, options).map_err(|error| invalid(args, error))
 }
 
@@ -269,7 +265,7 @@ pub(super) fn check_records(
     args: &Args,
     _: &RawHistory,
     _: &mut Options<'_>,
-) -> Result<Judged, Failure> {
+) -> Result<Judged, Error> {
     Err(invalid(
         args,
         "this program was built without the feature `etcd`; check these records with the `squall` binary",

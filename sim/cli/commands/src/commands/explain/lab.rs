@@ -1,11 +1,10 @@
 //! Runs of a plan that differ in one thing, and how many of them fail.
 
 use crate::{
-    Systems,
     commands::shrink::{Wanted, fresh, in_parallel},
-    commands::trials::Violation,
     terminal::Progress,
 };
+use squall_engine::{Systems, trials::Violation};
 use squall_history::SimTime;
 use squall_run::Otherwise;
 use squall_scenario::Plan;
@@ -93,7 +92,7 @@ impl Lab<'_> {
                 self.spent += cost;
                 self.runs += 1;
             }
-            self.progress.say(|| {
+            self.progress.update(|| {
                 format!(
                     "{} runs, {:.0} of {:.0} CPU-seconds",
                     self.runs, self.spent, self.budget

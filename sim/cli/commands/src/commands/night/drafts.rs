@@ -1,6 +1,6 @@
 //! Writes issue drafts, in Markdown, for new and regressed findings.
 
-use crate::{failure::Failure, project::Project};
+use squall_engine::{Error, project::Project};
 use squall_report::{CommandLine, Finding, NightHistory, Status};
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -49,13 +49,13 @@ pub(super) fn draft(
     findings: &[Finding<'_>],
     history: &NightHistory,
     dir: &Path,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let needs_issue = |finding: &&Finding<'_>| {
         matches!(finding.status, Status::New | Status::Regressed) && finding.known.is_none()
     };
     let mut names = BTreeSet::new();
     for finding in findings.iter().filter(needs_issue).take(DRAFTS_MAX) {
-        fs::create_dir_all(dir).map_err(Failure::io(dir))?;
+        fs::create_dir_all(dir).map_err(Error::io(dir))?;
         let plain = |text: &str| {
             text.chars()
                 .take(100)
@@ -71,7 +71,7 @@ pub(super) fn draft(
             name.push('+');
         }
         let path = dir.join(format!("{name}.md"));
-        fs::write(&path, issue(finding, history)).map_err(Failure::io(&path))?;
+        fs::write(&path, issue(finding, history)).map_err(Error::io(&path))?;
         println!("{}", path.display());
     }
     let skipped = findings

@@ -1,13 +1,8 @@
 //! Reads and extends `nights.jsonl`. The file is append-only, and concatenating two histories merges them.
 
 use super::drafts::{draft, escaped, short};
-use crate::{
-    Exit,
-    artifacts::commit_here,
-    commands::sweep::state::read_sweep,
-    failure::Failure,
-    terminal::{show, wall_ms},
-};
+use crate::{commands::sweep::state::read_sweep, terminal::show};
+use squall_engine::{Error, Exit, build_info::checked_out_commit, clock::unix_ms};
 use squall_report::{Finding, Known, Night, NightHistory, NightLine, findings};
 use std::{
     collections::BTreeSet,
@@ -71,13 +66,13 @@ fn day(text: &str) -> Result<u64, String> {
 }
 
 /// Reads histories. Damaged lines are skipped with a warning.
-fn read(paths: &[PathBuf]) -> Result<NightHistory, Failure> {
+fn read(paths: &[PathBuf]) -> Result<NightHistory, Error> {
     let mut history = NightHistory::default();
     for path in paths {
-        let bytes = fs::read(path).map_err(Failure::io(path))?;
+        let bytes = fs::read(path).map_err(Error::io(path))?;
         for line in history
             .read(&bytes)
-            .map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?
+            .map_err(|why| Error::Usage(format!("{}: {why}", path.display())))?
         {
             eprintln!("warning: {}:{line}: skipped a damaged line", path.display());
         }
@@ -85,15 +80,15 @@ fn read(paths: &[PathBuf]) -> Result<NightHistory, Failure> {
     Ok(history)
 }
 
-fn append(path: &Path, line: &str) -> Result<(), Failure> {
+fn append(path: &Path, line: &str) -> Result<(), Error> {
     let torn = fs::read(path).is_ok_and(|text| !text.is_empty() && !text.ends_with(b"\n"));
     let line = format!("{}{line}\n", if torn { "\n" } else { "" });
     let mut file = fs::OpenOptions::new()
         .create(true)
         .append(true)
         .open(path)
-        .map_err(Failure::io(path))?;
-    file.write_all(line.as_bytes()).map_err(Failure::io(path))
+        .map_err(Error::io(path))?;
+    file.write_all(line.as_bytes()).map_err(Error::io(path))
 }
 
 /// When a file was last written, in milliseconds since 1970.
@@ -107,7 +102,7 @@ fn modified_ms(path: &Path) -> Option<u64> {
     u64::try_from(since_epoch.as_millis()).ok()
 }
 
-pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
+pub(super) fn add(args: &Add) -> Result<Exit, Error> {
     let mut history = if args.nights.exists() {
         read(std::slice::from_ref(&args.nights))?
     } else {
@@ -133,10 +128,10 @@ pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
         night.commit = args
             .commit
             .clone()
-            .or_else(commit_here)
+            .or_else(checked_out_commit)
             .unwrap_or(night.commit);
         if sweep.runs() == 0 {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{}: the sweep has no runs",
                 dir.display()
             )));
@@ -156,11 +151,11 @@ pub(super) fn add(args: &Add) -> Result<Exit, Failure> {
         } else {
             let line = NightHistory::line(&night, &sweep);
             append(&args.nights, &line)?;
-            history.read(line.as_bytes()).map_err(Failure::Usage)?;
+            history.read(line.as_bytes()).map_err(Error::Usage)?;
         }
     }
     let (nights, known) = history.sorted();
-    let findings = findings(&nights, &known, wall_ms());
+    let findings = findings(&nights, &known, unix_ms());
     show(&table(&findings, &nights));
     if let Some(dir) = &args.issues {
         draft(&findings, &history, dir)?;
@@ -212,7 +207,7 @@ fn table(findings: &[Finding<'_>], nights: &[Night]) -> String {
     format!("{}\n\n{last}\n", table.build().with(Style::blank()))
 }
 
-pub(super) fn know(args: &Know) -> Result<Exit, Failure> {
+pub(super) fn know(args: &Know) -> Result<Exit, Error> {
     let (nights, _) = read(std::slice::from_ref(&args.nights))?.sorted();
     let all: BTreeSet<&str> = nights
         .iter()
@@ -228,7 +223,7 @@ pub(super) fn know(args: &Know) -> Result<Exit, Failure> {
         } else {
             escaped(&all.into_iter().collect::<Vec<_>>().join(", "))
         };
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} has no finding `{}`. Its findings: {all}",
             args.nights.display(),
             args.fingerprint
@@ -246,14 +241,14 @@ pub(super) fn know(args: &Know) -> Result<Exit, Failure> {
     .map(|()| Exit::Ok)
 }
 
-pub(super) fn page(args: &Page) -> Result<Exit, Failure> {
+pub(super) fn page(args: &Page) -> Result<Exit, Error> {
     let history = read(&args.nights)?;
     if history.sorted().0.is_empty() {
-        return Err(Failure::Usage(
+        return Err(Error::Usage(
             "the history is empty: add a sweep with `night add` first".to_string(),
         ));
     }
-    fs::write(&args.out, history.page(wall_ms())).map_err(Failure::io(&args.out))?;
+    fs::write(&args.out, history.page(unix_ms())).map_err(Error::io(&args.out))?;
     println!("{}", args.out.display());
     Ok(Exit::Ok)
 }

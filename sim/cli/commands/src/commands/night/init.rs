@@ -5,8 +5,9 @@ use super::{
     setup::{self, Host, Setup, embeddable},
     template::{Values, render},
 };
-use crate::{Exit, commands::sweep::SEEDS_MAX, failure::Failure};
+use crate::commands::sweep::SEEDS_MAX;
 use clap::ValueEnum;
+use squall_engine::{Error, Exit};
 use squall_report::CommandLine;
 use std::{
     fs,
@@ -157,7 +158,7 @@ impl Args {
     }
 
     /// Rejects options that the engine cannot honour.
-    fn validate(&self) -> Result<(), Failure> {
+    fn validate(&self) -> Result<(), Error> {
         let over_limit = self
             .engine
             .job_limit()
@@ -191,7 +192,7 @@ impl Args {
                 text
             }
         };
-        Err(Failure::Usage(problem))
+        Err(Error::Usage(problem))
     }
 
     /// Returns the scenario paths as command-line arguments.
@@ -216,7 +217,7 @@ impl Args {
     }
 
     /// Returns the values of the templates' placeholders.
-    fn values(&self, setup: &Setup, scenarios: &[PathBuf]) -> Result<Values, Failure> {
+    fn values(&self, setup: &Setup, scenarios: &[PathBuf]) -> Result<Values, Error> {
         let flag = |holds: bool| {
             if holds {
                 "yes".to_string()
@@ -294,7 +295,7 @@ impl Args {
 }
 
 /// Returns the path from `out` back to the current directory, such as `/..`, and `out` as a quoted prefix of file names.
-fn script_directory(out: &Path) -> Result<(String, String), Failure> {
+fn script_directory(out: &Path) -> Result<(String, String), Error> {
     let steps = out.components().filter(|part| *part != Component::CurDir);
     let up = steps
         .map(|part| {
@@ -306,7 +307,7 @@ fn script_directory(out: &Path) -> Result<(String, String), Failure> {
         })
         .collect::<Option<String>>();
     let up = up.ok_or_else(|| {
-        Failure::Usage(format!(
+        Error::Usage(format!(
             "--out {}: scripts must be written below this directory, where they run",
             out.display()
         ))
@@ -320,22 +321,22 @@ fn script_directory(out: &Path) -> Result<(String, String), Failure> {
 }
 
 /// Makes the checks with which a sweep starts, so that an invalid selection is reported now and not at night.
-fn check_selection(scenarios: &[PathBuf]) -> Result<Exit, Failure> {
-    let own = std::env::current_exe().map_err(Failure::io(Path::new("squall")))?;
+fn check_selection(scenarios: &[PathBuf]) -> Result<Exit, Error> {
+    let own = std::env::current_exe().map_err(Error::io(Path::new("squall")))?;
     let mut dry_run = Command::new(&own);
     dry_run
         .arg0(CommandLine::program())
         .args(["sweep", "--dry-run", "--count", "1"])
         .args(scenarios)
         .stdout(Stdio::null());
-    let code = dry_run.status().map_err(Failure::io(&own))?.code();
+    let code = dry_run.status().map_err(Error::io(&own))?.code();
     Ok([Exit::Ok, Exit::Nothing, Exit::Scenario]
         .into_iter()
         .find(|exit| code == Some(*exit as i32))
         .unwrap_or(Exit::Usage))
 }
 
-pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Args) -> Result<Exit, Error> {
     args.validate()?;
     let in_image = args.engine == Engine::Kubernetes && args.image.is_some();
     let host = match (in_image, args.engine.is_script()) {
@@ -351,7 +352,7 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
             path.display()
         ),
         Some(path) => {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{} does not exist: name scenarios, or directories of them",
                 path.display()
             )));
@@ -383,7 +384,7 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
     };
     let mut files: Vec<(PathBuf, String)> = args.engine.files().iter().map(file).collect();
     if let Some((path, _)) = files.iter().find(|(path, _)| !args.force && path.exists()) {
-        return Err(Failure::Usage(format!(
+        return Err(Error::Usage(format!(
             "{} already exists: pass --force to overwrite it, or choose another --out",
             path.display()
         )));
@@ -398,12 +399,12 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
         ));
     }
     for (path, text) in &files {
-        write(path, text).map_err(Failure::io(path))?;
+        write(path, text).map_err(Error::io(path))?;
         println!("{}", path.display());
     }
     println!("\n{}", header(&files[0].1));
     if args.engine.is_script() && args.mode != Mode::Pr {
-        let script = std::path::absolute(&files[0].0).map_err(Failure::io(&files[0].0))?;
+        let script = std::path::absolute(&files[0].0).map_err(Error::io(&files[0].0))?;
         // cron replaces an unescaped % with a newline.
         println!(
             "\nAdd this line with `crontab -e`:\n{} {}",

@@ -4,7 +4,7 @@ use super::{
     setup::{Setup, embeddable, warn_if_local},
     template::Values,
 };
-use crate::{commands::sweep::files, failure::Failure};
+use squall_engine::{Error, scenario::find_files};
 use squall_report::CommandLine;
 use std::{
     path::{Component, Path, PathBuf},
@@ -22,7 +22,7 @@ pub(super) fn sources(
     repository: Option<&str>,
     in_image: bool,
     scenarios: &[PathBuf],
-) -> Result<Values, Failure> {
+) -> Result<Values, Error> {
     let (mut clone, mut data, mut items) = (String::new(), Vec::new(), Vec::new());
     if repository.is_some() || setup.needs_sources {
         let url = repository.map_or_else(default_repository, |url| Ok(url.to_string()))?;
@@ -35,7 +35,7 @@ pub(super) fn sources(
             .chain(scenarios.iter().cloned())
             .collect();
         let json = |text: &str| serde_json::Value::from(text).to_string();
-        for (i, file) in files(&paths)?.iter().enumerate() {
+        for (i, file) in find_files(&paths)?.iter().enumerate() {
             let path: PathBuf = file
                 .components()
                 .filter(|part| *part != Component::CurDir)
@@ -44,24 +44,27 @@ pub(super) fn sources(
                 .components()
                 .all(|part| matches!(part, Component::Normal(_)))
             {
-                return Err(Failure::Usage(format!(
+                return Err(Error::Usage(format!(
                     "{}: a ConfigMap needs a path below this directory; copy the file here",
                     file.display()
                 )));
             }
-            data.push(format!("file-{i}: {}", json(&crate::input::read(file)?)));
+            data.push(format!(
+                "file-{i}: {}",
+                json(&squall_engine::input::read(file)?)
+            ));
             items.push(format!(
                 "- {{ key: file-{i}, path: {} }}",
                 json(&format!("project/{}", path.display()))
             ));
         }
         if data.is_empty() {
-            return Err(Failure::Usage(
+            return Err(Error::Usage(
                 "there are no scenarios to copy into the job".into(),
             ));
         }
         if data.iter().map(String::len).sum::<usize>() > CONFIG_MAP_MAX {
-            return Err(Failure::Usage("the scenarios exceed the 200 KiB of a ConfigMap: pass --repository URL or --image NAME".into()));
+            return Err(Error::Usage("the scenarios exceed the 200 KiB of a ConfigMap: pass --repository URL or --image NAME".into()));
         }
     }
     let copy = if clone.is_empty() && data.is_empty() {
@@ -78,13 +81,13 @@ pub(super) fn sources(
 }
 
 /// Returns the remote `origin` of the current directory, or else the directory itself.
-fn default_repository() -> Result<String, Failure> {
+fn default_repository() -> Result<String, Error> {
     let output = Command::new("git")
         .args(["config", "--get", "remote.origin.url"])
         .output()
         .ok()
         .filter(|output| output.status.success());
-    let here = std::env::current_dir().map_err(Failure::io(Path::new(".")))?;
+    let here = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
     let remote = output.and_then(|output| {
         squall_build::portable_url(String::from_utf8_lossy(&output.stdout).trim())
     });
@@ -92,6 +95,6 @@ fn default_repository() -> Result<String, Failure> {
         .or_else(|| squall_build::portable_url(&here.display().to_string()))
         .and_then(|url| embeddable(&url).ok());
     url.ok_or_else(|| {
-        Failure::Usage("cannot find this project's repository: pass --repository URL".into())
+        Error::Usage("cannot find this project's repository: pass --repository URL".into())
     })
 }

@@ -1,7 +1,7 @@
 //! Decides how a generated job obtains the program: by building it, by installing it, or from a fixed path.
 
-use crate::{
-    failure::Failure,
+use squall_engine::{
+    Error,
     project::{Project, program_name},
 };
 use squall_report::CommandLine;
@@ -78,9 +78,9 @@ pub(super) fn warn_if_local(url: &str, option: &str) {
 
 impl Setup {
     /// Chooses the setup for a job that is generated in the current directory.
-    pub(super) fn choose(args: &Args, host: Host) -> Result<Setup, Failure> {
+    pub(super) fn choose(args: &Args, host: Host) -> Result<Setup, Error> {
         let is_squall = squall_report::program() == "squall";
-        let own = env::current_exe().map_err(Failure::io(Path::new(program_name())))?;
+        let own = env::current_exe().map_err(Error::io(Path::new(program_name())))?;
         if args.git.is_some() || args.rev.is_some() {
             if host == Host::Image
                 || args
@@ -88,7 +88,7 @@ impl Setup {
                     .as_ref()
                     .is_some_and(|binary| binary != "squall")
             {
-                return Err(Failure::Usage(
+                return Err(Error::Usage(
                     "--git and --rev install Squall, but this job uses a program that --binary or --image provides".into(),
                 ));
             }
@@ -110,7 +110,7 @@ impl Setup {
         if let Some(project) = Project::building(&binary) {
             let artifact = binary.trim_start_matches("./").to_string();
             if CommandLine::quote(&artifact) != artifact {
-                return Err(Failure::Usage(format!(
+                return Err(Error::Usage(format!(
                     "--binary {binary}: Cargo does not build a program with such a name"
                 )));
             }
@@ -132,7 +132,7 @@ impl Setup {
             };
             let dir = file.as_deref().and_then(Path::parent);
             let dir = dir.ok_or_else(|| {
-                Failure::Usage(format!(
+                Error::Usage(format!(
                     "`{binary}` is not on PATH: pass its path with --binary"
                 ))
             })?;
@@ -145,7 +145,7 @@ impl Setup {
             return Setup::installed(args, host, is_squall);
         }
         if args.binary.is_none() {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "the job cannot build `{binary}`: run this in its project, or pass --binary with its path"
             )));
         }
@@ -164,31 +164,31 @@ impl Setup {
     }
 
     /// Installs Squall from git, pinned to a commit.
-    fn installed(args: &Args, host: Host, is_squall: bool) -> Result<Setup, Failure> {
+    fn installed(args: &Args, host: Host, is_squall: bool) -> Result<Setup, Error> {
         let known = |value: &'static str| {
             Some(value).filter(|value| !value.is_empty() && *value != "unknown")
         };
         let missing = |what: &str| {
-            Failure::Usage(format!(
+            Error::Usage(format!(
                 "the job must install Squall, but this build does not know its origin: pass {what}"
             ))
         };
         let url = args
             .git
             .as_deref()
-            .or(known(crate::artifacts::ORIGIN_URL))
+            .or(known(squall_engine::build_info::ORIGIN_URL))
             .ok_or_else(|| missing("--git URL, or --binary PATH"))?;
         let commit = args
             .rev
             .as_deref()
-            .or(known(crate::artifacts::COMMIT))
+            .or(known(squall_engine::build_info::COMMIT))
             .ok_or_else(|| missing("--rev COMMIT"))?;
         let remote = Path::new(url)
             .canonicalize()
             .map_or(url.to_string(), |dir| dir.display().to_string());
         // This also removes credentials, which do not belong in a committed file.
         let url = squall_build::portable_url(&remote)
-            .ok_or_else(|| Failure::Usage(format!("--git: `{url}` is not a git URL")))?;
+            .ok_or_else(|| Error::Usage(format!("--git: `{url}` is not a git URL")))?;
         if host == Host::Remote {
             warn_if_local(&url, "--git");
         }
@@ -243,7 +243,7 @@ fn project_binary(own: &Path, is_squall: bool) -> Option<String> {
             && own.components().any(|part| part.as_os_str() == "target"))
         .then(program_name)?
     };
-    Some(format!("{}/{name}", Project::here().release_dir))
+    Some(format!("{}/{name}", Project::current().release_dir))
 }
 
 /// Returns commands that let a script find this machine's Slurm from a minimal environment such as cron's.

@@ -3,7 +3,7 @@
 //! The shrinker cannot accept such a candidate, but it must not treat it as passing either: the result may not be minimal, and the harness
 //! has a bug that its author needs to see.
 
-use crate::failure::Failure;
+use squall_engine::Error;
 use squall_run::RunError;
 use squall_scenario::Plan;
 use std::{collections::BTreeMap, fs, path::Path, sync::Mutex};
@@ -17,11 +17,11 @@ impl CandidateErrors {
     pub(super) fn attempt<T>(
         &self,
         plan: &Plan,
-        run: impl FnOnce(&Plan) -> Result<T, Failure>,
+        run: impl FnOnce(&Plan) -> Result<T, Error>,
     ) -> Option<T> {
         let error = match run(plan) {
             Ok(result) => return Some(result),
-            Err(Failure::Run(RunError::Harness(why))) => why,
+            Err(Error::Run(RunError::Harness(why))) => why,
             Err(other) => other
                 .to_string()
                 .trim()
@@ -36,24 +36,24 @@ impl CandidateErrors {
     }
 
     /// Fails if any candidate did, after saving the shortest such plan at `path`.
-    pub(super) fn report(&self, path: &Path) -> Result<(), Failure> {
+    pub(super) fn report(&self, path: &Path) -> Result<(), Error> {
         let errors = self.0.lock().expect("this mutex is never poisoned");
         let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else {
             return Ok(());
         };
-        fs::write(path, plan).map_err(Failure::io(path))?;
+        fs::write(path, plan).map_err(Error::io(path))?;
         let (count, path) = (errors.len(), path.display());
         let text = format!(
             "{error}. {count} of the candidates got no verdict, so the result may not be minimal. One is saved as {path}"
         );
-        Err(Failure::Run(RunError::Harness(text)))
+        Err(Error::Run(RunError::Harness(text)))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Exit;
+    use squall_engine::Exit;
     use squall_scenario::{plan, testing::parse};
 
     #[test]

@@ -136,7 +136,7 @@ impl<'s> Runner<'s> {
                 self.worlds.len()
             )
         };
-        self.progress.say(|| {
+        self.progress.update(|| {
             format!(
                 "{} runs, {:.0} of {:.0} CPU-seconds{worlds}",
                 self.runs, self.spent, self.budget

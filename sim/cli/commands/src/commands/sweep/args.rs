@@ -1,7 +1,7 @@
 //! The arguments of `squall sweep`.
 
 use super::{part::part, report::Output};
-use crate::commands::run::parse_seeds;
+use crate::seed_range;
 use squall_input::units;
 use std::{ops::Range, path::PathBuf, time::Duration};
 
@@ -11,7 +11,7 @@ pub(crate) struct Args {
     #[arg(required_unless_present = "resume")]
     pub(super) paths: Vec<PathBuf>,
     /// Run the seeds A..B, excluding B
-    #[arg(long, value_name = "A..B", value_parser = parse_seeds, conflicts_with_all = ["count", "seeds_from"])]
+    #[arg(long, value_name = "A..B", value_parser = seed_range::parse, conflicts_with_all = ["count", "seeds_from"])]
     pub(super) seeds: Option<Range<u64>>,
     /// Number of seeds for each scenario [default: 20]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=100_000_000))]

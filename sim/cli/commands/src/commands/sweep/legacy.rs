@@ -4,7 +4,7 @@
 //! because the scenario files may be gone.
 
 use super::item::Chosen;
-use crate::failure::Failure;
+use squall_engine::Error;
 use squall_report::{Canary, Ending, Meaning, Record, Selected};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -54,10 +54,10 @@ pub(crate) fn infer_scenarios(
     files: &[(PathBuf, String)],
     seeds: (u64, u64),
     record_files: &[PathBuf],
-) -> Result<Vec<Chosen>, Failure> {
+) -> Result<Vec<Chosen>, Error> {
     let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
     for path in record_files {
-        let text = fs::read(path).map_err(Failure::io(path))?;
+        let text = fs::read(path).map_err(Error::io(path))?;
         for record in text
             .split(|byte| *byte == b'\n')
             .filter_map(|line| serde_json::from_slice::<Record>(line).ok())

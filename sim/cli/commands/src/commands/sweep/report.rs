@@ -1,14 +1,8 @@
 //! What a sweep prints, writes and shrinks once its runs are over, and its exit code.
 
 use super::running::Stop;
-use crate::{
-    Exit, Systems,
-    artifacts::{STORY, SUMMARY},
-    commands::shrink,
-    failure::Failure,
-    format::FormatOf,
-    terminal::show,
-};
+use crate::{commands::shrink, format::FormatOf, terminal::show};
+use squall_engine::{Error, Exit, Systems, artifacts::SavedRun};
 use squall_report::{Ending, FailureSummary, Format, Kind, Small, Sweep};
 use std::{
     borrow::Cow,
@@ -59,7 +53,7 @@ fn with_summaries(sweep: &Sweep) -> Cow<'_, Sweep> {
         .flat_map(|kept| [format!("{kept}/{}", shrink::SMALL), kept])
         .filter(|dir| !sweep.failure_summaries.contains_key(dir))
     {
-        let path = Path::new(&dir).join(SUMMARY);
+        let path = SavedRun::new(&dir).summary_path();
         match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
             Ok(Ok(summary)) => _ = loaded.to_mut().failure_summaries.insert(dir, summary),
             Ok(Err(why)) => eprintln!("warning: ignoring {path:?}: {why}"),
@@ -70,13 +64,13 @@ fn with_summaries(sweep: &Sweep) -> Cow<'_, Sweep> {
 }
 
 /// Writes the page of a sweep into its directory.
-pub(super) fn write_page(sweep: &Sweep, dir: &Path) -> Result<(), Failure> {
+pub(super) fn write_page(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
     let page = dir.join("report.html");
-    fs::write(&page, Format::HTML.sweep(&with_summaries(sweep))?).map_err(Failure::io(&page))
+    fs::write(&page, Format::HTML.sweep(&with_summaries(sweep))?).map_err(Error::io(&page))
 }
 
 /// Prints the report, and writes it where else it is asked for.
-pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Failure> {
+pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Error> {
     let format = match (args.wide, args.json) {
         (_, true) => Format::JSON,
         (true, _) => Format::WIDE,
@@ -106,7 +100,7 @@ pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Fai
     }
     write_page(sweep, dir)?;
     if let Some(path) = &args.junit {
-        fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Failure::io(path))?;
+        fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Error::io(path))?;
     }
     let on_a_runner = std::env::var("GITHUB_ACTIONS").is_ok_and(|v| v == "true");
     if args.github || on_a_runner {
@@ -125,7 +119,7 @@ pub(crate) fn report(args: &Output, sweep: &Sweep, dir: &Path) -> Result<(), Fai
                     .open(&path)
                     .and_then(|mut f| std::io::Write::write_all(&mut f, text.as_bytes()))
             };
-            append(Format::MARKDOWN.sweep(sweep)?).map_err(Failure::io(&path))?;
+            append(Format::MARKDOWN.sweep(sweep)?).map_err(Error::io(&path))?;
         }
     }
     Ok(())
@@ -136,7 +130,7 @@ pub(crate) fn small(sweep: &Sweep) -> BTreeMap<String, Small> {
     let read = |kept: &String| {
         let dir = Path::new(kept);
         let plan = fs::read_to_string(dir.join("plan.min.yaml")).ok()?;
-        let story = fs::read_to_string(dir.join(shrink::SMALL).join(STORY)).ok()?;
+        let story = fs::read_to_string(SavedRun::new(dir).shrunk_run().story_path()).ok()?;
         Some((kept.clone(), Small { plan, story }))
     };
     sweep
@@ -163,7 +157,7 @@ pub(super) fn shrink_each(sweep: &Sweep, systems: &Systems, interrupted: &Arc<At
         eprintln!("shrinking {kept}");
         let args = shrink::Args::of(PathBuf::from(kept));
         if let Err(failure) = shrink::shrink_until(&args, systems, interrupted) {
-            eprint!("{failure}");
+            crate::terminal::print_error(&failure);
         }
     }
 }

@@ -1,15 +1,15 @@
 //! A sweep that is under way: its workers take one run after another, in child processes.
 
 use super::{budget::Options, item::Item, select::first_seed, state::State};
-use crate::{
-    artifacts::{code, machine},
-    commands::run::parting,
-    failure::Failure,
-    fork_server::ForkServer,
-    supervise::{self, Ended, Limits, Output},
-    terminal::wall_ms,
-};
 use indicatif::ProgressBar;
+use squall_engine::{
+    Error, build_info,
+    clock::unix_ms,
+    fork_server::ForkServer,
+    history::first_difference,
+    process::hostname,
+    supervise::{self, Ended, Limits, Output},
+};
 use squall_history::{Dialect, read_jsonl};
 use squall_report::{Canary, CommandLine, Ending, Made, Meaning, Record, Selected, Sweep};
 use std::{
@@ -62,7 +62,7 @@ pub(super) struct Running<'s> {
 
 impl Running<'_> {
     /// Takes runs until there are none, or no more are to be started.
-    pub(super) fn work(&self) -> Result<(), Failure> {
+    pub(super) fn work(&self) -> Result<(), Error> {
         let mut server = None;
         loop {
             if self.interrupted.load(Ordering::Relaxed) {
@@ -111,7 +111,7 @@ impl Running<'_> {
         if state.sweep.failures().len() as u64 >= self.options.max_fail {
             Some(Stop::Failures)
         } else if (at > 0 || state.sweep.runs() > 0)
-            && self.deadline.is_some_and(|deadline| wall_ms() >= deadline)
+            && self.deadline.is_some_and(|deadline| unix_ms() >= deadline)
         {
             // However small the budget is, the first run starts.
             Some(Stop::Time)
@@ -139,7 +139,7 @@ impl Running<'_> {
         item: &Item<'_>,
         at: usize,
         server: &mut Option<ForkServer>,
-    ) -> Result<Option<Record>, Failure> {
+    ) -> Result<Option<Record>, Error> {
         // By a hash, so that no scenario is left out; and the first one always.
         let luck = first_seed(&format!("recheck {} {}", item.scenario(), item.seed_text())) % 100;
         let twice =
@@ -150,7 +150,7 @@ impl Running<'_> {
                 .join(format!(".{which}-{}-{}.jsonl", std::process::id(), at))
         };
         let (first, second) = (own('a'), own('b'));
-        let begun = wall_ms();
+        let begun = unix_ms();
         let Some(mut record) = self.child(item, twice.then_some(&first), Some(server))? else {
             return Ok(None);
         };
@@ -174,12 +174,12 @@ impl Running<'_> {
             }
         }
         let _ = (fs::remove_file(&first), fs::remove_file(&second));
-        let took_s = wall_ms().saturating_sub(begun) as f64 / 1e3;
+        let took_s = unix_ms().saturating_sub(begun) as f64 / 1e3;
         record.made = Some(Made {
             at: begun,
             took_s,
-            commit: code().commit.clone(),
-            machine: machine().to_string(),
+            commit: build_info::current().commit.clone(),
+            machine: hostname().to_string(),
             twice,
         });
         Ok(Some(record))
@@ -296,7 +296,7 @@ impl Running<'_> {
         item: &Item<'_>,
         history: Option<&PathBuf>,
         server: Option<&mut Option<ForkServer>>,
-    ) -> Result<Option<Record>, Failure> {
+    ) -> Result<Option<Record>, Error> {
         let mut arguments = self.plan_arguments(item);
         arguments.extend(["--keep".into(), argument(&self.dir)]);
         if let Some(history) = history {
@@ -304,7 +304,7 @@ impl Running<'_> {
         }
         let output = self
             .process(&arguments, item.of.may_share_process, server)
-            .map_err(Failure::io(&item.of.path))?;
+            .map_err(Error::io(&item.of.path))?;
         let canary = item.of.expected.canary.clone().map(|checker| Canary {
             checker,
             caught: false,
@@ -353,7 +353,7 @@ impl Running<'_> {
         })
     }
 
-    fn took(&self, item: &Item<'_>, record: Record) -> Result<(), Failure> {
+    fn took(&self, item: &Item<'_>, record: Record) -> Result<(), Error> {
         let mut state = self.state.lock().expect("no panic under this lock");
         if record.meaning() == Meaning::Failed {
             let text = format!(
@@ -438,7 +438,7 @@ fn two_traces(dir: &Path) -> Result<String, String> {
         read_jsonl(std::io::BufReader::new(file), Dialect::UNTYPED)
             .map_err(|e| format!("{name}: {e}"))
     };
-    Ok(parting(&read("a.jsonl")?, &read("b.jsonl")?).unwrap_or_default())
+    Ok(first_difference(&read("a.jsonl")?, &read("b.jsonl")?).unwrap_or_default())
 }
 
 /// The record, which is the last line: before it stands whatever the service under test printed.

@@ -1,15 +1,10 @@
 //! What a sweep runs, in which order: regressions first, then seed by seed, every scenario.
 
 use super::{item::Chosen, state::Asked};
-use crate::{Systems, failure::Failure, session::load};
 use sha2::{Digest, Sha256};
-use squall_report::Selected;
+use squall_engine::{Error, Systems, scenario::load};
 use squall_scenario::{Expect, Plan, Scenario};
-use std::{
-    collections::BTreeSet,
-    fs, io,
-    path::{Path, PathBuf},
-};
+use std::path::PathBuf;
 
 /// The scenarios of a sweep.
 pub(super) struct Selection {
@@ -20,59 +15,6 @@ pub(super) struct Selection {
 pub(super) fn regressions() -> Vec<PathBuf> {
     let dir = PathBuf::from("scenarios/regressions");
     if dir.is_dir() { vec![dir] } else { vec![] }
-}
-
-/// Returns the files that `paths` name, without duplicates. Directories are searched for scenario files.
-pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
-    let mut files = Vec::new();
-    for path in paths {
-        if path.is_dir() {
-            search(path, &mut BTreeSet::new(), &mut files)?
-        } else {
-            files.push(path.clone())
-        }
-    }
-    let mut seen = BTreeSet::new();
-    files.retain(|file| seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())));
-    Ok(files)
-}
-
-/// Returns whether a name ends in `.yaml` or `.yml`, in any letter case and optionally followed by `.gz`.
-fn is_scenario_file(path: &Path) -> bool {
-    let name = path
-        .file_name()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .to_ascii_lowercase();
-    let name = Path::new(name.strip_suffix(".gz").unwrap_or(&name));
-    name.extension()
-        .is_some_and(|extension| extension == "yaml" || extension == "yml")
-}
-
-/// Searches `dir` in sorted order. `visited` prevents a loop of symbolic links from being followed again.
-fn search(
-    dir: &Path,
-    visited: &mut BTreeSet<PathBuf>,
-    into: &mut Vec<PathBuf>,
-) -> Result<(), Failure> {
-    if !visited.insert(fs::canonicalize(dir).map_err(Failure::io(dir))?) {
-        return Ok(());
-    }
-    let entries = fs::read_dir(dir).and_then(|entries| {
-        entries
-            .map(|entry| Ok(entry?.path()))
-            .collect::<io::Result<Vec<_>>>()
-    });
-    let mut entries = entries.map_err(Failure::io(dir))?;
-    entries.sort();
-    for path in entries {
-        if path.is_dir() {
-            search(&path, visited, into)?;
-        } else if is_scenario_file(&path) {
-            into.push(path);
-        }
-    }
-    Ok(())
 }
 
 /// The first seed of a text: the same text, the same seeds, wherever.
@@ -88,7 +30,7 @@ fn is_plan(scenario: &Scenario) -> bool {
 }
 
 impl Selection {
-    pub(super) fn new(asked: &Asked, systems: &Systems) -> Result<Selection, Failure> {
+    pub(super) fn new(asked: &Asked, systems: &Systems) -> Result<Selection, Error> {
         let mut scenarios: Vec<(PathBuf, Scenario)> = Vec::new();
         for (path, _) in &asked.files {
             let scenario = load(path, &asked.bugs, systems)?.scenario;
@@ -111,7 +53,7 @@ impl Selection {
                     path.display(),
                     scenario.name
                 );
-                return Err(Failure::Usage(text));
+                return Err(Error::Usage(text));
             }
             scenarios.push((path.clone(), scenario));
         }
@@ -128,35 +70,11 @@ impl Selection {
             } else {
                 None
             },
-            expected: selected(s, path, 0),
+            expected: squall_engine::scenario::expectations(s, path, 0),
             may_share_process: systems
                 .get(&s.system)
                 .is_ok_and(|pack| pack.may_share_process()),
         };
         self.scenarios.iter().map(chosen).collect()
-    }
-}
-
-/// What is expected of a scenario that is given this many seeds.
-pub(crate) fn selected(s: &Scenario, path: &Path, seeds: u64) -> Selected {
-    let canary = s.expect.checker().map(str::to_string);
-    let sometimes = s.sometimes.iter().map(|e| e.name().to_string()).collect();
-    let named = s
-        .faults
-        .iter()
-        .map(|f| f.id.clone().unwrap_or_else(|| f.fault.kind().to_string()));
-    let drawn = s.applicable_swarm_kinds().into_iter().map(str::to_string);
-    let mut faults: Vec<String> = named.chain(drawn).collect();
-    faults.sort_unstable();
-    faults.dedup();
-    let file = (path.display().to_string(), is_plan(s));
-    Selected {
-        scenario: s.name.clone(),
-        file,
-        canary,
-        sometimes,
-        checkers: s.checkers.clone(),
-        faults,
-        seeds,
     }
 }

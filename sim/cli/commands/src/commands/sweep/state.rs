@@ -8,12 +8,9 @@ use super::{
     item::{Chosen, Item, expected, items},
     legacy,
 };
-use crate::{
-    artifacts::{code, machine},
-    failure::Failure,
-};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use squall_engine::{Error, build_info, process::hostname};
 use squall_report::{Added, Record, Sweep, SweepContext};
 use std::{
     collections::BTreeMap,
@@ -65,8 +62,8 @@ pub(crate) struct MergedShard {
     pub(crate) ended: Option<String>,
 }
 
-fn hash_of(path: &Path) -> Result<String, Failure> {
-    let bytes = fs::read(path).map_err(Failure::io(path))?;
+fn hash_of(path: &Path) -> Result<String, Error> {
+    let bytes = fs::read(path).map_err(Error::io(path))?;
     Ok(Sha256::digest(&bytes)
         .iter()
         .map(|b| format!("{b:02x}"))
@@ -79,21 +76,23 @@ impl Asked {
         seeds: Range<u64>,
         shard: Option<(u64, u64)>,
         bugs: &[String],
-    ) -> Result<Asked, Failure> {
+    ) -> Result<Asked, Error> {
         if let Some(strange) = files.iter().find(|path| path.to_str().is_none()) {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{}: scenario paths must be UTF-8; rename the file",
                 strange.display()
             )));
         }
-        let files: Result<Vec<_>, Failure> = files
+        let files: Result<Vec<_>, Error> = files
             .iter()
             .map(|path| Ok((path.clone(), hash_of(path)?)))
             .collect();
         Ok(Asked {
             format: FORMAT,
-            source_sha256: code().source.clone(),
-            commit: code().is_committed.then(|| code().commit.clone()),
+            source_sha256: build_info::current().fingerprint.clone(),
+            commit: build_info::current()
+                .has_fallback_commit
+                .then(|| build_info::current().commit.clone()),
             files: files?,
             seeds: (seeds.start, seeds.end),
             shard,
@@ -106,14 +105,14 @@ impl Asked {
         })
     }
 
-    pub(crate) fn save(&self, dir: &Path) -> Result<(), Failure> {
+    pub(crate) fn save(&self, dir: &Path) -> Result<(), Error> {
         let path = dir.join("sweep.json");
         let text = serde_json::to_string_pretty(self).expect("it has a JSON form");
         // Other processes, on this machine or another, may save the same sweep at the same time.
-        let fresh = dir.join(format!(".sweep-{}-{}.json", machine(), std::process::id()));
+        let fresh = dir.join(format!(".sweep-{}-{}.json", hostname(), std::process::id()));
         fs::write(&fresh, text)
             .and_then(|()| fs::rename(&fresh, &path))
-            .map_err(Failure::io(&path))
+            .map_err(Error::io(&path))
     }
 
     /// Returns what reports need in order to print commands that reproduce this sweep's runs.
@@ -134,22 +133,22 @@ impl Asked {
     }
 
     /// Reads it back.
-    pub(crate) fn read(dir: &Path) -> Result<Asked, Failure> {
+    pub(crate) fn read(dir: &Path) -> Result<Asked, Error> {
         let path = dir.join("sweep.json");
         if !path.exists() {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{} is not a sweep directory: it has no sweep.json",
                 dir.display()
             )));
         }
-        let text = fs::read_to_string(&path).map_err(Failure::io(&path))?;
-        let bad = |e: serde_json::Error| Failure::Usage(format!("{}: {e}", path.display()));
+        let text = fs::read_to_string(&path).map_err(Error::io(&path))?;
+        let bad = |e: serde_json::Error| Error::Usage(format!("{}: {e}", path.display()));
         let value: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
         if value["format"]
             .as_u64()
             .is_some_and(|format| format > u64::from(FORMAT))
         {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Usage(format!(
                 "{} has a newer format: use a newer version of Squall",
                 path.display()
             )));
@@ -158,14 +157,14 @@ impl Asked {
     }
 
     /// Reads it back; refuses when the code or a file is another one now.
-    pub(super) fn load(dir: &Path) -> Result<Asked, Failure> {
+    pub(super) fn load(dir: &Path) -> Result<Asked, Error> {
         let asked = Asked::read(dir)?;
-        if asked.source_sha256 != code().source {
+        if asked.source_sha256 != build_info::current().fingerprint {
             let text = format!(
                 "{} was started by a different build, so it cannot be resumed: start a new sweep",
                 dir.display()
             );
-            return Err(Failure::Usage(text));
+            return Err(Error::Usage(text));
         }
         for (file, hash) in &asked.files {
             if hash_of(file)? != *hash {
@@ -173,7 +172,7 @@ impl Asked {
                     "{} has changed since the sweep began: start a new sweep",
                     file.display()
                 );
-                return Err(Failure::Usage(text));
+                return Err(Error::Usage(text));
             }
         }
         Ok(asked)
@@ -194,10 +193,10 @@ pub(super) struct State {
 }
 
 /// The files of records in a directory, in order.
-pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Error> {
     let mut all = vec![];
-    for entry in fs::read_dir(dir).map_err(Failure::io(dir))? {
-        let path = entry.map_err(Failure::io(dir))?.path();
+    for entry in fs::read_dir(dir).map_err(Error::io(dir))? {
+        let path = entry.map_err(Error::io(dir))?.path();
         let name = path
             .file_name()
             .and_then(|name| name.to_str())
@@ -211,9 +210,9 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Reads what of a line is a record, to be counted. A write that a kill or a full disk cut short is a run that was not done.
-pub(crate) fn record(line: &[u8], path: &Path) -> Result<Option<Record>, Failure> {
+pub(crate) fn record(line: &[u8], path: &Path) -> Result<Option<Record>, Error> {
     match Record::to_count(line) {
-        Ok(record) if record.format > squall_report::RECORD_FORMAT => Err(Failure::Usage(format!(
+        Ok(record) if record.format > squall_report::RECORD_FORMAT => Err(Error::Usage(format!(
             "{} has a newer format: use a newer version of Squall",
             path.display()
         ))),
@@ -223,7 +222,7 @@ pub(crate) fn record(line: &[u8], path: &Path) -> Result<Option<Record>, Failure
 }
 
 /// What a sweep was to do and has done, by its directory.
-pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
+pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Error> {
     let (mut asked, files) = (Asked::read(dir)?, record_files(dir)?);
     let is_legacy = asked.scenarios.is_empty();
     if is_legacy {
@@ -231,7 +230,7 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
     }
     let mut sweep = Sweep::default();
     for path in files {
-        let text = fs::read(&path).map_err(Failure::io(&path))?;
+        let text = fs::read(&path).map_err(Error::io(&path))?;
         for line in text.split(|b| *b == b'\n').filter(|line| !line.is_empty()) {
             let Some(mut record) = record(line, &path)? else {
                 continue;
@@ -253,7 +252,7 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Asked, Sweep), Failure> {
 
 impl State {
     /// Begins a file of records that nobody else writes. What others have written is read.
-    pub(super) fn open(dir: &Path) -> Result<State, Failure> {
+    pub(super) fn open(dir: &Path) -> Result<State, Error> {
         let name = |n: u32| {
             if n == 1 {
                 "records.jsonl".to_string()
@@ -276,7 +275,7 @@ impl State {
         let (file, path, number) = created
             .find(|(file, ..)| !file.as_ref().is_err_and(taken))
             .expect("there is always one more number");
-        let file = file.map_err(Failure::io(&path))?;
+        let file = file.map_err(Error::io(&path))?;
         let mut state = State {
             file,
             path,
@@ -291,21 +290,21 @@ impl State {
     }
 
     /// Reads what others have written since.
-    pub(super) fn hear(&mut self) -> Result<(), Failure> {
+    pub(super) fn hear(&mut self) -> Result<(), Error> {
         let mut paths = record_files(self.path.parent().unwrap_or(Path::new(".")))?;
         paths.retain(|path| *path != self.path);
         // Oldest first: records.jsonl, records-2.jsonl, and so on.
         paths.sort_by_key(|path| path.as_os_str().len());
         for path in paths {
             let known = self.others.entry(path.clone()).or_default();
-            let mut file = fs::File::open(&path).map_err(Failure::io(&path))?;
-            if file.metadata().map_err(Failure::io(&path))?.len() == *known {
+            let mut file = fs::File::open(&path).map_err(Error::io(&path))?;
+            if file.metadata().map_err(Error::io(&path))?.len() == *known {
                 continue;
             }
             let mut more = vec![];
             file.seek(SeekFrom::Start(*known))
                 .and_then(|_| file.read_to_end(&mut more))
-                .map_err(Failure::io(&path))?;
+                .map_err(Error::io(&path))?;
             // A line is there when its end is.
             let whole = more
                 .iter()
@@ -341,13 +340,13 @@ impl State {
         self.sweep.has(item.scenario(), &item.seed_text())
     }
 
-    pub(super) fn add(&mut self, record: Record) -> Result<(), Failure> {
+    pub(super) fn add(&mut self, record: Record) -> Result<(), Error> {
         let mut line = record.to_line();
         line.push('\n');
         if let Err(e) = self.file.write_all(line.as_bytes()) {
             // Whatever of the line was written must not be joined by the next one.
             let _ = self.file.write_all(b"\n");
-            return Err(Failure::io(&self.path)(e));
+            return Err(Error::io(&self.path)(e));
         }
         self.count(record);
         Ok(())

@@ -3,7 +3,7 @@
 use squall_run::Pack;
 
 /// Returns the pack's own wording, or that of a general checker, or else the checker's description.
-pub fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
+pub(super) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
     let description = || {
         squall_judge::every(pack.checkers())
             .find(|known| known.name == checker)

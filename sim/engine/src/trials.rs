@@ -1,12 +1,11 @@
 //! The runs that `shrink` and `explain` make in fresh processes.
 
-use super::run::jobs::{decode, encode};
+use crate::history::{decode, encode};
 use crate::{
-    Exit, Systems,
-    artifacts::keep,
-    failure::Failure,
-    isolate::{Job, cost},
-    session::{Judged, StopAt, breaks, run_once, run_otherwise, run_traced},
+    Error, Exit, Systems,
+    artifacts::save_to,
+    isolate::{Job, job_cpu_s},
+    run::{CheckedRun, StopAt, has_violation, run_once, run_traced, run_with_overrides},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, History, Party, SimTime};
@@ -17,15 +16,15 @@ use std::{ffi::OsString, path::Path};
 
 /// A violation to look for: the checker, and the kind of its witness.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Violation(String, String);
+pub struct Violation(String, String);
 
 impl Violation {
-    pub(crate) fn new(checker: &str, kind: &str) -> Violation {
+    pub fn new(checker: &str, kind: &str) -> Violation {
         Violation(checker.to_string(), kind.to_string())
     }
 
     /// Returns when it occurred in a run, if it did.
-    fn time_in(&self, judged: &Judged) -> Option<SimTime> {
+    fn time_in(&self, judged: &CheckedRun) -> Option<SimTime> {
         judged
             .report
             .verdicts
@@ -39,14 +38,10 @@ impl Violation {
     }
 
     /// Returns whether a candidate of the shrinker has it, and the CPU-seconds that it took to find out.
-    pub(crate) fn is_in_candidate(
-        &self,
-        plan: &Plan,
-        systems: &Systems,
-    ) -> Result<(bool, f64), Failure> {
+    pub fn is_in_candidate(&self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Error> {
         match Candidate(self.clone()).run(plan, systems) {
             // A plan that cannot be loaded again is of no use as a result.
-            Err(Failure::Forwarded {
+            Err(Error::Worker {
                 exit: Exit::Scenario,
                 ..
             }) => Ok((false, 0.0)),
@@ -55,12 +50,12 @@ impl Violation {
     }
 
     /// Returns whether the plan has it when it is run with overrides, and the CPU-seconds that it took to find out.
-    pub(crate) fn is_in_variant(
+    pub fn is_in_variant(
         &self,
         plan: &Plan,
         otherwise: Otherwise,
         systems: &Systems,
-    ) -> Result<(bool, f64), Failure> {
+    ) -> Result<(bool, f64), Error> {
         let Otherwise {
             drawn_anew,
             spared,
@@ -80,33 +75,34 @@ impl Violation {
     }
 
     /// Returns the history of the plan's run and the time of the violation, if the run has it.
-    pub(crate) fn locate(
+    pub fn locate(
         &self,
         plan: &Plan,
         systems: &Systems,
-    ) -> Result<Option<(History, SimTime)>, Failure> {
+    ) -> Result<Option<(History, SimTime)>, Error> {
         Locate(self.clone())
             .run(plan, systems)?
-            .map(|(lines, at)| Ok((decode(&lines, plan, systems)?, at)))
+            .map(|(lines, at)| Ok((decode(&lines, &*systems.get(&plan.system)?)?, at)))
             .transpose()
     }
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Candidate(Violation);
+pub struct Candidate(Violation);
 
 impl Job for Candidate {
     const NAME: &'static str = "candidate";
     type Output = (bool, f64);
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Failure> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Error> {
         let Candidate(Violation(checker, kind)) = &self;
-        breaks(plan, (checker, kind), systems).map(|(fails, cpu_s)| (fails, cost(cpu_s)))
+        has_violation(plan, (checker, kind), systems)
+            .map(|(fails, cpu_s)| (fails, job_cpu_s(cpu_s)))
     }
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Variant {
+pub struct Variant {
     violation: Violation,
     drawn_anew: Option<(SimTime, u64)>,
     /// A host, or the link between two.
@@ -118,7 +114,7 @@ impl Job for Variant {
     const NAME: &'static str = "variant";
     type Output = (bool, f64);
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Failure> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Error> {
         let Variant {
             violation,
             drawn_anew,
@@ -129,7 +125,7 @@ impl Job for Variant {
             .map(|(one, other)| other.map_or(Spared::Party(one), |other| Spared::Link(one, other)));
         let stop_at = Some(StopAt::violation(&violation.0, &violation.1));
         let judged = unexplained(|| {
-            run_otherwise(
+            run_with_overrides(
                 plan,
                 Otherwise {
                     drawn_anew,
@@ -142,19 +138,19 @@ impl Job for Variant {
         })?;
         Ok((
             violation.time_in(&judged).is_some(),
-            cost(judged.report.cpu_s),
+            job_cpu_s(judged.report.cpu_s),
         ))
     }
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Locate(Violation);
+pub struct Locate(Violation);
 
 impl Job for Locate {
     const NAME: &'static str = "locate";
     type Output = Option<(String, SimTime)>;
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Failure> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let judged = run_once(plan, systems)?;
         Ok(self
             .0
@@ -165,45 +161,45 @@ impl Job for Locate {
 
 /// Saves the run in `dir`, with its messages from `from` on.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct SaveTraced {
-    pub(crate) from: SimTime,
-    pub(crate) dir: OsString,
+pub struct SaveTraced {
+    pub from: SimTime,
+    pub dir: OsString,
 }
 
 impl Job for SaveTraced {
     const NAME: &'static str = "save-traced";
     type Output = ();
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(), Failure> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(), Error> {
         let (judged, dir) = (
             run_traced(plan, (self.from, SimTime::MAX), systems)?,
             Path::new(&self.dir),
         );
-        keep(plan, None, &judged, dir)
+        save_to(plan, None, &judged, dir).map(drop)
     }
 }
 
 /// Traces the messages that led to the response which `client` received at the end of `window`.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct TraceResponse {
-    pub(crate) client: ClientId,
-    pub(crate) window: (SimTime, SimTime),
+pub struct TraceResponse {
+    pub client: ClientId,
+    pub window: (SimTime, SimTime),
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ResponseTrace {
+pub struct ResponseTrace {
     /// The messages as text, if there were any.
-    pub(crate) text: Option<String>,
+    pub text: Option<String>,
     /// Whether the chain starts at the request and involves neither another node nor a disk.
-    pub(crate) is_local: bool,
-    pub(crate) cpu_s: f64,
+    pub is_local: bool,
+    pub cpu_s: f64,
 }
 
 impl Job for TraceResponse {
     const NAME: &'static str = "trace-response";
     type Output = ResponseTrace;
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<ResponseTrace, Failure> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<ResponseTrace, Error> {
         let (report, client) = (
             run_traced(plan, self.window, systems)?.report,
             Party::Client(self.client),
@@ -221,7 +217,7 @@ impl Job for TraceResponse {
         Ok(ResponseTrace {
             text: (!chain.is_empty()).then(|| squall_report::trace(chain.iter().copied())),
             is_local: !waited && chain.first().is_some_and(|first| first.from == client),
-            cpu_s: cost(report.cpu_s),
+            cpu_s: job_cpu_s(report.cpu_s),
         })
     }
 }

@@ -1,0 +1,179 @@
+//! The files of a saved run.
+
+use crate::{Error, Systems, build_info, history, scenario};
+use serde_json::Value;
+use squall_history::History;
+use squall_report::CommandLine;
+use squall_run::Pack;
+use squall_scenario::Plan;
+use std::{
+    fmt, fs,
+    path::{Path, PathBuf},
+};
+
+/// The format version in `run.json`.
+pub(super) const FORMAT: u64 = 1;
+
+/// The directory of a saved run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SavedRun {
+    dir: PathBuf,
+}
+
+/// The digest that a saved run had.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SavedDigest {
+    /// The digest of the saved history.
+    pub digest: String,
+    /// The number of entries that the digest covers, if the run was stopped early.
+    pub stopped_after: Option<usize>,
+}
+
+/// The differences between the build that saved a run and the running one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BuildMismatch {
+    /// True if the sources differ.
+    pub sources: bool,
+    /// True if `Cargo.lock` differs.
+    pub dependencies: bool,
+    /// The commit of the build that saved the run.
+    pub commit: String,
+}
+
+impl SavedRun {
+    /// Refers to the run saved in `dir`. This reads nothing yet.
+    pub fn new(dir: impl Into<PathBuf>) -> SavedRun {
+        SavedRun { dir: dir.into() }
+    }
+
+    /// Returns the run's directory.
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Returns the path of `plan.yaml`.
+    pub fn plan_path(&self) -> PathBuf {
+        self.dir.join("plan.yaml")
+    }
+
+    /// Returns the path of `report.html`.
+    pub fn report_path(&self) -> PathBuf {
+        self.dir.join("report.html")
+    }
+
+    /// Returns the path of `history.jsonl`.
+    pub fn history_path(&self) -> PathBuf {
+        self.dir.join("history.jsonl")
+    }
+
+    /// Returns the path of `plan.min.yaml`, which exists once the run has been shrunk.
+    pub fn shrunk_plan_path(&self) -> PathBuf {
+        self.dir.join("plan.min.yaml")
+    }
+
+    /// Returns the saved run of the shrunk plan, which exists once this run has been shrunk.
+    pub fn shrunk_run(&self) -> SavedRun {
+        SavedRun::new(self.dir.join("small"))
+    }
+
+    /// Returns the path of `story.txt`, which lists the events that led to a violation.
+    pub fn story_path(&self) -> PathBuf {
+        self.dir.join("story.txt")
+    }
+
+    /// Returns the path of `failure.json`, which holds a [`squall_report::FailureSummary`].
+    pub fn summary_path(&self) -> PathBuf {
+        self.dir.join("failure.json")
+    }
+
+    /// Returns the path of `run.json`, which identifies the build and holds the digest.
+    pub(super) fn provenance_path(&self) -> PathBuf {
+        self.dir.join("run.json")
+    }
+
+    /// Returns the command that replays the run.
+    pub fn replay_command(&self) -> CommandLine {
+        CommandLine::replay(&self.dir)
+    }
+
+    /// Reads the plan.
+    pub fn load_plan(&self, systems: &Systems) -> Result<Plan, Error> {
+        scenario::load_plan(&self.plan_path(), systems)
+    }
+
+    /// Reads the history, decoding its operations with `pack`.
+    pub fn load_history(&self, pack: &dyn Pack) -> Result<History, Error> {
+        history::read(&self.history_path(), pack)
+    }
+
+    /// Returns the run's digest, or `None` if `run.json` is missing or unreadable.
+    pub fn digest(&self) -> Option<SavedDigest> {
+        let text = fs::read_to_string(self.provenance_path()).ok()?;
+        let run: Value = serde_json::from_str(&text).ok()?;
+        Some(SavedDigest {
+            digest: run["digest"].as_str()?.to_string(),
+            stopped_after: match run["stopped"].as_bool() {
+                Some(true) => Some(run["entries"].as_u64()? as usize),
+                _ => None,
+            },
+        })
+    }
+
+    /// Compares the build that saved the run with the running one. Returns `None` if they match or
+    /// there is no `run.json`.
+    pub fn build_mismatch(&self) -> Result<Option<BuildMismatch>, Error> {
+        let path = self.provenance_path();
+        let Ok(text) = fs::read_to_string(&path) else {
+            return Ok(None);
+        };
+        let run: Value = serde_json::from_str(&text).map_err(|e| Error::invalid_file(&path, e))?;
+        if run["format"].as_u64().is_some_and(|format| format > FORMAT) {
+            return Err(Error::NewerFormat { path });
+        }
+        let differs = |key: &str, current: &str| run[key].as_str().is_some_and(|v| v != current);
+        let mismatch = BuildMismatch {
+            sources: differs("source_sha256", &build_info::current().fingerprint),
+            dependencies: differs("lock_sha256", build_info::LOCK_HASH),
+            commit: run["commit"].as_str().unwrap_or("unknown").to_string(),
+        };
+        Ok((mismatch.sources || mismatch.dependencies).then_some(mismatch))
+    }
+}
+
+impl fmt::Display for BuildMismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = match (self.sources, self.dependencies) {
+            (true, true) => "sources and dependencies (Cargo.lock)",
+            (true, false) => "sources",
+            (false, _) => "dependencies (Cargo.lock)",
+        };
+        write!(
+            f,
+            "this run was saved by a different build ({parts} differ; saved at commit {}, now \
+             {}), so it may run differently",
+            self.commit,
+            build_info::current().commit
+        )
+    }
+}
+
+/// Returns the `plan.yaml` in `path` if that is a directory, and otherwise `path` itself.
+pub fn plan_path(path: &Path) -> PathBuf {
+    if path.is_dir() {
+        SavedRun::new(path).plan_path()
+    } else {
+        path.to_path_buf()
+    }
+}
+
+/// Like [`plan_path`], but prefers the shrunk plan, and fails if the directory has no plan.
+pub fn smallest_plan_path(path: &Path) -> Result<PathBuf, Error> {
+    if !path.is_dir() {
+        return Ok(path.to_path_buf());
+    }
+    let saved = SavedRun::new(path);
+    [saved.shrunk_plan_path(), saved.plan_path()]
+        .into_iter()
+        .find(|plan| plan.exists())
+        .ok_or(Error::NotASavedRun { path: saved.dir })
+}

@@ -1,0 +1,181 @@
+//! Renders and saves the reports of a run.
+
+use super::{
+    directory::{create_report_dir, run_dir},
+    saved_run::{FORMAT, SavedRun},
+};
+use crate::{Error, build_info, history, process::hostname, run::CheckedRun};
+use serde_json::{Value, json};
+use squall_report::{FailureSummary, Format, RunReport, kept_files_with, run_page, trace_excerpt};
+use squall_run::Run;
+use squall_scenario::Plan;
+use std::{fs, io, path::Path};
+
+/// A run that used more CPU-seconds than this is not repeated to trace its messages, because the
+/// repetition counts towards a sweep's limits.
+const MAX_RETRACE_CPU_S: f64 = 10.0;
+
+/// Renders a run in this format. HTML also includes the violated rules, and the log lines and
+/// messages around the violation.
+pub fn render(format: &Format, plan: &Plan, checked: &CheckedRun) -> Result<String, Error> {
+    if format.name != Format::HTML.name {
+        return Ok(format.run(&checked.report, &checked.run.history)?);
+    }
+    let summary = checked.failure_summary();
+    let report = with_trace(plan, checked, &summary);
+    Ok(run_page(&report, &checked.run.history, &summary))
+}
+
+/// Saves a run in a new report directory below `reports`. `source` is the scenario's text.
+pub fn save(
+    plan: &Plan,
+    source: Option<&str>,
+    checked: &CheckedRun,
+    reports: &Path,
+) -> Result<SavedRun, Error> {
+    let dir = run_dir(&create_report_dir(reports)?, plan);
+    save_to(plan, source, checked, &dir)
+}
+
+/// Saves a run's plan, history and reports in `dir`, replacing that directory.
+///
+/// For a run with a violation, this simulates the plan again in the calling process, to trace the
+/// messages around the violation.
+pub fn save_to(
+    plan: &Plan,
+    source: Option<&str>,
+    checked: &CheckedRun,
+    dir: &Path,
+) -> Result<SavedRun, Error> {
+    let saved = SavedRun::new(dir);
+    // Processes that share a sweep may save the same run at the same time.
+    let staging = SavedRun::new(dir.with_extension(format!(
+        "partial-{}-{}",
+        hostname().replace(['.', '/'], "-"),
+        std::process::id()
+    )));
+    let summary = checked.failure_summary();
+    let report = RunReport {
+        replay: Some(saved.replay_command().to_string()),
+        columns: None,
+        ..with_trace(plan, checked, &summary)
+    };
+    let write = || -> io::Result<()> {
+        if staging.dir().exists() {
+            fs::remove_dir_all(staging.dir())?;
+        }
+        fs::create_dir_all(staging.dir())?;
+        if let Some(source) = source {
+            fs::write(staging.dir().join("scenario.yaml"), source)?;
+        }
+        fs::write(staging.plan_path(), plan.to_yaml_text())?;
+        history::write_file(&checked.run.history, &staging.history_path())?;
+        let provenance = format!("{:#}\n", provenance(plan, checked));
+        fs::write(staging.provenance_path(), provenance)?;
+        if !summary.is_empty() {
+            fs::write(staging.summary_path(), summary.to_json())?;
+            fs::write(staging.story_path(), summary.story())?;
+        }
+        for (name, text) in kept_files_with(&report, &checked.run.history, &summary) {
+            let path = staging.dir().join(name);
+            path.parent().map_or(Ok(()), fs::create_dir_all)?;
+            fs::write(path, text)?;
+        }
+        replace(staging.dir(), &saved)
+    };
+    write()
+        .inspect_err(|_| _ = fs::remove_dir_all(staging.dir()))
+        .map_err(Error::io(dir))?;
+    Ok(saved)
+}
+
+/// Saves only the plan in `dir`, for a run that has no history.
+pub fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
+    let saved = SavedRun::new(dir);
+    fs::create_dir_all(dir)
+        .and_then(|()| fs::write(saved.plan_path(), plan.to_yaml_text()))
+        .map_err(Error::io(dir))?;
+    Ok(saved)
+}
+
+/// If `error` is [`Error::Aborted`], saves the plan below `reports` and adds the replay command to
+/// the error.
+pub fn save_plan_if_aborted(mut error: Error, plan: &Plan, reports: &Path) -> Error {
+    if let Error::Aborted(aborted) = &mut error {
+        let saved =
+            create_report_dir(reports).and_then(|dir| save_plan(plan, &run_dir(&dir, plan)));
+        aborted.replay = Some(replay_hint(&saved));
+    }
+    error
+}
+
+/// Returns the command that replays a saved run, or the reason why saving failed.
+pub fn replay_hint(saved: &Result<SavedRun, Error>) -> String {
+    match saved {
+        Ok(saved) => saved.replay_command().to_string(),
+        Err(error) => format!("not saved: {error}"),
+    }
+}
+
+/// Returns the contents of `run.json`.
+fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
+    let build = build_info::current();
+    let command: Vec<String> = std::env::args_os()
+        .map(|argument| argument.to_string_lossy().into_owned())
+        .collect();
+    json!({
+        "format": FORMAT,
+        "squall": env!("CARGO_PKG_VERSION"),
+        "commit": build.commit,
+        "source_sha256": build.fingerprint,
+        "lock_sha256": build_info::LOCK_HASH,
+        "scenario": plan.name,
+        "seed": plan.seed,
+        "world_seed": plan.world_seed(),
+        "digest": checked.run.digest,
+        "entries": checked.run.history.len(),
+        "stopped": checked.run.stopped,
+        "cpu_s": checked.report.cpu_s,
+        "command": command,
+    })
+}
+
+/// Returns the report with the log lines and messages around the violation. If the run was not
+/// traced, this repeats it up to the violation.
+fn with_trace(plan: &Plan, checked: &CheckedRun, summary: &FailureSummary) -> RunReport {
+    let mut report = checked.report.clone();
+    let Some((from, to)) = summary
+        .trace_window()
+        .filter(|_| report.told.is_empty() && report.cpu_s <= MAX_RETRACE_CPU_S)
+    else {
+        return report;
+    };
+    // The messages of a run that went differently would mislead.
+    let matches_original = |rerun: &Run| {
+        let pairs = rerun.history.iter().zip(&checked.run.history);
+        pairs
+            .take_while(|(_, original)| original.t < to)
+            .all(|(a, b)| a == b)
+    };
+    if let Ok((rerun, trace)) = squall_run::run_traced_until(plan, checked.pack.clone(), from, to)
+        && matches_original(&rerun)
+    {
+        report.told = trace_excerpt(trace);
+    }
+    report
+}
+
+/// Moves `staging` to the directory of `target`. If another process saves the run there in the
+/// meantime, that copy is kept.
+fn replace(staging: &Path, target: &SavedRun) -> io::Result<()> {
+    use io::ErrorKind::{AlreadyExists, DirectoryNotEmpty, NotFound};
+    let is_race = |e: &io::Error| matches!(e.kind(), NotFound | DirectoryNotEmpty | AlreadyExists);
+    fs::remove_dir_all(target.dir()).or_else(|e| if is_race(&e) { Ok(()) } else { Err(e) })?;
+    fs::rename(staging, target.dir()).or_else(|e| {
+        if is_race(&e) && target.plan_path().exists() {
+            fs::remove_dir_all(staging)
+        } else {
+            Err(e)
+        }
+    })
+}

@@ -1,0 +1,80 @@
+//! Identifies the running build, so that results of different builds are not mixed.
+
+use crate::process;
+use sha2::{Digest, Sha256};
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Stdio},
+    sync::LazyLock,
+};
+
+/// The commit of Squall that this library was built from, or `unknown`.
+pub const COMMIT: &str = env!("SQUALL_COMMIT");
+
+/// The URL of the git repository that this library was built from. It is empty if unknown.
+pub const ORIGIN_URL: &str = env!("SQUALL_ORIGIN_URL");
+
+/// The SHA-256 hash of Squall's `Cargo.lock`.
+pub(crate) const LOCK_HASH: &str = env!("SQUALL_LOCK");
+
+/// The SHA-256 hash of all of Squall's sources. It is absent if this crate was built from a
+/// package, which cannot see the sources of the other crates.
+const SOURCE_HASH: Option<&str> = option_env!("SQUALL_SOURCE");
+
+/// The identity of a build.
+#[derive(Debug)]
+pub struct BuildInfo {
+    /// A SHA-256 hash that differs between builds of different code.
+    ///
+    /// For `squall` built from a checkout, it covers the sources, so it is the same on every
+    /// machine. For any other program, it covers the executable.
+    pub fingerprint: String,
+    /// For `squall`, the commit that it was built from. For a custom harness, the commit that is
+    /// checked out in the current directory. It is `unknown` if there is none.
+    pub commit: String,
+    /// True if the fingerprint covers the executable and the commit is known. Builds with
+    /// different fingerprints may then still come from the same sources.
+    pub has_fallback_commit: bool,
+}
+
+/// Returns the identity of the running program. The first call may read the whole executable.
+pub fn current() -> &'static BuildInfo {
+    static CURRENT: LazyLock<BuildInfo> = LazyLock::new(|| {
+        let started_as = std::env::args_os().next().unwrap_or_default();
+        let is_squall = Path::new(&started_as).ends_with("squall");
+        if let Some(hash) = SOURCE_HASH.filter(|_| is_squall) {
+            return BuildInfo {
+                fingerprint: hash.to_string(),
+                commit: COMMIT.to_string(),
+                has_fallback_commit: false,
+            };
+        }
+        let commit = if is_squall {
+            Some(COMMIT.to_string()).filter(|commit| commit != "unknown")
+        } else {
+            checked_out_commit()
+        };
+        BuildInfo {
+            fingerprint: match fs::read(process::executable()) {
+                Ok(bytes) => hex::encode(Sha256::digest(bytes)),
+                Err(_) => SOURCE_HASH.unwrap_or(LOCK_HASH).to_string(),
+            },
+            has_fallback_commit: commit.is_some(),
+            commit: commit.unwrap_or_else(|| "unknown".to_string()),
+        }
+    });
+    &CURRENT
+}
+
+/// Returns the git commit that is checked out in the current directory.
+pub fn checked_out_commit() -> Option<String> {
+    let output = Command::new("git")
+        .args(["rev-parse", "HEAD"])
+        .stderr(Stdio::null())
+        .output()
+        .ok()
+        .filter(|output| output.status.success())?;
+    Some(String::from_utf8_lossy(&output.stdout).trim().to_string())
+        .filter(|commit| !commit.is_empty())
+}

@@ -1,0 +1,254 @@
+//! The engine's error type.
+
+use crate::Exit;
+use serde::{Deserialize, Serialize};
+use squall_history::ReadError;
+use squall_machine::{AbortKind, take_abort};
+use squall_report::{CannotWrite, Ending, Record};
+use squall_run::RunError;
+use squall_scenario::Diagnostics;
+use std::{
+    fmt, io,
+    path::{Path, PathBuf},
+};
+
+/// Advice to show after [`Error::NonDeterminism`].
+pub const NONDETERMINISM_CAUSES: &str = "likely causes: iterating over a map whose hasher is \
+    seeded from an address (ahash, hashbrown, dashmap: use std's HashMap, a BTreeMap or a fixed \
+    seed); ordering or hashing by pointer; values that `main` reads before the simulation starts, \
+    such as the time, random numbers or the environment; a thread started in `main`; a build \
+    without --cfg tokio_unstable";
+
+/// An error that prevented an operation from completing.
+///
+/// A violation that a checker finds is a result, not an error.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// A file could not be read or written.
+    #[error("{}: {error}", path.display())]
+    Io {
+        /// The file or directory.
+        path: PathBuf,
+        /// The operating system's error.
+        error: io::Error,
+    },
+    /// A file's contents could not be parsed.
+    #[error("{}: {reason}", path.display())]
+    InvalidFile {
+        /// The file.
+        path: PathBuf,
+        /// The parser's message.
+        reason: String,
+    },
+    /// A file was written by a newer version of Squall.
+    #[error("{} has a newer format: use a newer version of Squall", path.display())]
+    NewerFormat {
+        /// The file.
+        path: PathBuf,
+    },
+    /// A history file could not be parsed.
+    #[error("{}: {error}", path.display())]
+    History {
+        /// The file.
+        path: PathBuf,
+        /// The line and the problem.
+        error: ReadError,
+    },
+    /// A scenario has errors. They display as compiler-style diagnostics over several lines.
+    #[error(transparent)]
+    Scenario(Box<Diagnostics>),
+    /// A plan was required, but the file is a scenario with unresolved random choices.
+    #[error(
+        "{} is a scenario, not a plan ({reason}): use `squall run`, or `squall plan` it first",
+        path.display()
+    )]
+    NotAPlan {
+        /// The file.
+        path: PathBuf,
+        /// The part of the scenario that still depends on a seed.
+        reason: String,
+    },
+    /// A directory or archive does not contain a saved run.
+    #[error("{} has no plan.yaml: expected one saved run, or a file from `export`", path.display())]
+    NotASavedRun {
+        /// The directory or archive.
+        path: PathBuf,
+    },
+    /// No system with this name is registered.
+    #[error("there is no system `{name}`; the systems are: {}", known.join(", "))]
+    UnknownSystem {
+        /// The requested name.
+        name: String,
+        /// The registered names.
+        known: Vec<String>,
+    },
+    /// The chosen report format cannot render this kind of result.
+    #[error("{0}")]
+    Format(CannotWrite),
+    /// An operation has to rebuild the program, but its sources are not in the current directory.
+    #[error(
+        "`{program} {command}` rebuilds {program} and needs its sources, but {} has no \
+         {manifest}. Run it in {expected_in}, or pass --build COMMAND",
+        dir.display()
+    )]
+    SourcesNotFound {
+        /// The program's file name.
+        program: &'static str,
+        /// The subcommand that needs the sources.
+        command: String,
+        /// The current directory.
+        dir: PathBuf,
+        /// The manifest that neither `dir` nor its ancestors contain.
+        manifest: &'static str,
+        /// A description of the directory to run the command in.
+        expected_in: &'static str,
+    },
+    /// The arguments are invalid in a way that no other variant describes.
+    #[error("{0}")]
+    Usage(String),
+    /// The same plan gave two different runs. The text describes the first difference.
+    #[error("{0}")]
+    NonDeterminism(String),
+    /// The run could not be started, or the harness failed during it.
+    #[error(transparent)]
+    Run(RunError),
+    /// The simulator could not finish the run.
+    #[error("{0}")]
+    Aborted(Aborted),
+    /// A worker process was needed, but `main` has not called [`serve_if_worker`].
+    ///
+    /// [`serve_if_worker`]: crate::serve_if_worker
+    #[error(
+        "cannot start a worker process: call `squall_engine::serve_if_worker` at the top of `main`"
+    )]
+    WorkersNotEnabled,
+    /// A worker process returned an error that has no serializable variant.
+    #[error("{message}")]
+    Worker {
+        /// The exit code of the original error.
+        exit: Exit,
+        /// The message of the original error.
+        message: String,
+    },
+}
+
+impl Error {
+    /// Returns a function for `map_err` that attaches `path` to an I/O error.
+    pub fn io(path: &Path) -> impl FnOnce(io::Error) -> Error + '_ {
+        move |error| Error::Io {
+            path: path.to_path_buf(),
+            error,
+        }
+    }
+
+    /// Creates an [`Error::InvalidFile`].
+    pub fn invalid_file(path: &Path, reason: impl fmt::Display) -> Error {
+        Error::InvalidFile {
+            path: path.to_path_buf(),
+            reason: reason.to_string(),
+        }
+    }
+
+    /// Creates an error for a bug in the harness itself, such as a panic in a checker.
+    pub fn harness(message: impl Into<String>) -> Error {
+        Error::Run(RunError::Harness(message.into()))
+    }
+
+    /// Returns the closest exit code that [`Exit`] has a variant for.
+    pub fn exit(&self) -> Exit {
+        match self {
+            Error::NonDeterminism(_) => Exit::NonDeterminism,
+            Error::Scenario(_) | Error::Run(RunError::NoSuchBug { .. }) => Exit::Scenario,
+            Error::Run(RunError::Harness(_)) | Error::Aborted(_) | Error::WorkersNotEnabled => {
+                Exit::Harness
+            }
+            Error::Worker { exit, .. } => *exit,
+            _ => Exit::Usage,
+        }
+    }
+
+    /// Returns the process exit code. It differs from [`Error::exit`] only for aborted runs.
+    pub fn code(&self) -> u8 {
+        match self {
+            Error::Aborted(aborted) if aborted.is_stuck => Exit::NO_PROGRESS,
+            Error::Aborted(_) => Exit::UNSUPPORTED,
+            _ => self.exit() as u8,
+        }
+    }
+}
+
+impl From<RunError> for Error {
+    /// Converts the error. Call this on the thread that started the run, which holds the reason
+    /// for an abort.
+    fn from(error: RunError) -> Error {
+        match take_abort() {
+            Some(abort) => Error::Aborted(Aborted {
+                is_stuck: abort.kind == AbortKind::NoProgress,
+                message: abort.to_string(),
+                replay: None,
+            }),
+            None => Error::Run(error),
+        }
+    }
+}
+
+impl From<CannotWrite> for Error {
+    fn from(error: CannotWrite) -> Error {
+        Error::Format(error)
+    }
+}
+
+impl From<Diagnostics> for Error {
+    fn from(diagnostics: Diagnostics) -> Error {
+        Error::Scenario(Box::new(diagnostics))
+    }
+}
+
+/// A run that the simulator stopped because the service did something that cannot be simulated,
+/// or because simulated time stopped advancing.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Aborted {
+    /// True if simulated time stopped advancing.
+    pub is_stuck: bool,
+    message: String,
+    /// The command that repeats the run, or the reason why its plan could not be saved.
+    pub replay: Option<String>,
+}
+
+impl Aborted {
+    const UNSUPPORTED: &str = "harness/unsupported";
+    const NO_PROGRESS: &str = "harness/no-progress";
+
+    /// Returns the sweep record for this run.
+    pub fn to_record(&self, scenario: &str, seed: &str) -> Record {
+        let (ending, fingerprint) = if self.is_stuck {
+            (Ending::TimedOut, Self::NO_PROGRESS)
+        } else {
+            (Ending::Crashed, Self::UNSUPPORTED)
+        };
+        Record {
+            fingerprint: Some(fingerprint.to_string()),
+            ..Record::of_no_run(scenario, seed, ending, self.message.clone())
+        }
+    }
+
+    /// Reverses [`Aborted::to_record`]. Returns `None` if the run was not aborted.
+    pub fn from_record(record: &Record) -> Option<Aborted> {
+        let fingerprint = record
+            .fingerprint
+            .as_deref()
+            .filter(|found| [Self::UNSUPPORTED, Self::NO_PROGRESS].contains(found))?;
+        Some(Aborted {
+            is_stuck: fingerprint == Self::NO_PROGRESS,
+            message: record.reasons.get("harness")?.clone(),
+            replay: None,
+        })
+    }
+}
+
+impl fmt::Display for Aborted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message.replace(char::is_control, " "))
+    }
+}

@@ -1,0 +1,35 @@
+//! Runs and checks plans.
+//!
+//! [`run_once`] and its variants simulate in the calling process. A system whose pack does not
+//! allow [`may_share_process`](squall_run::Pack::may_share_process) is deterministic only in the
+//! first such run of a process. [`run_seeds`], [`recheck`] and [`isolated_history`] use worker
+//! processes for those systems.
+//!
+//! ```no_run
+//! use squall_engine::{Error, Systems, artifacts, run, scenario};
+//!
+//! fn check_seed(yaml: &str, seed: u64, systems: &Systems) -> Result<(), Error> {
+//!     let loaded = scenario::parse("inline", yaml, systems)?;
+//!     let plan = loaded.plan(seed);
+//!     let checked = run::run_once(&plan, systems)?;
+//!     if !checked.meets_expectation() {
+//!         let saved = artifacts::save(&plan, Some(&loaded.source), &checked, "reports".as_ref())?;
+//!         panic!("{}\nreport: {}", checked.to_text(), saved.report_path().display());
+//!     }
+//!     Ok(())
+//! }
+//! ```
+
+mod monitor;
+mod rerun;
+mod rules;
+mod seeds;
+mod single;
+
+pub use monitor::StopAt;
+pub(crate) use rerun::RerunJob;
+pub use rerun::{isolated_history, recheck};
+pub(crate) use seeds::SeedJob;
+pub use seeds::{SeedFinding, SeedsEvent, SeedsOptions, SeedsOutcome, run_seeds};
+pub use single::{CheckedRun, run_once, run_traced, run_until};
+pub(crate) use single::{has_violation, run_with_overrides};

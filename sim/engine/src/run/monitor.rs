@@ -1,0 +1,144 @@
+//! Checks a history while it is being recorded, so that a run can stop at its first violation.
+
+use squall_history::{Entry, EntryKind, View};
+use squall_judge::{Checker, unexplained, violations_so_far};
+use squall_run::ContinueFn;
+use squall_scenario::{Expect, Plan};
+use std::{sync::mpsc, thread, time::Duration};
+
+/// The violations at which a run stops early.
+#[derive(Clone, Debug)]
+pub struct StopAt {
+    /// The checkers to watch. If it is empty, all are watched.
+    checkers: Vec<String>,
+    /// The kind of witness to wait for. A checker may report other kinds before this one.
+    kind: Option<String>,
+}
+
+impl StopAt {
+    /// Stops when `checker` reports a witness of this kind.
+    pub fn violation(checker: &str, kind: &str) -> StopAt {
+        StopAt {
+            checkers: vec![checker.to_string()],
+            kind: Some(kind.to_string()),
+        }
+    }
+
+    /// Stops at the first violation that decides whether the plan meets its `expect`.
+    pub fn first_violation(plan: &Plan) -> StopAt {
+        let checkers = match &plan.expect {
+            Expect::Violation { checker, .. } => vec![checker.clone()],
+            Expect::Valid => plan.checkers.clone(),
+        };
+        StopAt {
+            checkers,
+            kind: None,
+        }
+    }
+
+    fn is_reached(&self, history: &[Entry], pack_checkers: &'static [Checker]) -> bool {
+        unexplained(|| violations_so_far(&View::new(history), &self.checkers, pack_checkers))
+            .iter()
+            .any(|(_, witness)| self.kind.as_ref().is_none_or(|kind| witness.kind == kind))
+    }
+}
+
+/// A thread that checks a growing history. On the simulation's thread, the checkers' use of
+/// randomness and time would change the run.
+pub(super) struct Monitor {
+    thread: thread::JoinHandle<Duration>,
+}
+
+impl Monitor {
+    /// Starts the thread, and returns the callback that passes it new entries and tells the run
+    /// whether to continue. The thread exits when the callback is dropped.
+    pub(super) fn start(
+        stop_at: StopAt,
+        pack_checkers: &'static [Checker],
+    ) -> (Monitor, ContinueFn) {
+        let (entries_tx, entries_rx) = mpsc::channel::<Vec<Entry>>();
+        let (continue_tx, continue_rx) = mpsc::channel::<bool>();
+        let thread = thread::spawn(move || {
+            let cpu = squall_run::cpu_clock();
+            let (mut history, mut in_final_reads) = (Vec::new(), false);
+            while let Ok(entries) = entries_rx.recv() {
+                in_final_reads |= entries.iter().any(|e| e.what == EntryKind::FinalReads);
+                history.extend(entries);
+                let proceed = in_final_reads || !stop_at.is_reached(&history, pack_checkers);
+                if continue_tx.send(proceed).is_err() {
+                    break;
+                }
+            }
+            cpu.elapsed()
+        });
+        // If the thread panics, the run continues and is checked at its end.
+        let should_continue: ContinueFn = Box::new(move |entries: &[Entry]| {
+            entries_tx.send(entries.to_vec()).is_err() || continue_rx.recv().unwrap_or(true)
+        });
+        (Monitor { thread }, should_continue)
+    }
+
+    /// Waits for the thread to exit, and returns the CPU time that it used.
+    pub(super) fn join(self) -> Duration {
+        self.thread.join().unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::SimTime;
+    use squall_judge::{Verdict, Witness};
+
+    /// Reports the kind `first` for a history of one entry, and `second` for a longer one.
+    static CHANGING: [Checker; 1] = [Checker {
+        name: "changing",
+        about: "",
+        client_side: true,
+        prefix: true,
+        applies: &|_| true,
+        check: &|view| {
+            let kind = if view.entries().count() > 1 {
+                "second"
+            } else {
+                "first"
+            };
+            Verdict::Invalid(Box::new(Witness {
+                kind,
+                summary: String::new(),
+                details: vec![],
+                at: SimTime(1),
+                ops: vec![],
+                surviving: vec![],
+            }))
+        },
+    }];
+
+    #[test]
+    fn stops_only_at_the_requested_violation() {
+        let entry = [Entry {
+            t: SimTime(1),
+            what: EntryKind::End,
+        }];
+        let decisions = |stop_at| {
+            let (monitor, mut should_continue) = Monitor::start(stop_at, &CHANGING);
+            let decisions = [should_continue(&entry), should_continue(&entry)];
+            drop(should_continue);
+            monitor.join();
+            decisions
+        };
+        let any = StopAt {
+            checkers: vec![],
+            kind: None,
+        };
+        assert_eq!(decisions(any), [false, false]);
+        assert_eq!(
+            decisions(StopAt::violation("changing", "second")),
+            [true, false]
+        );
+        assert_eq!(
+            decisions(StopAt::violation("another", "second")),
+            [true, true]
+        );
+    }
+}

@@ -1,0 +1,269 @@
+//! Runs a range of seeds of one scenario, up to the first violation.
+
+use super::{monitor::StopAt, rerun::recheck, single::run_until};
+use crate::{
+    Error, Exit, Systems, artifacts,
+    isolate::Job,
+    scenario::{LoadedScenario, expectations},
+};
+use serde::{Deserialize, Serialize};
+use squall_report::{Ending, Meaning, Record, Sweep};
+use squall_scenario::{Expect, Plan};
+use std::{
+    collections::BTreeMap,
+    ffi::OsString,
+    ops::Range,
+    path::{Path, PathBuf},
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+};
+
+/// Options for [`run_seeds`].
+#[derive(Clone, Debug)]
+pub struct SeedsOptions {
+    /// The seeds to run. A canary runs at most its `within_seeds` of them.
+    pub seeds: Range<u64>,
+    /// The number of parallel runs.
+    pub jobs: u64,
+    /// The directory below which failing runs are saved.
+    pub reports: PathBuf,
+    /// If true, each run ends at its first violation.
+    pub fail_fast: bool,
+    /// If true, each plan runs twice, and a difference is an error.
+    pub recheck: bool,
+    /// The scenario's file, for the commands in reports.
+    pub path: PathBuf,
+    /// The planted bugs that were enabled after parsing, for the commands in reports.
+    pub bugs: Vec<String>,
+}
+
+impl Default for SeedsOptions {
+    fn default() -> SeedsOptions {
+        SeedsOptions {
+            seeds: 0..20,
+            jobs: 1,
+            reports: PathBuf::from("reports"),
+            fail_fast: false,
+            recheck: false,
+            path: PathBuf::new(),
+            bugs: Vec::new(),
+        }
+    }
+}
+
+/// A progress event of [`run_seeds`]. Events are delivered one at a time.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum SeedsEvent<'a> {
+    /// A run has finished.
+    Finished(&'a Record),
+    /// The totals have changed.
+    Progress {
+        /// The number of finished runs.
+        done: usize,
+        /// The number of seeds to run.
+        total: u64,
+        /// The number of finished runs with a [`SeedFinding`].
+        findings: usize,
+    },
+    /// The run of this seed returned an error, so no more runs are started.
+    Failed {
+        /// The seed.
+        seed: u64,
+    },
+}
+
+/// A run that was invalid or undecided, or that caught a canary.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SeedFinding {
+    /// The run's seed.
+    pub seed: u64,
+    /// The exit code for this run.
+    pub exit: Exit,
+    /// The verdict and the violated checkers, such as `invalid (durable)`.
+    pub verdict: String,
+    /// The command that replays the run, or the reason why the run could not be saved.
+    pub replay: String,
+    /// The CPU-seconds of all runs that had finished by then, including this one.
+    pub total_cpu_s: f64,
+    /// False for an undecided run, after which the search continues.
+    is_violation: bool,
+    saved_in: Option<String>,
+}
+
+/// The result of [`run_seeds`].
+pub struct SeedsOutcome {
+    /// The records of all finished runs. `cut_short` is set if the runs were cancelled.
+    pub sweep: Sweep,
+    /// The violation with the lowest seed or, if there is none, the first undecided run.
+    pub finding: Option<SeedFinding>,
+    /// The number of finished runs.
+    pub done: u64,
+    /// The number of seeds that were to be run.
+    pub total: u64,
+    /// The exit code. A canary that no seed caught gives [`Exit::Violation`] without a finding.
+    pub exit: Exit,
+}
+
+/// A job that runs one seed, and saves the run if it has a finding.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SeedJob {
+    seed: u64,
+    source: String,
+    reports: OsString,
+    fail_fast: bool,
+    recheck: bool,
+}
+
+impl Job for SeedJob {
+    const NAME: &'static str = "seed";
+    type Output = (Record, Option<SeedFinding>);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let reports = Path::new(&self.reports);
+        let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
+        let checked = run_until(plan, stop_at, systems)
+            .map_err(|error| artifacts::save_plan_if_aborted(error, plan, reports))?;
+        if self.recheck {
+            recheck(plan, &checked, self.fail_fast, systems)?;
+        }
+        let report = &checked.report;
+        let record = Record::of(report, report.canary.as_deref());
+        let finding = (record.meaning() != Meaning::Met).then(|| {
+            let saved = artifacts::save(plan, Some(&self.source), &checked, reports);
+            SeedFinding {
+                seed: self.seed,
+                exit: checked.exit(),
+                verdict: format!("{} ({})", report.verdict(), report.violated().join(", ")),
+                replay: artifacts::replay_hint(&saved),
+                total_cpu_s: record.cpu_s,
+                is_violation: record.verdict != Ending::Unknown
+                    || record.meaning() == Meaning::Caught,
+                saved_in: saved.ok().map(|saved| saved.dir().display().to_string()),
+            }
+        });
+        Ok((record, finding))
+    }
+}
+
+/// The results so far, by seed.
+#[derive(Default)]
+struct Results {
+    records: BTreeMap<u64, Record>,
+    findings: BTreeMap<u64, SeedFinding>,
+    error: Option<Error>,
+}
+
+impl Results {
+    /// Adds a finished run. Returns true if it ends the search.
+    fn add(&mut self, seed: u64, mut record: Record, finding: Option<SeedFinding>) -> bool {
+        let is_violation = finding.as_ref().is_some_and(|found| found.is_violation);
+        if let Some(mut finding) = finding {
+            record.kept = finding.saved_in.take();
+            finding.total_cpu_s += self.records.values().map(|r| r.cpu_s).sum::<f64>();
+            self.findings.insert(seed, finding);
+        }
+        self.records.insert(seed, record);
+        is_violation
+    }
+}
+
+/// Runs seeds of a scenario until one has a violation, all are done, or `cancel` is set.
+///
+/// Unlike a sweep, this sets no time or memory limit on a run and writes no records.
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, run, scenario};
+/// use std::sync::atomic::AtomicBool;
+///
+/// fn first_failing_seed(systems: &Systems) -> Result<Option<u64>, Error> {
+///     let loaded = scenario::load("partition.yaml".as_ref(), &[], systems)?;
+///     let options = run::SeedsOptions { seeds: 0..100, ..Default::default() };
+///     let outcome = run::run_seeds(&loaded, &options, systems, &AtomicBool::new(false), &|_| {})?;
+///     Ok(outcome.finding.map(|finding| finding.seed))
+/// }
+/// ```
+pub fn run_seeds(
+    loaded: &LoadedScenario,
+    options: &SeedsOptions,
+    systems: &Systems,
+    cancel: &AtomicBool,
+    on_event: &(dyn Fn(SeedsEvent<'_>) + Sync),
+) -> Result<SeedsOutcome, Error> {
+    let Range { start, mut end } = options.seeds;
+    // A canary must fail within its number of seeds, so later seeds prove nothing.
+    if let Expect::Violation { within_seeds, .. } = loaded.scenario.expect {
+        end = end.min(start.saturating_add(within_seeds));
+    }
+    let total = end.saturating_sub(start);
+    let (next_seed, stop) = (AtomicU64::new(start), AtomicBool::new(false));
+    let results = Mutex::new(Results::default());
+    let work = || {
+        while !stop.load(Ordering::Relaxed) && !cancel.load(Ordering::Relaxed) {
+            let seed = next_seed.fetch_add(1, Ordering::Relaxed);
+            if seed >= end {
+                return;
+            }
+            let job = SeedJob {
+                seed,
+                source: loaded.source.clone(),
+                reports: options.reports.clone().into(),
+                fail_fast: options.fail_fast,
+                recheck: options.recheck,
+            };
+            let result = job.run(&loaded.plan(seed), systems);
+            let mut results = results.lock().expect("the event callback does not panic");
+            let is_last = match result {
+                Ok((record, finding)) => {
+                    on_event(SeedsEvent::Finished(&record));
+                    results.add(seed, record, finding)
+                }
+                Err(error) => {
+                    on_event(SeedsEvent::Failed { seed });
+                    results.error = Some(error);
+                    true
+                }
+            };
+            stop.fetch_or(is_last, Ordering::Relaxed);
+            on_event(SeedsEvent::Progress {
+                done: results.records.len(),
+                total,
+                findings: results.findings.len(),
+            });
+        }
+    };
+    std::thread::scope(|scope| (0..options.jobs.max(1)).for_each(|_| drop(scope.spawn(work))));
+
+    let results = results.into_inner().expect("no thread has panicked");
+    if let Some(error) = results.error {
+        return Err(error);
+    }
+    let findings = results.findings.into_values();
+    let finding = findings.min_by_key(|finding| (!finding.is_violation, finding.seed));
+    let done = results.records.len() as u64;
+    let is_cancelled = cancel.load(Ordering::Relaxed) && done < total;
+    let mut sweep = Sweep::of(
+        vec![expectations(&loaded.scenario, &options.path, total)],
+        results.records.into_values(),
+    );
+    sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
+    sweep.context.bugs.clone_from(&options.bugs);
+    sweep.context.first_seed = start;
+    sweep.context.incomplete.clone_from(&sweep.cut_short);
+    sweep.rechecked = if options.recheck { done } else { 0 };
+    let exit = match (&finding, &loaded.scenario.expect) {
+        (Some(finding), _) => finding.exit,
+        (None, _) if is_cancelled => Exit::Interrupted,
+        (None, Expect::Valid) => Exit::Ok,
+        (None, Expect::Violation { .. }) => Exit::Violation,
+    };
+    Ok(SeedsOutcome {
+        sweep,
+        finding,
+        done,
+        total,
+        exit,
+    })
+}

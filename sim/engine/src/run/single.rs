@@ -1,0 +1,186 @@
+//! Runs and checks one plan in the calling process.
+
+use super::{
+    monitor::{Monitor, StopAt},
+    rules::rule,
+};
+use crate::{Error, Exit, Systems, process::peak_rss_mb};
+use squall_history::{Entry, EntryKind, Event, SimTime, View};
+use squall_judge::{Verdict, check_all, judge, unexplained};
+use squall_report::{Ending, FailureSummary, Format, Judging, Meaning, RunReport};
+use squall_run::{Otherwise, Pack, Run};
+use squall_scenario::Plan;
+use std::{
+    collections::BTreeSet,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::Arc,
+    time::Duration,
+};
+
+/// A finished run and its checkers' verdicts.
+pub struct CheckedRun {
+    /// The history and its digest.
+    pub run: Run,
+    /// The verdicts, witnesses and statistics.
+    pub report: RunReport,
+    /// The system that was tested.
+    pub pack: Arc<dyn Pack>,
+}
+
+impl CheckedRun {
+    /// Returns true if the run met its plan's `expect`: it is valid or, for a canary, the named
+    /// checker found a violation.
+    pub fn meets_expectation(&self) -> bool {
+        self.exit() == Exit::Ok
+    }
+
+    /// Returns the exit code for this run on its own.
+    pub fn exit(&self) -> Exit {
+        let ending = Ending::of(&self.report);
+        let canary = self.report.canary.as_deref();
+        let caught = canary.map(|checker| self.report.violated().contains(&checker));
+        match (Meaning::of(ending, caught), ending) {
+            // One run cannot show that another seed would have caught the canary.
+            (Meaning::Met, _) if canary.is_some() => Exit::Violation,
+            (Meaning::Met | Meaning::Caught, _) => Exit::Ok,
+            (Meaning::Failed, Ending::Unknown) => Exit::Inconclusive,
+            (Meaning::Failed, _) => Exit::Violation,
+        }
+    }
+
+    /// Renders the verdicts and witnesses as plain text, as `squall run` prints them.
+    pub fn to_text(&self) -> String {
+        Format::TEXT
+            .run(&self.report, &self.run.history)
+            .expect("the text format supports runs")
+    }
+
+    /// Returns each violation's rule, its likely triggers and the events that led to it.
+    pub fn failure_summary(&self) -> FailureSummary {
+        FailureSummary::of(&self.report, &self.run.history, &|checker, kind| {
+            rule(&*self.pack, checker, kind)
+        })
+    }
+}
+
+/// Runs a plan to its end and checks the history.
+pub fn run_once(plan: &Plan, systems: &Systems) -> Result<CheckedRun, Error> {
+    run_until(plan, None, systems)
+}
+
+/// Like [`run_once`], but ends the run at `stop_at`. The history is a prefix of the full run's.
+pub fn run_until(
+    plan: &Plan,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Result<CheckedRun, Error> {
+    run_with_overrides(plan, Otherwise::default(), stop_at, systems)
+}
+
+/// Like [`run_until`], with overrides applied to the plan.
+pub(crate) fn run_with_overrides(
+    plan: &Plan,
+    overrides: Otherwise,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Result<CheckedRun, Error> {
+    let run_and_check = || -> Result<CheckedRun, Error> {
+        let pack = systems.get(&plan.system)?;
+        let (monitor, should_continue) = stop_at
+            .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
+            .unzip();
+        let run = squall_run::run_otherwise(plan, pack.clone(), overrides, should_continue)?;
+        let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
+        Ok(check(plan, run, monitor_cpu, pack))
+    };
+    catch_unwind(AssertUnwindSafe(run_and_check))
+        .unwrap_or_else(|_| Err(Error::harness("a checker or a report panicked")))
+}
+
+/// Like [`run_once`], but also traces the messages and log lines between two simulated times.
+pub fn run_traced(
+    plan: &Plan,
+    (from, to): (SimTime, SimTime),
+    systems: &Systems,
+) -> Result<CheckedRun, Error> {
+    let pack = systems.get(&plan.system)?;
+    let (run, trace) = squall_run::run_traced(plan, pack.clone(), from, to)?;
+    let mut checked = check(plan, run, Duration::ZERO, pack);
+    checked.report.told = trace;
+    Ok(checked)
+}
+
+/// Returns whether `checker` reports a witness of this kind for the plan, and the CPU-seconds
+/// used. No other checker runs, and the run ends as soon as the violation is found.
+pub(crate) fn has_violation(
+    plan: &Plan,
+    (checker, kind): (&str, &str),
+    systems: &Systems,
+) -> Result<(bool, f64), Error> {
+    let pack = systems.get(&plan.system)?;
+    let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
+    let (monitor, mut should_continue) =
+        Monitor::start(StopAt::violation(checker, kind), pack_checkers);
+    // The monitor never stops a run during the final reads. Hiding their start marker lets it
+    // stop the run just before them.
+    let before_final_reads = move |entries: &[Entry]| match entries.split_last() {
+        Some((last, earlier)) if last.what == EntryKind::FinalReads => should_continue(earlier),
+        _ => should_continue(entries),
+    };
+    let run = squall_run::run_by_phases(plan, pack.clone(), Box::new(before_final_reads))?;
+    let check_cpu = squall_run::cpu_clock();
+    let check = || unexplained(|| check_all(&View::new(&run.history), &selected, pack_checkers));
+    let verdicts = catch_unwind(AssertUnwindSafe(check))
+        .map_err(|_| Error::harness(format!("the checker `{checker}` panicked")))?;
+    let found = verdicts
+        .iter()
+        .any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == kind));
+    let cpu = run.cpu + check_cpu.elapsed() + monitor.join();
+    Ok((found, cpu.as_secs_f64()))
+}
+
+/// Checks a finished run. `monitor_cpu` is the time already spent on checking it while it ran.
+fn check(plan: &Plan, run: Run, monitor_cpu: Duration, pack: Arc<dyn Pack>) -> CheckedRun {
+    let check_cpu = squall_run::cpu_clock();
+    let seed = plan.seed.clone().unwrap_or_default();
+    let context = Judging {
+        scenario: &plan.name,
+        seed: &seed,
+        nodes: plan.nodes(),
+        sometimes: &plan.sometimes,
+        canary: plan.expect.checker(),
+    };
+    let mut results = judge(&run.history, &plan.checkers, pack.checkers());
+    if run.overflowed {
+        results.is_cut_off();
+    }
+    if run.stopped {
+        results.is_stopped();
+    }
+    // The history records this event only once, however many writes there were.
+    if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
+        *count = acknowledged_writes(&run.history);
+    }
+    let mut report = RunReport::of(&context, results, &run.digest);
+    (report.owners, report.calls) = (pack.owners(), pack.calls());
+    let checking = check_cpu.elapsed() + monitor_cpu;
+    report.checking_s = checking.as_secs_f64();
+    report.cpu_s = (run.cpu + checking).as_secs_f64();
+    report.rss_mb = peak_rss_mb();
+    CheckedRun { run, report, pack }
+}
+
+/// Counts the writes that succeeded.
+fn acknowledged_writes(history: &[Entry]) -> u64 {
+    let (mut pending, mut count) = (BTreeSet::new(), 0);
+    for entry in history {
+        if let EntryKind::Invoke { op, ask, .. } = &entry.what
+            && ask.may_write()
+        {
+            pending.insert(*op);
+        } else if let EntryKind::Ok { op, .. } = &entry.what {
+            count += u64::from(pending.remove(op));
+        }
+    }
+    count
+}

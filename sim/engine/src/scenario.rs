@@ -1,0 +1,150 @@
+//! Finds, loads and plans scenarios.
+
+use crate::{Error, Systems, input};
+use squall_report::Selected;
+use squall_run::RunError;
+use squall_scenario::{Plan, Scenario};
+use std::{
+    collections::BTreeSet,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+/// A parsed scenario or plan, with its source text.
+#[derive(Clone)]
+pub struct LoadedScenario {
+    /// The parsed scenario.
+    pub scenario: Scenario,
+    /// The YAML text, which is saved with a failing run.
+    pub source: String,
+}
+
+impl LoadedScenario {
+    /// Resolves the scenario's random choices with `seed`.
+    pub fn plan(&self, seed: u64) -> Plan {
+        squall_scenario::plan(&self.scenario, seed)
+    }
+
+    /// Returns true if the file is already a plan, so that a seed changes nothing.
+    pub fn is_plan(&self) -> bool {
+        is_plan(&self.scenario)
+    }
+
+    /// Enables a planted bug. Fails if the scenario's system has no bug with this name.
+    pub fn enable_bug(&mut self, name: &str) -> Result<(), Error> {
+        let known: Vec<&str> = self.scenario.service.bugs.iter().map(|b| b.name).collect();
+        if !known.contains(&name) {
+            let name = name.to_string();
+            return Err(Error::Run(RunError::NoSuchBug { name, known }));
+        }
+        if !self.scenario.bugs.iter().any(|enabled| enabled == name) {
+            self.scenario.bugs.push(name.to_string());
+        }
+        Ok(())
+    }
+}
+
+/// Parses a scenario or plan from YAML text. `name` identifies the text in error messages.
+pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenario, Error> {
+    Ok(LoadedScenario {
+        scenario: squall_scenario::parse(name, source, &systems.vocabulary())?,
+        source: source.to_string(),
+    })
+}
+
+/// Reads a scenario or plan from a file, and enables the planted `bugs` in it.
+///
+/// The path `-` means standard input.
+pub fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<LoadedScenario, Error> {
+    let mut loaded = parse(&path.display().to_string(), &input::read(path)?, systems)?;
+    bugs.iter().try_for_each(|bug| loaded.enable_bug(bug))?;
+    Ok(loaded)
+}
+
+/// Reads a plan from a file. Fails with [`Error::NotAPlan`] if the file is a scenario.
+pub fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Error> {
+    Plan::try_from(load(path, &[], systems)?.scenario).map_err(|reason| Error::NotAPlan {
+        path: path.to_path_buf(),
+        reason: reason.to_string(),
+    })
+}
+
+/// Returns true if no part of the scenario depends on a seed.
+pub(crate) fn is_plan(scenario: &Scenario) -> bool {
+    Plan::try_from(scenario.clone()).is_ok()
+}
+
+/// Returns the expectations and coverage targets that a report checks `seeds` runs of the
+/// scenario against.
+pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> Selected {
+    let listed = scenario.faults.iter().map(|entry| {
+        let id = entry.id.clone();
+        id.unwrap_or_else(|| entry.fault.kind().to_string())
+    });
+    let swarm = scenario.applicable_swarm_kinds();
+    let mut faults: Vec<String> = listed
+        .chain(swarm.into_iter().map(str::to_string))
+        .collect();
+    faults.sort_unstable();
+    faults.dedup();
+    let sometimes = scenario.sometimes.iter();
+    Selected {
+        scenario: scenario.name.clone(),
+        file: (path.display().to_string(), is_plan(scenario)),
+        canary: scenario.expect.checker().map(str::to_string),
+        sometimes: sometimes.map(|event| event.name().to_string()).collect(),
+        checkers: scenario.checkers.clone(),
+        faults,
+        seeds,
+    }
+}
+
+/// Returns the files in `paths`, without duplicates. Directories are searched recursively for
+/// scenario files.
+pub fn find_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
+    let mut files = Vec::new();
+    for path in paths {
+        if path.is_dir() {
+            search(path, &mut BTreeSet::new(), &mut files)?
+        } else {
+            files.push(path.clone())
+        }
+    }
+    let mut seen = BTreeSet::new();
+    files.retain(|file| seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())));
+    Ok(files)
+}
+
+/// Returns true if the name ends in `.yaml` or `.yml`, in any letter case and optionally followed
+/// by `.gz`.
+fn is_scenario_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default();
+    let name = name.to_string_lossy().to_ascii_lowercase();
+    let name = Path::new(name.strip_suffix(".gz").unwrap_or(&name));
+    name.extension()
+        .is_some_and(|extension| extension == "yaml" || extension == "yml")
+}
+
+/// Searches `dir` in sorted order, following symbolic links. `visited` ensures that a directory is
+/// searched only once, however many links lead to it.
+fn search(
+    dir: &Path,
+    visited: &mut BTreeSet<PathBuf>,
+    files: &mut Vec<PathBuf>,
+) -> Result<(), Error> {
+    if !visited.insert(fs::canonicalize(dir).map_err(Error::io(dir))?) {
+        return Ok(());
+    }
+    let entries: io::Result<Vec<PathBuf>> =
+        fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+    let mut entries = entries.map_err(Error::io(dir))?;
+    entries.sort();
+    for path in entries {
+        if path.is_dir() {
+            search(&path, visited, files)?;
+        } else if is_scenario_file(&path) {
+            files.push(path);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,77 @@
+//! The registry of systems under test.
+
+use crate::{Error, history};
+use squall_history::{History, ReadError};
+use squall_run::{Pack, service};
+use squall_scenario::Vocabulary;
+use std::{path::Path, sync::Arc};
+
+/// The systems that scenarios can test, one [`Pack`] each.
+#[derive(Clone)]
+pub struct Systems(Vec<Arc<dyn Pack>>);
+
+impl Systems {
+    /// Creates a registry of these packs.
+    pub fn new(packs: Vec<Arc<dyn Pack>>) -> Systems {
+        Systems(packs)
+    }
+
+    /// Returns all packs, in the order in which they were registered.
+    pub fn all(&self) -> &[Arc<dyn Pack>] {
+        &self.0
+    }
+
+    /// Returns the pack with this name, or [`Error::UnknownSystem`].
+    pub fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Error> {
+        let pack = self.0.iter().find(|pack| pack.name() == name);
+        pack.cloned().ok_or_else(|| Error::UnknownSystem {
+            name: name.to_string(),
+            known: self.0.iter().map(|pack| pack.name().to_string()).collect(),
+        })
+    }
+
+    /// Returns the names of systems, workloads, checkers and so on that a scenario may use.
+    pub fn vocabulary(&self) -> Vocabulary {
+        let services = self.0.iter().map(|pack| Arc::new(service(&**pack)));
+        Vocabulary {
+            services: services.collect(),
+        }
+    }
+
+    /// Returns the name and description of every checker, without duplicates.
+    pub fn checkers(&self) -> Vec<(&'static str, &'static str)> {
+        let pack_checkers = self.0.iter().flat_map(|pack| pack.checkers());
+        let mut all: Vec<(&str, &str)> = Vec::new();
+        for checker in pack_checkers.chain(squall_judge::GENERAL) {
+            if !all.iter().any(|(name, _)| *name == checker.name) {
+                all.push((checker.name, checker.about));
+            }
+        }
+        all
+    }
+
+    /// Reads a history file with the first pack that can decode it, and also returns that pack.
+    ///
+    /// If no pack can, the error is that of the pack that decoded the most lines.
+    pub fn read_history(&self, path: &Path) -> Result<(History, Arc<dyn Pack>), Error> {
+        let mut furthest: Option<ReadError> = None;
+        for pack in &self.0 {
+            match history::read(path, &**pack) {
+                Ok(history) => return Ok((history, pack.clone())),
+                Err(Error::History { error, .. }) => {
+                    if furthest.as_ref().is_none_or(|e| e.line() < error.line()) {
+                        furthest = Some(error);
+                    }
+                }
+                Err(other) => return Err(other),
+            }
+        }
+        Err(match furthest {
+            Some(error) => Error::History {
+                path: path.to_path_buf(),
+                error,
+            },
+            None => Error::invalid_file(path, "no system is registered that could decode it"),
+        })
+    }
+}

@@ -1,0 +1,69 @@
+//! The entry point of worker processes.
+
+use crate::{
+    Error, Systems, fork_server,
+    isolate::{self, JOB_MODE, Job, WORKER_FLAG, serve},
+    process::write_unlocked,
+    run::{RerunJob, SeedJob},
+    trials::{Candidate, Locate, SaveTraced, TraceResponse, Variant},
+};
+use std::{ffi::OsString, path::Path, process::ExitCode};
+
+/// Does a worker's work and returns its exit code, if the engine started this process as a worker.
+///
+/// Call this at the top of `main`, and exit with the code if there is one. Until it has been
+/// called, operations that need a worker fail with [`Error::WorkersNotEnabled`]. It also records
+/// the program's name for the replay commands in reports.
+///
+/// ```no_run
+/// use squall_engine::Systems;
+/// use std::process::ExitCode;
+///
+/// fn main_with(systems: Systems) -> ExitCode {
+///     if let Some(code) = squall_engine::serve_if_worker(&systems) {
+///         return code;
+///     }
+///     // Parse arguments and call the engine here.
+///     ExitCode::SUCCESS
+/// }
+/// ```
+#[must_use = "a worker process must exit with this code"]
+pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
+    isolate::enable_workers();
+    let arguments: Vec<OsString> = std::env::args_os().collect();
+    let (program, arguments) = arguments.split_first()?;
+    squall_report::was_started_as(&program.to_string_lossy());
+    let (flag, arguments) = arguments.split_first()?;
+    if flag != WORKER_FLAG {
+        return None;
+    }
+    let result = match arguments {
+        [mode, job, file, ..] if mode == JOB_MODE => {
+            serve_job(&job.to_string_lossy(), Path::new(file), systems)
+        }
+        _ => Err(Error::Usage(format!("{WORKER_FLAG} is for internal use"))),
+    };
+    Some(match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            // Standard error is the only remaining way to report this to the parent.
+            _ = write_unlocked(std::io::stderr(), &format!("{error}\n"));
+            error.code().into()
+        }
+    })
+}
+
+fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {
+    fork_server::end_with_parent();
+    let serve = match name {
+        SeedJob::NAME => serve::<SeedJob>,
+        RerunJob::NAME => serve::<RerunJob>,
+        Candidate::NAME => serve::<Candidate>,
+        Variant::NAME => serve::<Variant>,
+        Locate::NAME => serve::<Locate>,
+        SaveTraced::NAME => serve::<SaveTraced>,
+        TraceResponse::NAME => serve::<TraceResponse>,
+        other => return Err(Error::Usage(format!("there is no job `{other}`"))),
+    };
+    serve(file, systems)
+}
