@@ -1,4 +1,4 @@
-//! What may happen in an etcd-style service, beside what may happen in any.
+//! Events specific to an etcd-style service, in addition to the events that every system has.
 
 use crate::ops::{LEASE_NOT_FOUND, LeaseOutput, LineOp, LineOutput, Op, Output, StreamEvent};
 use squall_collections::LookupSet;
@@ -16,78 +16,88 @@ macro_rules! events {
     };
 }
 
-// The event, its name, what it is about, what it is, and why it can never happen.
+// Columns: the constant, the event's name, its subject, its description, and a function that
+// returns the reason if the given workload operations can never cause the event.
 events! {
-    WATCH_EVENT = "watch-event", None, "a watch told of a change", |asks| {
-        if asks.iter().any(|ask| ask.may_write()) { unless(asks, watches, NO_WATCH) } else { Some("no workload writes") }
+    WATCH_EVENT = "watch-event", None, "a watch delivered a change", |asks| {
+        if asks.iter().any(|ask| ask.may_write()) { reason_unless_any(asks, is_watch, NO_WATCH) } else { Some("no workload writes") }
     };
-    WATCH_RESUMED = "watch-resumed", None, "a watch was taken up again from an earlier revision, and is there", |asks| unless(asks, watches, NO_WATCH);
-    WATCH_COMPACTED = "watch-compacted", None, "a watch was ended because its start is compacted away", |asks| unless(asks, watches, NO_WATCH);
-    LEASE_EXPIRED = "lease-expired", Some(Subject::Client), "a client was told that a lease is gone", |asks| {
-        unless(asks, |op| matches!(op, Op::Lease(_) | Op::Line(_)), "no workload has leases")
+    WATCH_RESUMED = "watch-resumed", None, "a watch with a start revision was created", |asks| reason_unless_any(asks, is_watch, NO_WATCH);
+    WATCH_COMPACTED = "watch-compacted", None, "a watch was canceled because its start revision was compacted", |asks| reason_unless_any(asks, is_watch, NO_WATCH);
+    LEASE_EXPIRED = "lease-expired", Some(Subject::Client), "a client learned that a lease no longer exists", |asks| {
+        reason_unless_any(asks, |op| matches!(op, Op::Lease(_) | Op::Line(_)), "no workload uses leases")
     };
-    LOCK_ACQUIRED = "lock-acquired", Some(Subject::Client), "a client came to hold a lock, or to lead an election", |asks| {
-        unless(asks, |op| matches!(op, Op::Line(LineOp::Acquire { .. })), "no workload takes locks, or stands for election")
+    LOCK_ACQUIRED = "lock-acquired", Some(Subject::Client), "a client acquired a lock or won an election", |asks| {
+        reason_unless_any(asks, |op| matches!(op, Op::Line(LineOp::Acquire { .. })), "no workload uses locks or elections")
     };
-    WORK_REFUSED = "work-refused", Some(Subject::Client), "fenced work was refused, because its place in line is gone", |asks| {
-        unless(asks, |op| matches!(op, Op::Line(LineOp::Work { fenced: true, .. })), "no workload does fenced work")
+    WORK_REFUSED = "work-refused", Some(Subject::Client), "a fenced write was rejected because its client had lost the lock", |asks| {
+        reason_unless_any(asks, |op| matches!(op, Op::Line(LineOp::Work { fenced: true, .. })), "no workload does fenced writes")
     };
-    REQUEST_REPEATED = "request-repeated", Some(Subject::Client), "a request was sent more than once in its session, and answered", |asks| {
-        unless(asks, |op| matches!(op, Op::Once { .. }), "no workload has sessions")
+    REQUEST_REPEATED = "request-repeated", Some(Subject::Client), "a session request succeeded after being sent more than once", |asks| {
+        reason_unless_any(asks, |op| matches!(op, Op::Once { .. }), "no workload uses sessions")
     };
 }
 
-const NO_WATCH: &str = "no workload watches";
+const NO_WATCH: &str = "no workload uses watches";
 
-fn watches(op: &Op) -> bool {
+fn is_watch(op: &Op) -> bool {
     matches!(op, Op::Watch { .. })
 }
 
-/// Why it cannot be, unless such an operation is asked.
-fn unless(
-    asks: &[squall_history::Op],
-    which: fn(&Op) -> bool,
-    why: &'static str,
+/// Returns `reason` if none of `ops` satisfies `predicate`.
+fn reason_unless_any(
+    ops: &[squall_history::Op],
+    predicate: fn(&Op) -> bool,
+    reason: &'static str,
 ) -> Option<&'static str> {
-    (!asks.iter().filter_map(|ask| ask.get()).any(which)).then_some(why)
+    (!ops
+        .iter()
+        .filter_map(|request| request.get())
+        .any(predicate))
+    .then_some(reason)
 }
 
-/// The client that last came to hold a lock, or to lead an election.
+/// The `lease-holder` fault target: the client that most recently acquired a lock or won an
+/// election.
 pub const HOLDER: Holder = Holder {
     name: "lease-holder",
-    about: "the client that holds a lock, or leads an election",
+    about: "the client that holds a lock or leads an election",
     comes: LOCK_ACQUIRED,
 };
 
-/// What is derived from a line, as it is recorded.
+/// Derives this service's events from history entries as they are recorded.
 #[derive(Default)]
 pub struct ServiceEvents {
-    /// Watches that begin in the past.
+    /// Watches with a start revision that the server has not confirmed yet.
     resumed: LookupSet<OpId>,
     holder: Option<ClientId>,
 }
 
-/// An event of a line.
+/// The event that a history entry causes, if any.
 pub type Derived = Option<Event>;
 
 impl ServiceEvents {
-    /// The client that last came to hold a lock, or to lead an election, and has not let go of it as far as it knows.
+    /// Returns the client that most recently acquired a lock or won an election, unless that client
+    /// has since released it or learned that it lost it.
     pub fn holder(&self) -> Option<ClientId> {
         self.holder
     }
 
-    /// The event that this line is, if it is one; `client` is the one whose operation it is about.
-    pub fn of(&mut self, what: &squall_history::EntryKind, client: Option<ClientId>) -> Derived {
+    /// Processes the next history entry and returns the event that it causes, if any. `client` is
+    /// the client that invoked the entry's operation.
+    pub fn of(&mut self, entry: &squall_history::EntryKind, client: Option<ClientId>) -> Derived {
         use squall_history::EntryKind as Plain;
-        match what {
-            Plain::Invoke { op, ask, .. } => {
-                if let Some(Op::Watch { from: Some(_), .. }) = ask.get() {
+        match entry {
+            Plain::Invoke {
+                op, ask: request, ..
+            } => {
+                if let Some(Op::Watch { from: Some(_), .. }) = request.get() {
                     self.resumed.insert(*op);
                 }
                 None
             }
-            Plain::Ok { output, .. } => self.of_answer(output.get()?, client),
-            Plain::Heard { op, heard } => match heard.get()? {
+            Plain::Ok { output, .. } => self.observe_response(output.get()?, client),
+            Plain::Heard { op, heard: event } => match event.get()? {
                 StreamEvent::Created { .. } => self.resumed.remove(op).then_some(WATCH_RESUMED),
                 StreamEvent::Events { .. } => Some(WATCH_EVENT),
                 StreamEvent::Canceled { compacted, .. } => {
@@ -102,7 +112,7 @@ impl ServiceEvents {
         }
     }
 
-    fn of_answer(&mut self, output: &Output, client: Option<ClientId>) -> Derived {
+    fn observe_response(&mut self, output: &Output, client: Option<ClientId>) -> Derived {
         match output {
             Output::Line(LineOutput::Held { .. }) => self.holder = client,
             Output::Line(LineOutput::Released | LineOutput::Worked { yes: false })

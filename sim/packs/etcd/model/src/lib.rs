@@ -1,7 +1,11 @@
-//! etcd's column, as far as it is pure: what clients ask ([`ops`]), what a service promises them ([`checks`]), what is asked at random
-//! ([`workloads`]).
+//! Squall's model of an etcd-style service: its operations, workloads and checkers.
 //!
-//! What this crate is not: a client. It knows neither gRPC nor a cluster; `squall-etcd` does.
+//! * [`ops`] defines requests, responses and stream events.
+//! * [`workloads::ALL`] lists the workloads that generate requests.
+//! * [`checks::ALL`] lists the checkers that verify a history.
+//! * [`robustness`] checks histories saved by etcd's own robustness tests.
+//!
+//! This crate does no network I/O. The gRPC client and node startup are in `squall-etcd`.
 
 pub mod checks;
 mod events;
@@ -18,13 +22,15 @@ pub use rules::rule;
 use squall_history::Dialect;
 use squall_scenario::EventInfo;
 
-/// How histories of this service are read. Before failures had codes, they had these sentences.
-// As a `const`, its reader would be compiled in the crate that uses it, which may not be optimised (ADR 22).
+/// The codec for this service's histories. It also maps the error texts of older history formats,
+/// which have no failure codes, to codes.
+// A `static`, because a `const` would compile the reader in each crate that uses it, and those
+// crates may be unoptimised (ADR 22).
 pub static DIALECT: Dialect = Dialect::of::<ops::Op, ops::Output, ops::StreamEvent>(&[
     ("has been compacted", ops::COMPACTED),
     ("requested lease not found", ops::LEASE_NOT_FOUND),
     ("space exceeded", squall_history::Failure::NO_SPACE),
 ]);
 
-/// The events of this service.
+/// All events that this service defines.
 pub const EVENTS: &[EventInfo] = events::ALL;

@@ -1,4 +1,4 @@
-//! Who held which lock and led which election, whose leases lived, and which group had which shard: as clients and nodes were told.
+//! Ownership intervals of locks, elections, leases and shards, as clients and nodes observed them.
 
 use crate::{
     checks::{lease, shards},
@@ -8,15 +8,15 @@ use squall_collections::Lookup;
 use squall_history::Ownership;
 use std::collections::BTreeMap;
 
-/// What there is to draw of a history.
+/// Returns the ownership intervals in a history, for display on a report's timeline.
 pub fn owners(view: &squall_history::View<'_>) -> Vec<Ownership> {
     let end = view
         .entries()
         .last()
         .map_or(SimTime(0), |(_, entry)| entry.t);
     let mut all = View::of(view, |view| {
-        let leases = lease::promised(view, end);
-        let mut all = places(view.ops(), &leases, end);
+        let leases = lease::lease_ownerships(view, end);
+        let mut all = lock_ownerships(view.ops(), &leases, end);
         all.extend(leases.into_values());
         all
     })
@@ -25,50 +25,54 @@ pub fn owners(view: &squall_history::View<'_>) -> Vec<Ownership> {
     all
 }
 
-/// Of locks and elections: until the place is given up, or somebody else is told to hold, or its lease is over.
-fn places(
+/// Returns the intervals in which each lock or election was held. An interval ends when the holder
+/// releases it, another client acquires it, or the holder's lease ends.
+fn lock_ownerships(
     ops: &[CompletedOp],
     leases: &BTreeMap<LeaseId, Ownership>,
     end: SimTime,
 ) -> Vec<Ownership> {
     let mut held: Vec<(&Ticket, Ownership)> = vec![];
-    let mut given_up: Lookup<&str, SimTime> = Lookup::default();
+    let mut released_at: Lookup<&str, SimTime> = Lookup::default();
     for op in ops {
         match (&op.ask, &op.end) {
-            (Op::Line(ask), OpEnd::Ok(at, Output::Line(LineOutput::Held { place }))) => {
-                let owner = format!("{}, token {}", op.client, place.token);
+            (
+                Op::Line(request),
+                OpEnd::Ok(at, Output::Line(LineOutput::Held { place: ticket })),
+            ) => {
+                let owner = format!("{}, token {}", op.client, ticket.token);
                 held.push((
-                    place,
+                    ticket,
                     Ownership {
-                        what: ask.name().to_string(),
+                        what: request.name().to_string(),
                         owner,
                         from: *at,
                         to: end,
                     },
                 ));
             }
-            (Op::Line(LineOp::Release { place, .. }), OpEnd::Ok(..) | OpEnd::Open) => {
-                _ = given_up.insert(&place.key, op.invoked)
+            (Op::Line(LineOp::Release { place: ticket, .. }), OpEnd::Ok(..) | OpEnd::Open) => {
+                _ = released_at.insert(&ticket.key, op.invoked)
             }
             _ => {}
         }
     }
-    held.sort_by_key(|(_, own)| own.from);
+    held.sort_by_key(|(_, ownership)| ownership.from);
     for i in 0..held.len() {
-        let (place, own) = &held[i];
+        let (ticket, ownership) = &held[i];
         let next = held[i + 1..]
             .iter()
-            .find(|(_, other)| other.what == own.what)
+            .find(|(_, other)| other.what == ownership.what)
             .map(|(_, other)| other.from);
         let ends = [
-            given_up.get(place.key.as_str()).copied(),
-            leases.get(&place.lease).map(|lease| lease.to),
+            released_at.get(ticket.key.as_str()).copied(),
+            leases.get(&ticket.lease).map(|lease| lease.to),
             next,
         ];
         let to = ends.into_iter().flatten().min().unwrap_or(end);
         held[i].1.to = to.max(held[i].1.from);
     }
-    held.into_iter().map(|(_, own)| own).collect()
+    held.into_iter().map(|(_, ownership)| ownership).collect()
 }
 
 #[cfg(test)]
@@ -77,9 +81,9 @@ mod tests {
     use crate::ops::{ClientId, Entry, EntryKind, LeaseOp, LeaseOutput, LineKind, OpId};
 
     #[test]
-    fn a_lock_is_held_until_it_is_given_up_or_its_lease_is_over() {
+    fn lock_is_held_until_released_or_lease_expires() {
         let mut history: Vec<Entry> = vec![];
-        let mut did = |ms: u64, client: u32, ask: Op, output: Output| {
+        let mut record = |ms: u64, client: u32, request: Op, output: Output| {
             let op = OpId(history.len() as u64);
             let at = |t: u64, what| Entry {
                 t: SimTime(t * 1_000_000),
@@ -90,7 +94,7 @@ mod tests {
                 EntryKind::Invoke {
                     client: ClientId(client),
                     op,
-                    ask,
+                    ask: request,
                 },
             ));
             history.push(at(
@@ -102,7 +106,7 @@ mod tests {
                 },
             ));
         };
-        let place = |token: u64| Ticket {
+        let ticket = |token: u64| Ticket {
             key: format!("l/{token}"),
             token,
             lease: LeaseId(token as i64),
@@ -112,7 +116,7 @@ mod tests {
                 ttl: 2,
                 keep: false,
             });
-            did(
+            record(
                 token,
                 1,
                 grant,
@@ -124,7 +128,7 @@ mod tests {
         }
         let (kind, name) = (LineKind::Lock, "l".to_string());
         let acquire = |token: i64| {
-            let ask = LineOp::Acquire {
+            let request = LineOp::Acquire {
                 kind,
                 name: name.clone(),
                 lease: LeaseId(token),
@@ -132,27 +136,27 @@ mod tests {
                 wait_ms: 1,
             };
             (
-                Op::Line(ask),
+                Op::Line(request),
                 Output::Line(LineOutput::Held {
-                    place: place(token as u64),
+                    place: ticket(token as u64),
                 }),
             )
         };
-        let (ask, held) = acquire(5);
-        did(100, 1, ask, held);
-        did(
+        let (request, held) = acquire(5);
+        record(100, 1, request, held);
+        record(
             500,
             1,
             Op::Line(LineOp::Release {
                 kind,
                 name: name.clone(),
-                place: place(5),
+                place: ticket(5),
             }),
             Output::Line(LineOutput::Released),
         );
-        let (ask, held) = acquire(7);
-        did(600, 2, ask, held);
-        did(
+        let (request, held) = acquire(7);
+        record(600, 2, request, held);
+        record(
             5_000,
             3,
             Op::Get { key: "k".into() },
@@ -160,7 +164,7 @@ mod tests {
         );
         let untyped: Vec<_> = history.into_iter().map(Entry::untyped).collect();
         let all = owners(&squall_history::View::new(&untyped));
-        let drawn = |o: &Ownership| {
+        let summaries = |o: &Ownership| {
             format!(
                 "{} {} {} {}",
                 o.what,
@@ -169,9 +173,9 @@ mod tests {
                 o.to.0 / 1_000_000
             )
         };
-        let drawn: Vec<String> = all.iter().map(drawn).collect();
+        let summaries: Vec<String> = all.iter().map(summaries).collect();
         assert_eq!(
-            drawn,
+            summaries,
             [
                 "l c1, token 5 101 500",
                 "l c2, token 7 601 2007",

@@ -1,4 +1,4 @@
-//! The rules that this pack's checkers enforce, in plain words.
+//! One-sentence descriptions of the rules that this pack's checkers enforce.
 
 /// Returns the rule that a witness of this checker and kind violates, or `None` if the pair is unknown.
 pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {

@@ -1,12 +1,14 @@
-//! `durable`: an acknowledged write is not lost: the final reads show it, or a write that may have
-//! come after it.
+//! The `durable` checker: an acknowledged write is never lost.
 //!
-//! It sees only the keys that a final read answered for, and only their last state; none of those that hang
-//! on a lease or belong to a line. It needs no order
-//! of operations, so it decides in one pass, however long the history is.
+//! For each key, the final read must return a value that some write produced, and no acknowledged
+//! write of another value may have started after all such writes ended. This needs no search for an
+//! order, so it scales to any history.
+//!
+//! It checks only the last state of keys that have a successful final read. It skips keys that
+//! belong to a lease or a wait queue.
 
 use crate::checks::{
-    Checker, Verdict, Witness, applies, out_of_model::OutOfModel, verdict_of_shards,
+    Checker, Verdict, Witness, applies, check_each_shard, out_of_model::OutOfModel,
 };
 use crate::ops::{Changes as _, CompletedOp, EntryKind, OpEnd, Output, SimTime, View};
 use squall_collections::Lookup;
@@ -16,18 +18,17 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "durable",
     client_side: true,
     prefix: true,
-    about: "an acknowledged write is not lost: the final reads show it, or one that may have come after it",
+    about: "no acknowledged write is lost: the final reads return it or a possibly later write",
     applies: &|view| applies(view, |view| view.asks().any(|op| !op.keys().is_empty())),
-    check: &|view| verdict_of_shards(view, check),
+    check: &|view| check_each_shard(view, check),
 };
 
-/// What an operation did, or may have done, to one key.
+/// A change that an operation made, or may have made, to one key.
 struct Write<'o> {
     op: &'o CompletedOp,
-    /// `None`: it removed the key.
+    /// The value written, or `None` for a deletion.
     value: Option<&'o str>,
-    /// Whether it was acknowledged.
-    certain: bool,
+    acknowledged: bool,
 }
 
 fn check(view: &View<'_>) -> Verdict {
@@ -40,19 +41,22 @@ fn check(view: &View<'_>) -> Verdict {
     let ops = view.ops();
     let mut writes: Lookup<&str, Vec<Write<'_>>> = Lookup::default();
     for op in ops {
-        let certain = matches!(op.end, OpEnd::Ok(..));
+        let acknowledged = matches!(op.end, OpEnd::Ok(..));
         for change in op.changes() {
             writes.entry(change.key).or_default().push(Write {
                 op,
                 value: change.value,
-                certain,
+                acknowledged,
             });
         }
     }
     let mut unknown = None;
     let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect();
     let out_of_model = OutOfModel::in_view(view);
-    for key in keys.into_iter().filter(|key| !out_of_model.has(key)) {
+    for key in keys
+        .into_iter()
+        .filter(|key| !out_of_model.contains_key(key))
+    {
         let is_final = |op: &&CompletedOp| op.invoked_at > finals_at && op.ask.key() == Some(key);
         let last_read = ops
             .iter()
@@ -63,7 +67,7 @@ fn check(view: &View<'_>) -> Verdict {
             unknown = Some(format!("no final read of {key} succeeded"));
             continue;
         };
-        if let Some(witness) = judge(
+        if let Some(witness) = check_key(
             key,
             writes.get(key).map_or(&[], Vec::as_slice),
             value.as_deref(),
@@ -75,19 +79,19 @@ fn check(view: &View<'_>) -> Verdict {
     unknown.map_or(Verdict::Valid, Verdict::Unknown)
 }
 
-/// `None` when what was read at last can be what was written last.
-fn judge(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Option<Witness> {
-    // Whoever left it so, no acknowledged write may lie wholly after every one of them.
+/// Returns a witness unless `read`, the key's final value, can be the result of its last write.
+fn check_key(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Option<Witness> {
+    // No acknowledged write may start after every write of the final value has ended.
     let latest_end = writes
         .iter()
         .filter(|w| w.value == read)
         .map(|w| w.op.ended_at)
         .max();
-    let holds = read.map_or(format!("the final read found {key} absent"), |value| {
+    let result = read.map_or(format!("the final read found {key} absent"), |value| {
         format!("the final read of {key} returned {value}")
     });
     if read.is_some() && latest_end.is_none() {
-        let summary = format!("{holds}, which no operation wrote");
+        let summary = format!("{result}, which no operation wrote");
         return Some(Witness {
             kind: "invented-value",
             summary,
@@ -98,7 +102,7 @@ fn judge(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Op
         });
     }
     let after = |w: &&Write<'_>| {
-        w.certain && w.value != read && latest_end.is_none_or(|end| w.op.invoked_at > end)
+        w.acknowledged && w.value != read && latest_end.is_none_or(|end| w.op.invoked_at > end)
     };
     let lost = writes.iter().rev().find(after)?.op;
     let details = vec![format!(
@@ -108,7 +112,7 @@ fn judge(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Op
     Some(Witness {
         kind: "lost-write",
         summary: format!(
-            "lost write: {holds}, although a later write ({}) was acknowledged",
+            "lost write: {result}, although a later write ({}) was acknowledged",
             lost.id
         ),
         details,
@@ -123,7 +127,8 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, Op, OpId};
 
-    /// Lines: `put 1 a` (invoke), `ok 1`, `info 1`, `fail 1`, `final -` (a final read's answer).
+    /// Checks a script with the steps `put 1 a` (an invocation), `ok 1`, `info 1`, `fail 1` and
+    /// `final a` (a final read, where `-` means absent).
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         let put = |op: u64, value: &str| EntryKind::Invoke {
@@ -136,7 +141,7 @@ mod tests {
         };
         for (t, line) in script.split("; ").enumerate() {
             let words: Vec<&str> = line.split(' ').collect();
-            let whats = match words[..] {
+            let kinds = match words[..] {
                 ["put", op, value] => vec![put(op.parse().unwrap(), value)],
                 ["delete", op] => {
                     vec![EntryKind::Invoke {
@@ -188,7 +193,7 @@ mod tests {
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(whats.into_iter().map(|what| Entry {
+            history.extend(kinds.into_iter().map(|what| Entry {
                 t: SimTime(t as u64),
                 what,
             }));
@@ -197,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_ends() {
+    fn classifies_final_reads() {
         for (script, expect) in [
             ("put 1 a; ok 1; final a", "valid"),
             ("put 1 a; ok 1; final -", "invalid"),

@@ -1,55 +1,58 @@
-//! Histories to measure checkers with: a store, some clients, answers that come late or never.
+//! Generates synthetic histories for benchmarking and testing checkers.
+//!
+//! Several clients use one correct store, and some responses are delayed or lost.
 
 use crate::checks::linearizable::StoreState;
 use crate::ops::{ClientId, Entry, EntryKind, Op, OpId, Output, SeededStream, SimTime, stream};
 
-/// What to make.
+/// The parameters of a generated history.
 #[derive(Clone, Copy, Debug)]
 pub struct Spec {
-    /// How many operations.
+    /// The number of operations.
     pub ops: u64,
-    /// How many clients ask at once.
+    /// The number of concurrent clients.
     pub clients: u64,
-    /// How many keys there are.
+    /// The number of keys.
     pub keys: u64,
-    /// Of a thousand operations, how many have no known outcome; half of these happen, and half of those late.
+    /// The number of operations per thousand with an unknown outcome. Half of these take effect,
+    /// and half of those do so after a delay.
     pub unknown_per_mille: u64,
-    /// Of a thousand operations, how many read every key at once.
+    /// The number of operations per thousand that read all keys.
     pub ranges_per_mille: u64,
-    /// The seed.
+    /// The random seed.
     pub seed: u64,
 }
 
-enum Busy {
+enum ClientState {
     Idle,
-    /// Asked, and not done yet.
-    Asked(u64, Op),
-    /// Done, and not answered yet.
-    Done(u64, Output, u64),
+    /// The request was sent but has not been applied yet.
+    Invoked(u64, Op),
+    /// The request was applied, and its response is pending.
+    Applied(u64, Output, u64),
 }
 
-/// A valid history of a store with revisions, line by line.
+/// An iterator over the entries of a valid history with revisions.
 pub struct Generated {
     spec: Spec,
-    draws: SeededStream,
+    rng: SeededStream,
     store: StoreState,
-    clients: Vec<Busy>,
+    clients: Vec<ClientState>,
     late: Vec<(u64, Op)>,
-    asked: u64,
+    invoked: u64,
     busy: usize,
     time: u64,
     ended: bool,
 }
 
-/// Makes a history.
+/// Returns an iterator over the history that `spec` describes.
 pub fn generate(spec: Spec) -> Generated {
     Generated {
         spec,
-        draws: stream(spec.seed, "generate"),
+        rng: stream(spec.seed, "generate"),
         store: StoreState::default(),
-        clients: (0..spec.clients).map(|_| Busy::Idle).collect(),
+        clients: (0..spec.clients).map(|_| ClientState::Idle).collect(),
         late: vec![],
-        asked: 0,
+        invoked: 0,
         busy: 0,
         time: 0,
         ended: false,
@@ -58,28 +61,28 @@ pub fn generate(spec: Spec) -> Generated {
 
 impl Generated {
     fn op(&mut self, id: u64) -> Op {
-        let key = format!("k{}", self.draws.below(self.spec.keys));
+        let key = format!("k{}", self.rng.below(self.spec.keys));
         let value = format!("v{id}");
-        if self.draws.below(1000) < self.spec.ranges_per_mille {
+        if self.rng.below(1000) < self.spec.ranges_per_mille {
             return Op::Range {
                 prefix: "k".into(),
                 at: None,
             };
         }
-        match self.draws.below(100) {
+        match self.rng.below(100) {
             0..50 => Op::Get { key },
             50..88 => Op::Put { key, value },
             88..95 => {
-                // Half of them expect what is there.
+                // Half of the swaps expect the current value.
                 let held = self
                     .store
                     .keys
                     .get(key.as_str())
                     .map(|(value, _)| value.to_string());
-                let expect = if self.draws.ratio(1, 2) {
+                let expect = if self.rng.ratio(1, 2) {
                     held
                 } else {
-                    Some(format!("v{}", self.draws.below(id.max(1))))
+                    Some(format!("v{}", self.rng.below(id.max(1))))
                 };
                 Op::Cas { key, expect, value }
             }
@@ -96,41 +99,43 @@ impl Iterator for Generated {
             return None;
         }
         loop {
-            if self.asked == self.spec.ops && self.busy == 0 {
+            if self.invoked == self.spec.ops && self.busy == 0 {
                 self.ended = true;
                 return Some(Entry {
                     t: SimTime(self.time),
                     what: EntryKind::End,
                 });
             }
-            if !self.late.is_empty() && self.draws.ratio(1, 64) {
-                let at = self.draws.below(self.late.len() as u64) as usize;
+            if !self.late.is_empty() && self.rng.ratio(1, 64) {
+                let at = self.rng.below(self.late.len() as u64) as usize;
                 let (_, op) = self.late.swap_remove(at);
                 self.store.apply(&op);
             }
-            let client = self.draws.below(self.spec.clients) as usize;
-            self.time += 1_000 + self.draws.below(1_000_000);
+            let client = self.rng.below(self.spec.clients) as usize;
+            self.time += 1_000 + self.rng.below(1_000_000);
             let t = SimTime(self.time);
-            match std::mem::replace(&mut self.clients[client], Busy::Idle) {
-                Busy::Idle if self.asked == self.spec.ops => {}
-                Busy::Idle => {
-                    self.asked += 1;
+            match std::mem::replace(&mut self.clients[client], ClientState::Idle) {
+                ClientState::Idle if self.invoked == self.spec.ops => {}
+                ClientState::Idle => {
+                    self.invoked += 1;
                     self.busy += 1;
-                    let id = self.asked;
-                    let ask = self.op(id);
-                    self.clients[client] = Busy::Asked(id, ask.clone());
+                    let id = self.invoked;
+                    let request = self.op(id);
+                    self.clients[client] = ClientState::Invoked(id, request.clone());
                     return Some(Entry {
                         t,
                         what: EntryKind::Invoke {
                             client: ClientId(client as u32 + 1),
                             op: OpId(id),
-                            ask,
+                            ask: request,
                         },
                     });
                 }
-                Busy::Asked(id, op) if self.draws.below(1000) < self.spec.unknown_per_mille => {
+                ClientState::Invoked(id, op)
+                    if self.rng.below(1000) < self.spec.unknown_per_mille =>
+                {
                     self.busy -= 1;
-                    match self.draws.below(4) {
+                    match self.rng.below(4) {
                         0 => _ = self.store.apply(&op),
                         1 => self.late.push((id, op)),
                         _ => {}
@@ -143,11 +148,11 @@ impl Iterator for Generated {
                         },
                     });
                 }
-                Busy::Asked(id, op) => {
+                ClientState::Invoked(id, op) => {
                     let output = self.store.apply(&op);
-                    self.clients[client] = Busy::Done(id, output, self.store.revision);
+                    self.clients[client] = ClientState::Applied(id, output, self.store.revision);
                 }
-                Busy::Done(id, output, revision) => {
+                ClientState::Applied(id, output, revision) => {
                     self.busy -= 1;
                     return Some(Entry {
                         t,
@@ -174,7 +179,7 @@ mod tests {
     use squall_judge::check_all;
 
     #[test]
-    fn what_is_generated_is_valid_and_spoilt_it_is_not() {
+    fn generated_history_is_valid_until_corrupted() {
         for (seed, unknown) in [(1, 0), (2, 10), (3, 100), (4, 300)] {
             let spec = Spec {
                 ops: 3_000,
@@ -185,7 +190,7 @@ mod tests {
                 seed,
             };
             let mut history: Vec<Entry> = generate(spec).collect();
-            let judge = |history: &[Entry]| {
+            let check = |history: &[Entry]| {
                 check_all(
                     &View::new(&untyped(history)),
                     &["linearizable".to_string()],
@@ -194,7 +199,7 @@ mod tests {
                 .remove(0)
                 .1
             };
-            assert_eq!(judge(&history), Verdict::Valid, "{spec:?}");
+            assert_eq!(check(&history), Verdict::Valid, "{spec:?}");
             let gets = history.iter_mut().filter_map(|e| match &mut e.what {
                 EntryKind::Ok {
                     output: Output::Got { value: Some(value) },
@@ -203,7 +208,7 @@ mod tests {
                 _ => None,
             });
             *gets.last().unwrap() = "v0".into();
-            assert!(matches!(judge(&history), Verdict::Invalid(_)), "{spec:?}");
+            assert!(matches!(check(&history), Verdict::Invalid(_)), "{spec:?}");
         }
     }
 }

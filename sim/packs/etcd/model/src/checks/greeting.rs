@@ -1,4 +1,5 @@
-//! `greeting`: a client that says hello is greeted by its name.
+//! The `greeting` checker: every successful hello request returns `Hello ` followed by the name in
+//! the request.
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{Op, OpEnd, Output, View};
@@ -7,7 +8,7 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "greeting",
     client_side: true,
     prefix: true,
-    about: "a client that says hello is greeted by its name",
+    about: "every hello request returns a greeting with the name that it sent",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Hello { .. }))
@@ -27,8 +28,8 @@ fn check(view: &View<'_>) -> Verdict {
             })
         {
             let summary = format!(
-                "{} said hello as `{name}`, and was told `{output}`",
-                op.client
+                "{}'s {} returned `{output}`, but `Hello {name}` was expected",
+                op.client, op.id
             );
             return Verdict::Invalid(Box::new(Witness {
                 kind: "not-by-name",
@@ -49,21 +50,21 @@ mod tests {
     use crate::ops::{ClientId, Entry, EntryKind, OpId, SimTime};
 
     #[test]
-    fn legal_and_illegal_greetings() {
+    fn greeting_must_name_the_client() {
         for (message, expect) in [
             ("Hello c1", "valid"),
             ("Hello c2", "invalid"),
             ("", "invalid"),
         ] {
-            let ask = Op::Hello { name: "c1".into() };
+            let request = Op::Hello { name: "c1".into() };
             let output = Output::Greeted {
                 message: message.into(),
             };
-            let whats = [
+            let kinds = [
                 EntryKind::Invoke {
                     client: ClientId(1),
                     op: OpId(1),
-                    ask,
+                    ask: request,
                 },
                 EntryKind::Ok {
                     op: OpId(1),
@@ -71,7 +72,7 @@ mod tests {
                     position: None,
                 },
             ];
-            let history: Vec<Entry> = whats
+            let history: Vec<Entry> = kinds
                 .into_iter()
                 .map(|what| Entry {
                     t: SimTime(1),

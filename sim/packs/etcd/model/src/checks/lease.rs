@@ -1,28 +1,37 @@
-//! `lease`: a lease lives at least as long as was promised, ends at last, and takes its keys with it at
-//! once.
+//! The `lease` checker: a lease lasts for its TTL, eventually expires, and deletes its keys
+//! atomically.
 //!
 //! ```text
-//!   grant 2s    keep-alive (asked at 1.0s, answered)     asked at 2.9s, answered at 3.1s: "no such lease"
-//!   |-----------|----------------------------|- - - - - -^
-//!                promised until 3.0s         3.0s         legal: it was told after that
+//!   grant, TTL 2s   keep-alive invoked at 1.0s      query from 2.9s to 3.1s: "no such lease"
+//!   |---------------|---------------------------|- -^
+//!                    guaranteed until 3.0s     3.0s  valid: the response came after 3.0s
 //! ```
 //!
-//! * **never early**: told to be gone only when its time is over, counted from when its last successful
-//!   renewal was *asked for*; unless somebody asked for its end.
-//! * **nothing revives**: after somebody was told that it is gone, nobody finds it there.
-//! * **at once**: its keys go in one revision (where a watch tells of them).
-//! * **its keys**: whoever asks is told every key that was hung on it before, and none that was not.
-//!   (A real etcd answers that from its leader's memory, which a put that was acknowledged elsewhere may not have reached.)
-//! * **what is left**: whoever asks is not told less than what was promised, rounded down to whole seconds, nor more than its time to
-//!   live, nor more than what can be left of a renewal or of an earlier answer, while one leader stays.
-//! * **at last**: when nobody can have renewed it any more, and one leader stays, it is gone after its time
-//!   to live and a little.
+//! The checker collects, for each lease, the operations that show it to be alive or gone. It then
+//! compares their times to verify these properties, named by their witness kinds:
 //!
-//! It goes by true time, which is more than what a holder whose clock is off by a bound may count on: where clocks run slow leases end late, which is legal, and where one runs fast, by up to a
-//! tenth, it must not matter. Where a monotonic clock leapt forward, a lease may have ended that much earlier. What it cannot see: a lease that nobody asks about at the end; renewals in the background of
-//! leases that are kept (those count as granted once, and may live longer).
+//! * `early`: unless a client revokes it, a lease exists for its TTL after the *invocation* of its
+//!   last successful renewal.
+//! * `revived`: once a client has found a lease gone, no later operation finds it alive.
+//! * `not-at-once`: watches see all of a lease's keys deleted in one revision.
+//! * `wrong-keys`: a query lists every key that was attached before it, and no key that was never
+//!   attached. (A real etcd responds from its leader's memory, which may not yet reflect a put that
+//!   another member acknowledged.)
+//! * `left-too-little`, `left-too-much`: the reported remaining time is at least what the last
+//!   renewal guarantees, rounded down to seconds, and at most the TTL. While the leader does not
+//!   change, it also counts down from earlier renewals and reports.
+//! * `never-ends`: once no renewal is possible and the leader is stable, the lease expires within
+//!   its TTL plus a grace period.
+//!
+//! All times are true time, which is stricter than what a client with a drifting clock may assume.
+//! A slow clock may make a lease expire late. A clock that runs up to 10 % fast must not make it
+//! expire early, but a forward jump of a monotonic clock may, by the size of the jump.
+//!
+//! The checker cannot detect a lease that never expires if no client queries it late in the run.
+//! Background renewals are not in the history, so an automatically renewed lease counts as granted
+//! once and may live longer.
 
-use crate::checks::{Checker, Verdict, Witness, applies, verdict_of_shards};
+use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard};
 use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, LineOp,
     Observation, Op, OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, in_words,
@@ -35,73 +44,76 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "lease",
     client_side: true,
     prefix: true,
-    about: "a lease never expires early and always expires in the end; all its keys go in one revision; none comes back",
+    about: "a lease never expires early, eventually expires, deletes its keys in one revision and never comes back",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Lease(_)))
         })
     },
-    check: &|view| verdict_of_shards(view, check),
+    check: &|view| check_each_shard(view, check),
 };
 
-/// The server counts in its own steps, and a revocation takes its time through the log.
+/// The extra time allowed for an expiry. The server checks leases only periodically, and a
+/// revocation must go through the log.
 const GRACE: Duration = Duration::from_secs(4);
 
-/// A renewal that nobody saw answered may reach the server this much later.
-const LATE: Duration = Duration::from_secs(30);
+/// The longest time that a renewal with an unknown outcome may take to reach the server.
+const MAX_RENEWAL_DELAY: Duration = Duration::from_secs(30);
 
-/// How long the last renewal of a client that has ended may be under way, with nothing broken any more.
-const UNDER_WAY: Duration = Duration::from_secs(2);
+/// The longest time that the last background renewal of a stopped client may be in flight, once all
+/// faults have ended.
+const LAST_RENEWAL_DELAY: Duration = Duration::from_secs(2);
 
-/// Something that somebody was told.
+/// An operation or a watch event that revealed the state of a lease.
 #[derive(Clone, Copy, Debug)]
-struct Sign {
+struct Evidence {
     op: OpId,
-    /// When that was asked.
-    asked: SimTime,
-    asked_at: usize,
-    /// When it was answered.
-    told: SimTime,
-    told_at: usize,
+    /// The time of the invocation. `invoked_at` is its index in the history.
+    invoked: SimTime,
+    invoked_at: usize,
+    /// The time of the response. `returned_at` is its index in the history.
+    returned: SimTime,
+    returned_at: usize,
 }
 
 #[derive(Default)]
-struct Life {
+struct LeaseHistory {
     ttl: Duration,
-    kept: bool,
+    auto_renewed: bool,
     /// Grants and renewals that succeeded.
-    renewed: Vec<Sign>,
-    /// Somebody found it there.
-    alive: Vec<Sign>,
-    /// Somebody was told that it is gone.
-    gone: Vec<Sign>,
-    /// The first time that somebody asked for its end.
-    end_asked: Option<SimTime>,
-    /// Each renewal that may have happened: asked, and the last moment at which it may have reached the server.
-    renewing: Vec<(SimTime, SimTime)>,
-    /// What somebody was told to be left, in seconds.
-    left: Vec<(Sign, u64)>,
-    /// The last moment at which a renewal may have reached the server.
+    renewed: Vec<Evidence>,
+    /// Operations that found the lease alive.
+    alive: Vec<Evidence>,
+    /// Operations that found the lease gone.
+    gone: Vec<Evidence>,
+    /// The time of the first revoke request that may have taken effect.
+    revoke_invoked: Option<SimTime>,
+    /// For each renewal that may have taken effect, its invocation time and the latest time at
+    /// which it may have reached the server.
+    renewal_windows: Vec<(SimTime, SimTime)>,
+    /// Queries of the remaining time, with the number of seconds reported.
+    remaining: Vec<(Evidence, u64)>,
+    /// The latest time at which any renewal may have reached the server.
     renewable_until: SimTime,
-    /// The revisions at which a watch told that one of its keys went.
-    went: BTreeMap<u64, (String, OpId, SimTime)>,
+    /// Deletions of the lease's keys that a watch delivered, by revision.
+    key_deletions: BTreeMap<u64, (String, OpId, SimTime)>,
 }
 
-fn sign(op: &CompletedOp) -> Option<Sign> {
-    let (OpEnd::Ok(told, _) | OpEnd::Fail(told)) = op.end else {
+fn evidence_of(op: &CompletedOp) -> Option<Evidence> {
+    let (OpEnd::Ok(returned, _) | OpEnd::Fail(returned)) = op.end else {
         return None;
     };
-    Some(Sign {
+    Some(Evidence {
         op: op.id,
-        asked: op.invoked,
-        asked_at: op.invoked_at,
-        told,
-        told_at: op.ended_at,
+        invoked: op.invoked,
+        invoked_at: op.invoked_at,
+        returned,
+        returned_at: op.ended_at,
     })
 }
 
-/// Everything that is known of each lease.
-fn lives(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Life> {
+/// Collects the evidence about each lease that was granted.
+fn lease_histories(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, LeaseHistory> {
     let is_gone = |e: &Entry| {
         if let EntryKind::Fail { op, code, .. } = &e.what {
             (&**code == LEASE_NOT_FOUND).then_some(*op)
@@ -110,95 +122,106 @@ fn lives(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Life> {
         }
     };
     let not_found: LookupSet<OpId> = view.entries().filter_map(|(_, e)| is_gone(e)).collect();
-    let mut lives: BTreeMap<LeaseId, Life> = BTreeMap::new();
+    let mut leases: BTreeMap<LeaseId, LeaseHistory> = BTreeMap::new();
     for op in ops {
         if let (
             Op::Lease(LeaseOp::Grant { keep, .. }),
             Some(Output::Lease(LeaseOutput::Granted { lease, ttl })),
         ) = (&op.ask, op.output())
         {
-            let life = lives.entry(*lease).or_default();
-            (life.ttl, life.kept) = (Duration::from_secs(*ttl), *keep);
-            life.renewed.extend(sign(op));
-            life.renewable_until = life
+            let record = leases.entry(*lease).or_default();
+            (record.ttl, record.auto_renewed) = (Duration::from_secs(*ttl), *keep);
+            record.renewed.extend(evidence_of(op));
+            record.renewable_until = record
                 .renewable_until
-                .max(sign(op).map_or(op.invoked, |s| s.told));
+                .max(evidence_of(op).map_or(op.invoked, |s| s.returned));
         }
     }
     let mut owners: Lookup<&str, (LeaseId, usize)> = Lookup::default();
     for op in ops {
-        let Op::Lease(ask) = &op.ask else { continue };
-        let Some(life) = ask.lease().and_then(|lease| lives.get_mut(&lease)) else {
+        let Op::Lease(request) = &op.ask else {
+            continue;
+        };
+        let Some(record) = request.lease().and_then(|lease| leases.get_mut(&lease)) else {
             continue;
         };
         let not_found = not_found.contains(&op.id);
-        match (ask, op.output()) {
-            (_, None) if not_found => life.gone.extend(sign(op)),
+        match (request, op.output()) {
+            (_, None) if not_found => record.gone.extend(evidence_of(op)),
             (LeaseOp::KeepAlive { .. }, Some(Output::Lease(LeaseOutput::Renewed { ttl: 0 }))) => {
-                life.gone.extend(sign(op))
+                record.gone.extend(evidence_of(op))
             }
-            (LeaseOp::KeepAlive { .. }, Some(_)) => life.renewed.extend(sign(op)),
+            (LeaseOp::KeepAlive { .. }, Some(_)) => record.renewed.extend(evidence_of(op)),
             (LeaseOp::TimeLeft { .. }, Some(Output::Lease(LeaseOutput::Left { ttl: -1, .. }))) => {
-                life.gone.extend(sign(op))
+                record.gone.extend(evidence_of(op))
             }
             (LeaseOp::TimeLeft { .. }, Some(Output::Lease(LeaseOutput::Left { ttl, .. }))) => {
-                life.alive.extend(sign(op));
-                life.left.extend(sign(op).zip(u64::try_from(*ttl).ok()));
+                record.alive.extend(evidence_of(op));
+                record
+                    .remaining
+                    .extend(evidence_of(op).zip(u64::try_from(*ttl).ok()));
             }
             (LeaseOp::Attach { lease, key, .. }, Some(_)) => {
-                life.alive.extend(sign(op));
+                record.alive.extend(evidence_of(op));
                 owners.entry(key).or_insert((*lease, op.ended_at));
             }
             _ => {}
         }
-        match (ask, &op.end) {
+        match (request, &op.end) {
             (LeaseOp::Revoke { .. }, OpEnd::Ok(..) | OpEnd::Open) => {
-                life.end_asked = Some(life.end_asked.map_or(op.invoked, |at| at.min(op.invoked)));
+                record.revoke_invoked = Some(
+                    record
+                        .revoke_invoked
+                        .map_or(op.invoked, |at| at.min(op.invoked)),
+                );
                 if op.output().is_some() {
-                    life.gone.extend(sign(op).map(|s| Sign {
-                        asked: s.told,
-                        asked_at: s.told_at,
+                    record.gone.extend(evidence_of(op).map(|s| Evidence {
+                        invoked: s.returned,
+                        invoked_at: s.returned_at,
                         ..s
                     }));
                 }
             }
             (LeaseOp::KeepAlive { .. }, OpEnd::Ok(at, _)) => {
-                life.renewing.push((op.invoked, *at));
-                life.renewable_until = life.renewable_until.max(*at);
+                record.renewal_windows.push((op.invoked, *at));
+                record.renewable_until = record.renewable_until.max(*at);
             }
             (LeaseOp::KeepAlive { .. }, OpEnd::Open) => {
-                life.renewing.push((op.invoked, op.invoked + LATE));
-                life.renewable_until = life.renewable_until.max(op.invoked + LATE);
+                record
+                    .renewal_windows
+                    .push((op.invoked, op.invoked + MAX_RENEWAL_DELAY));
+                record.renewable_until = record.renewable_until.max(op.invoked + MAX_RENEWAL_DELAY);
             }
             _ => {}
         }
     }
-    keys(view, ops, &owners, &mut lives);
-    lives
+    add_key_evidence(view, ops, &owners, &mut leases);
+    leases
 }
 
-/// Until when each lease is there, as clients were told: until it is gone, or until what was promised last is over.
-pub(crate) fn promised(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Ownership> {
+/// Returns the interval in which clients could rely on each lease: from its grant until it is gone
+/// or its last renewal runs out.
+pub(crate) fn lease_ownerships(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Ownership> {
     let clients: Lookup<OpId, _> = view.ops().iter().map(|op| (op.id, op.client)).collect();
-    let of = |(id, life): (LeaseId, Life)| {
-        let granted = life.renewed.first()?;
-        let gone = life
+    let of = |(id, record): (LeaseId, LeaseHistory)| {
+        let granted = record.renewed.first()?;
+        let gone = record
             .gone
             .iter()
-            .map(|sign| sign.told)
-            .chain(life.end_asked)
+            .map(|evidence| evidence.returned)
+            .chain(record.revoke_invoked)
             .min();
-        let last = life
+        let last = record
             .renewed
             .iter()
-            .map(|sign| sign.asked)
+            .map(|evidence| evidence.invoked)
             .max()
-            .map(|asked| asked + life.ttl)
-            .filter(|_| !life.kept);
+            .map(|invoked| invoked + record.ttl)
+            .filter(|_| !record.auto_renewed);
         let owner = format!(
             "{id} of {}, {} s",
             clients.get(&granted.op)?,
-            life.ttl.as_secs()
+            record.ttl.as_secs()
         );
         let to = gone
             .into_iter()
@@ -206,31 +229,35 @@ pub(crate) fn promised(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Owner
             .min()
             .unwrap_or(end)
             .min(end)
-            .max(granted.told);
+            .max(granted.returned);
         Some((
             id,
             Ownership {
                 what: "lease".to_string(),
                 owner,
-                from: granted.told,
+                from: granted.returned,
                 to,
             },
         ))
     };
-    lives(view, view.ops()).into_iter().filter_map(of).collect()
+    lease_histories(view, view.ops())
+        .into_iter()
+        .filter_map(of)
+        .collect()
 }
 
-/// What is told of a lease's keys. (Each key is hung on one lease, once.)
-fn told_keys(ops: &[CompletedOp]) -> Option<Witness> {
-    let mut hung: Lookup<LeaseId, Vec<(&str, &CompletedOp)>> = Lookup::default();
-    // A place in line hangs on a lease, too.
-    let mut in_line: LookupSet<LeaseId> = LookupSet::default();
+/// Checks the keys that time-to-live queries list. Assumes that each key is attached to only one
+/// lease.
+fn check_listed_keys(ops: &[CompletedOp]) -> Option<Witness> {
+    let mut attached: Lookup<LeaseId, Vec<(&str, &CompletedOp)>> = Lookup::default();
+    // Wait queue entries are attached to leases too, but not by an `Attach` request.
+    let mut in_queue: LookupSet<LeaseId> = LookupSet::default();
     for op in ops.iter().filter(|op| !matches!(op.end, OpEnd::Fail(_))) {
         match &op.ask {
             Op::Lease(LeaseOp::Attach { lease, key, .. }) => {
-                hung.entry(*lease).or_default().push((key, op))
+                attached.entry(*lease).or_default().push((key, op))
             }
-            Op::Line(LineOp::Acquire { lease, .. }) => _ = in_line.insert(*lease),
+            Op::Line(LineOp::Acquire { lease, .. }) => _ = in_queue.insert(*lease),
             _ => {}
         }
     }
@@ -242,19 +269,19 @@ fn told_keys(ops: &[CompletedOp]) -> Option<Witness> {
         else {
             continue;
         };
-        let hung = hung.get(lease).map_or(&[][..], Vec::as_slice);
+        let attached = attached.get(lease).map_or(&[][..], Vec::as_slice);
         let before = |(_, other): &&(&str, &CompletedOp)| other.ended_at < op.invoked_at;
-        let missing = hung
+        let missing = attached
             .iter()
             .filter(before)
             .find(|(key, _)| !keys.iter().any(|k| k == key));
-        let strange = keys.iter().find(|key| {
-            !in_line.contains(lease)
-                && !hung
+        let unexpected = keys.iter().find(|key| {
+            !in_queue.contains(lease)
+                && !attached
                     .iter()
                     .any(|(k, other)| k == key && other.invoked_at < op.ended_at)
         });
-        let (text, ops) = match (missing, strange) {
+        let (text, ops) = match (missing, unexpected) {
             (Some((key, by)), _) => (
                 format!(
                     "{} did not list {key}, which {} had attached to lease {lease}",
@@ -283,13 +310,13 @@ fn told_keys(ops: &[CompletedOp]) -> Option<Witness> {
     None
 }
 
-/// What reads and watches tell of keys that hang on a lease. Each such key is written once, so that its
-/// going is the lease's end.
-fn keys(
+/// Adds the evidence from reads and watches of attached keys. Only the end of its lease deletes
+/// such a key, so a missing key means that the lease is gone.
+fn add_key_evidence(
     view: &View<'_>,
     ops: &[CompletedOp],
     owners: &Lookup<&str, (LeaseId, usize)>,
-    lives: &mut BTreeMap<LeaseId, Life>,
+    leases: &mut BTreeMap<LeaseId, LeaseHistory>,
 ) {
     for op in ops {
         let (Op::Get { key }, Some(Output::Got { value })) = (&op.ask, op.output()) else {
@@ -298,45 +325,47 @@ fn keys(
         let Some((lease, attached)) = owners.get(key.as_str()) else {
             continue;
         };
-        let Some(life) = lives.get_mut(lease) else {
+        let Some(record) = leases.get_mut(lease) else {
             continue;
         };
         match value {
-            Some(_) => life.alive.extend(sign(op)),
-            None if *attached < op.invoked_at => life.gone.extend(sign(op)),
+            Some(_) => record.alive.extend(evidence_of(op)),
+            None if *attached < op.invoked_at => record.gone.extend(evidence_of(op)),
             None => {}
         }
     }
-    for (at, t, op, heard) in view.heard() {
-        let StreamEvent::Events { events, .. } = heard else {
+    for (at, t, op, response) in view.heard() {
+        let StreamEvent::Events { events, .. } = response else {
             continue;
         };
-        for told in events.iter().filter(|told| told.value.is_none()) {
-            let Some((lease, _)) = owners.get(told.key.as_str()) else {
+        for event in events.iter().filter(|event| event.value.is_none()) {
+            let Some((lease, _)) = owners.get(event.key.as_str()) else {
                 continue;
             };
-            let Some(life) = lives.get_mut(lease) else {
+            let Some(record) = leases.get_mut(lease) else {
                 continue;
             };
-            life.gone.push(Sign {
+            record.gone.push(Evidence {
                 op,
-                asked: t,
-                asked_at: at,
-                told: t,
-                told_at: at,
+                invoked: t,
+                invoked_at: at,
+                returned: t,
+                returned_at: at,
             });
-            life.went.insert(told.revision, (told.key.clone(), op, t));
+            record
+                .key_deletions
+                .insert(event.revision, (event.key.clone(), op, t));
         }
     }
 }
 
 fn check(view: &View<'_>) -> Verdict {
     let ops = view.ops();
-    let settled = settled(view);
-    // On whichever node: who led when is no business of this checker.
+    let settled = settle_times(view);
+    // Count clock jumps on any node, because this checker does not track which node was leader.
     let leaps: Vec<(SimTime, Duration)> = view
         .observations()
-        .filter_map(|(at, _, saw)| match saw {
+        .filter_map(|(at, _, observation)| match observation {
             Observation::ClockBound { leapt, .. } if *leapt > 0 => {
                 Some((at, Duration::from_nanos(*leapt)))
             }
@@ -344,95 +373,96 @@ fn check(view: &View<'_>) -> Verdict {
         })
         .collect();
     let clocks = Clocks::of(view, leaps);
-    for (lease, life) in lives(view, ops) {
-        if let Some(witness) = judge(lease, &life, settled, &clocks.leaps)
-            .or_else(|| what_is_left(lease, &life, &clocks))
+    for (lease, record) in lease_histories(view, ops) {
+        if let Some(witness) = check_lifetime(lease, &record, settled, &clocks.leaps)
+            .or_else(|| check_remaining_ttl(lease, &record, &clocks))
         {
             return Verdict::Invalid(Box::new(witness));
         }
     }
-    told_keys(ops).map_or(Verdict::Valid, |witness| {
+    check_listed_keys(ops).map_or(Verdict::Valid, |witness| {
         Verdict::Invalid(Box::new(witness))
     })
 }
 
-/// What is known of the clocks by which leases go, and of whose they are.
+/// The clock faults and leader changes that affect when leases expire.
 struct Clocks {
     leaps: Vec<(SimTime, Duration)>,
-    /// When a node became leader: it gives every lease its whole time again.
-    began: Vec<SimTime>,
-    /// How many parts per million a clock was off at the most.
+    /// The times at which a node became leader. A new leader resets every lease to its full TTL.
+    leader_changes: Vec<SimTime>,
+    /// The largest error in the rate of any clock, in parts per million.
     off_ppm: u64,
 }
 
 impl Clocks {
     fn of(view: &View<'_>, leaps: Vec<(SimTime, Duration)>) -> Clocks {
-        let (mut began, mut off_ppm) = (Vec::new(), 0);
-        for (at, _, saw) in view.observations() {
-            match saw {
+        let (mut leader_changes, mut off_ppm) = (Vec::new(), 0);
+        for (at, _, observation) in view.observations() {
+            match observation {
                 Observation::Role {
                     role: Role::Leader, ..
-                } => began.push(at),
+                } => leader_changes.push(at),
                 Observation::ClockBound { off_ppm: off, .. } => off_ppm = off_ppm.max(*off),
                 _ => {}
             }
         }
         Clocks {
             leaps,
-            began,
+            leader_changes,
             off_ppm,
         }
     }
 
-    /// The least that a node counts of this much true time: on a slow clock, taken for one that may be a tenth fast.
-    fn at_least(&self, true_time: Duration) -> Duration {
+    /// Returns the least time that a node can measure during `true_time`: its clock is slow, and
+    /// the node also allows for it being 10 % fast.
+    fn min_measured(&self, true_time: Duration) -> Duration {
         let ppm = 1_000_000_u64.saturating_sub(self.off_ppm);
         Duration::from_nanos((true_time.as_nanos() * u128::from(ppm) / 1_000_000) as u64) * 10 / 11
     }
 }
 
-/// The number that whoever asks is told.
-fn what_is_left(lease: LeaseId, life: &Life, clocks: &Clocks) -> Option<Witness> {
-    let witness = |kind, sign: &Sign, ops: &[OpId], text| {
+/// Checks the remaining time that each query of `lease` reported.
+fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -> Option<Witness> {
+    let witness = |kind, evidence: &Evidence, ops: &[OpId], text| {
         Some(Witness {
             kind,
             summary: text,
             details: vec![],
-            at: sign.told,
+            at: evidence.returned,
             ops: ops.to_vec(),
             surviving: vec![],
         })
     };
-    let ttl = life.ttl;
-    for (at, (sign, left)) in life.left.iter().enumerate() {
-        let told = Duration::from_secs(*left);
-        // A new leader may add its own time to find out that it leads.
-        if told > ttl + Duration::from_secs(2) {
+    let ttl = record.ttl;
+    for (at, (evidence, left)) in record.remaining.iter().enumerate() {
+        let reported = Duration::from_secs(*left);
+        // A new leader may extend the TTL by the time that it takes to detect its leadership.
+        if reported > ttl + Duration::from_secs(2) {
             let text = format!(
                 "{} reported {left} s remaining for lease {lease}, whose TTL is {} s",
-                sign.op,
+                evidence.op,
                 ttl.as_secs()
             );
-            return witness("left-too-much", sign, &[sign.op], text);
+            return witness("left-too-much", evidence, &[evidence.op], text);
         }
         let leapt = |from: SimTime| {
             clocks
                 .leaps
                 .iter()
-                .filter(|(at, _)| *at >= from && *at <= sign.told)
+                .filter(|(at, _)| *at >= from && *at <= evidence.returned)
                 .map(|(_, by)| *by)
                 .sum::<Duration>()
         };
-        let before = life
+        let before = record
             .renewed
             .iter()
-            .filter(|renewed| renewed.told_at < sign.asked_at);
+            .filter(|renewed| renewed.returned_at < evidence.invoked_at);
         for renewed in before {
-            // Rounded down, it is less than a second short.
-            if life.end_asked.is_none()
-                && sign.told.since(renewed.asked)
-                    + leapt(renewed.asked)
-                    + told
+            // The report is rounded down, so the real value is less than a second higher.
+            if record.revoke_invoked.is_none()
+                && evidence.returned.since(renewed.invoked)
+                    + leapt(renewed.invoked)
+                    + reported
                     + Duration::from_secs(1)
                     <= ttl
             {
@@ -440,55 +470,60 @@ fn what_is_left(lease: LeaseId, life: &Life, clocks: &Clocks) -> Option<Witness>
                     "lease {lease} (TTL {} s) was renewed by {}, invoked at {}, but {} at {} reported only {left} s remaining",
                     ttl.as_secs(),
                     renewed.op,
-                    renewed.asked,
-                    sign.op,
-                    sign.told
+                    renewed.invoked,
+                    evidence.op,
+                    evidence.returned
                 );
-                return witness("left-too-little", sign, &[renewed.op, sign.op], text);
+                return witness(
+                    "left-too-little",
+                    evidence,
+                    &[renewed.op, evidence.op],
+                    text,
+                );
             }
         }
-        // Of a system that does not tell who leads nobody knows whether one leader stayed.
-        if life.kept || clocks.began.is_empty() {
+        // The upper bound needs to know every renewal and every leader change.
+        if record.auto_renewed || clocks.leader_changes.is_empty() {
             continue;
         }
-        // From when on it can have had that much at the most. (A grant counts from when the leader first looks at it.)
-        let renewals = life.renewed.iter().skip(1).map(|renewed| (renewed, ttl));
-        let answers = life.left[..at]
+        // Each renewal and each earlier report gives an upper bound. The grant does not, because
+        // the countdown starts only when the leader first sees the lease.
+        let renewals = record.renewed.iter().skip(1).map(|renewed| (renewed, ttl));
+        let reports = record.remaining[..at]
             .iter()
-            .map(|(sign, left)| (sign, Duration::from_secs(left + 1)));
+            .map(|(evidence, left)| (evidence, Duration::from_secs(left + 1)));
         for (from, most) in renewals
-            .chain(answers)
-            .filter(|(from, _)| from.told_at < sign.asked_at)
+            .chain(reports)
+            .filter(|(from, _)| from.returned_at < evidence.invoked_at)
         {
-            let quiet = !clocks
-                .began
-                .iter()
-                .any(|began| (from.asked..=sign.told).contains(began))
-                && !life
-                    .renewing
-                    .iter()
-                    .any(|(asked, until)| *asked <= sign.told && *until > from.told);
-            let elapsed = clocks.at_least(sign.asked.since(from.told));
-            if quiet && told > most.saturating_sub(elapsed) {
+            let quiet =
+                !clocks.leader_changes.iter().any(|leader_changes| {
+                    (from.invoked..=evidence.returned).contains(leader_changes)
+                }) && !record.renewal_windows.iter().any(|(invoked, until)| {
+                    *invoked <= evidence.returned && *until > from.returned
+                });
+            let elapsed = clocks.min_measured(evidence.invoked.since(from.returned));
+            if quiet && reported > most.saturating_sub(elapsed) {
                 let text = format!(
                     "lease {lease} (TTL {} s) had at most {} remaining ({} at {}) and was not renewed, but {} at {} reported {left} s",
                     ttl.as_secs(),
                     in_words(most),
                     from.op,
-                    from.told,
-                    sign.op,
-                    sign.told
+                    from.returned,
+                    evidence.op,
+                    evidence.returned
                 );
-                return witness("left-too-much", sign, &[from.op, sign.op], text);
+                return witness("left-too-much", evidence, &[from.op, evidence.op], text);
             }
         }
     }
     None
 }
 
-/// When the faults were over and the last leader began, and when the clients were ended that keep leases.
-fn settled(view: &View<'_>) -> Option<(SimTime, SimTime)> {
-    let (mut healed, mut leads, mut ended) = (None, SimTime(0), None);
+/// Returns the time from which there were no faults or leader changes, and the time at which the
+/// clients that renew leases were stopped.
+fn settle_times(view: &View<'_>) -> Option<(SimTime, SimTime)> {
+    let (mut healed, mut elected, mut ended) = (None, SimTime(0), None);
     for (_, entry) in view.entries() {
         match &entry.what {
             EntryKind::Healed { .. } => healed = Some(entry.t),
@@ -499,16 +534,16 @@ fn settled(view: &View<'_>) -> Option<(SimTime, SimTime)> {
                         role: Role::Leader, ..
                     },
                 ..
-            } => leads = entry.t,
+            } => elected = entry.t,
             _ => {}
         }
     }
-    Some((healed?.max(leads), ended?))
+    Some((healed?.max(elected), ended?))
 }
 
-fn judge(
+fn check_lifetime(
     lease: LeaseId,
-    life: &Life,
+    record: &LeaseHistory,
     settled: Option<(SimTime, SimTime)>,
     leaps: &[(SimTime, Duration)],
 ) -> Option<Witness> {
@@ -522,76 +557,76 @@ fn judge(
             surviving: vec![],
         })
     };
-    for gone in &life.gone {
-        if let Some(later) = life
+    for gone in &record.gone {
+        if let Some(later) = record
             .renewed
             .iter()
-            .chain(&life.alive)
-            .find(|sign| sign.asked_at > gone.told_at)
+            .chain(&record.alive)
+            .find(|evidence| evidence.invoked_at > gone.returned_at)
         {
             let text = format!(
                 "lease {lease} came back: {} found it gone at {}, but {}, invoked at {}, found it alive",
-                gone.op, gone.told, later.op, later.asked
+                gone.op, gone.returned, later.op, later.invoked
             );
-            return witness("revived", later.told, &[gone.op, later.op], text);
+            return witness("revived", later.returned, &[gone.op, later.op], text);
         }
-        if life.end_asked.is_some_and(|at| at <= gone.told) {
+        if record.revoke_invoked.is_some_and(|at| at <= gone.returned) {
             continue;
         }
         let leapt = |from: SimTime| {
             leaps
                 .iter()
-                .filter(|(at, _)| *at >= from && *at <= gone.told)
+                .filter(|(at, _)| *at >= from && *at <= gone.returned)
                 .map(|(_, by)| *by)
                 .sum::<Duration>()
         };
-        if let Some(renewed) = life
+        if let Some(renewed) = record
             .renewed
             .iter()
-            .find(|renewed| gone.told + leapt(renewed.asked) < renewed.asked + life.ttl)
+            .find(|renewed| gone.returned + leapt(renewed.invoked) < renewed.invoked + record.ttl)
         {
             let text = format!(
                 "lease {lease} (TTL {}) expired early: {}, invoked at {}, granted or renewed it, but {} found it gone at {}",
-                in_words(life.ttl),
+                in_words(record.ttl),
                 renewed.op,
-                renewed.asked,
+                renewed.invoked,
                 gone.op,
-                gone.told
+                gone.returned
             );
-            return witness("early", gone.told, &[renewed.op, gone.op], text);
+            return witness("early", gone.returned, &[renewed.op, gone.op], text);
         }
     }
-    let mut went = life.went.iter();
-    if let (Some((first, (key, by, told))), Some((second, (other, by_other, told_other)))) =
-        (went.next(), went.next())
+    let mut deletions = record.key_deletions.iter();
+    if let (Some((first, (key, by, at_first))), Some((second, (other, by_other, at_second)))) =
+        (deletions.next(), deletions.next())
     {
         let text = format!(
             "the keys of lease {lease} were not deleted atomically: {key} at revision {first}, {other} at revision {second}"
         );
         return witness(
             "not-at-once",
-            *told.max(told_other),
+            *at_first.max(at_second),
             &[*by, *by_other],
             text,
         );
     }
     let (quiet, ended) = settled?;
-    // Their clients are gone then; a last renewal may be on its way.
-    let renewable = if life.kept {
-        life.renewable_until.max(ended + UNDER_WAY)
+    // Background renewals stop with their clients, but the last one may still be in flight.
+    let renewable = if record.auto_renewed {
+        record.renewable_until.max(ended + LAST_RENEWAL_DELAY)
     } else {
-        life.renewable_until
+        record.renewable_until
     };
-    let due = quiet.max(renewable) + life.ttl + GRACE;
-    let late = life.alive.iter().find(|alive| alive.asked > due)?;
+    let due = quiet.max(renewable) + record.ttl + GRACE;
+    let late = record.alive.iter().find(|alive| alive.invoked > due)?;
     let text = format!(
         "lease {lease} (TTL {}) still existed at {} ({}), {} after its last possible renewal",
-        in_words(life.ttl),
-        late.told,
+        in_words(record.ttl),
+        late.returned,
         late.op,
-        in_words(late.told.since(renewable))
+        in_words(late.returned.since(renewable))
     );
-    witness("never-ends", late.told, &[late.op], text)
+    witness("never-ends", late.returned, &[late.op], text)
 }
 
 #[cfg(test)]
@@ -599,19 +634,22 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, NodeId, WatchEvent};
 
-    /// Lines `T what`: at millisecond T, `ask 1 grant`, `ask 1 keep`, `ask 1 left`, `ask 1 revoke`,
-    /// `ask 1 attach k`, `ask 1 get k`; answers `1 granted`, `1 ok`, `1 gone`, `1 missing`, `1 there`, `1 refused`;
-    /// `went 9 k 5`; `leap 500`, `leader`, `healed`, `finals`. The lease has 2 s.
+    /// Checks a script about one lease with a TTL of 2 s. Each step starts with its time in
+    /// milliseconds.
+    ///
+    /// Invocations look like `ask 1 grant` or `ask 1 attach k`, and responses like `1 granted` or
+    /// `1 gone`. `went 9 k 5` means that watch 9 receives the deletion of `k` at revision 5. The
+    /// other steps are `leap 500`, `slow 1000`, `leader`, `healed` and `finals`.
     fn verdict(script: &str) -> &'static str {
         let lease = LeaseId(7);
         let mut history = Vec::new();
         for line in script.split("; ") {
             let words: Vec<&str> = line.split(' ').collect();
             let id = |w: &str| OpId(w.parse().unwrap());
-            let ask = |op: &str, ask| EntryKind::Invoke {
+            let request = |op: &str, request| EntryKind::Invoke {
                 client: ClientId(1),
                 op: id(op),
-                ask,
+                ask: request,
             };
             let ok = |op: &str, output| EntryKind::Ok {
                 op: id(op),
@@ -619,17 +657,17 @@ mod tests {
                 position: None,
             };
             let what = match words[1..] {
-                ["ask", op, "grant"] => ask(
+                ["ask", op, "grant"] => request(
                     op,
                     Op::Lease(LeaseOp::Grant {
                         ttl: 2,
                         keep: false,
                     }),
                 ),
-                ["ask", op, "keep"] => ask(op, Op::Lease(LeaseOp::KeepAlive { lease })),
-                ["ask", op, "left"] => ask(op, Op::Lease(LeaseOp::TimeLeft { lease })),
-                ["ask", op, "revoke"] => ask(op, Op::Lease(LeaseOp::Revoke { lease })),
-                ["ask", op, "attach", key] => ask(
+                ["ask", op, "keep"] => request(op, Op::Lease(LeaseOp::KeepAlive { lease })),
+                ["ask", op, "left"] => request(op, Op::Lease(LeaseOp::TimeLeft { lease })),
+                ["ask", op, "revoke"] => request(op, Op::Lease(LeaseOp::Revoke { lease })),
+                ["ask", op, "attach", key] => request(
                     op,
                     Op::Lease(LeaseOp::Attach {
                         lease,
@@ -637,7 +675,7 @@ mod tests {
                         value: "v".into(),
                     }),
                 ),
-                ["ask", op, "get", key] => ask(op, Op::Get { key: key.into() }),
+                ["ask", op, "get", key] => request(op, Op::Get { key: key.into() }),
                 [op, "granted"] => ok(op, Output::Lease(LeaseOutput::Granted { lease, ttl: 2 })),
                 [op, "renewed"] => ok(op, Output::Lease(LeaseOutput::Renewed { ttl: 2 })),
                 [op, "gone"] => ok(
@@ -688,7 +726,7 @@ mod tests {
                 },
                 ["went", op, key, revision] => {
                     let revision = revision.parse().unwrap();
-                    let told = WatchEvent {
+                    let event = WatchEvent {
                         key: key.into(),
                         value: None,
                         revision,
@@ -700,7 +738,7 @@ mod tests {
                         op: id(op),
                         heard: StreamEvent::Events {
                             revision,
-                            events: vec![told],
+                            events: vec![event],
                         },
                     }
                 }
@@ -733,7 +771,7 @@ mod tests {
         }
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => {
-                assert!(witness.at > SimTime(0), "{script}: when?");
+                assert!(witness.at > SimTime(0), "{script}: the witness has no time");
                 witness.kind
             }
             other => other.word(),
@@ -741,7 +779,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_lives() {
+    fn classifies_lease_histories() {
         let granted = "0 leader; 0 ask 1 grant; 10 1 granted";
         for (script, expect) in [
             ("1990 ask 2 left; 2001 2 gone", "valid"),

@@ -1,8 +1,12 @@
-//! `membership`: lists of members are linearizable: who was added is there until somebody removes it,
-//! and who was removed never comes back. Who votes does so until somebody asks for its removal: it is no learner afterwards.
+//! The `membership` checker: member lists are consistent with earlier additions and removals.
 //!
-//! What it cannot see: nodes of the run that no client added (faults take them in and let them go), and whether a change was made
-//! through joint consensus (that is for `raft`).
+//! An added member is listed until a client requests its removal, and a removed member is never
+//! listed again. A voter does not become a learner unless its removal has been requested. The
+//! checker records the first response that shows each such fact, and compares it with every list
+//! that was requested later.
+//!
+//! It ignores the run's own nodes, which faults add and remove. The `raft` checker verifies that
+//! changes use joint consensus.
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{
@@ -15,7 +19,7 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "membership",
     client_side: true,
     prefix: true,
-    about: "a member that was added is listed until it is removed, and never after",
+    about: "an added member is listed until it is removed, and never afterwards",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Member(_)))
@@ -24,73 +28,75 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &|view| verdict(view, check),
 };
 
-/// What was done to one member. Its number is its own: it is added once.
+/// The changes to one member, by history index. A member id is never reused.
 #[derive(Default)]
-struct Life {
-    /// The answer to its addition: where, and whose.
+struct MemberHistory {
+    /// The first response that showed the member to exist.
     added: Option<(usize, OpId)>,
-    /// Where somebody first asked for its removal, be it in vain.
-    removal_asked: Option<usize>,
-    /// The first answer to a removal.
+    /// The invocation of the first removal that may have taken effect.
+    removal_invoked: Option<usize>,
+    /// The first response that showed the member to be removed.
     removed: Option<(usize, OpId)>,
 }
 
 fn check(view: &View<'_>) -> Verdict {
     let ops = view.ops();
-    let mut lives: BTreeMap<MemberId, Life> = BTreeMap::new();
+    let mut records: BTreeMap<MemberId, MemberHistory> = BTreeMap::new();
     for op in ops {
         match (&op.ask, &op.end) {
             (
                 Op::Member(MemberOp::AddLearner { .. }),
                 OpEnd::Ok(_, Output::Member(MemberOutput::Added { member })),
             ) => {
-                lives.entry(*member).or_default().added = Some((op.ended_at, op.id));
+                records.entry(*member).or_default().added = Some((op.ended_at, op.id));
             }
             (Op::Member(MemberOp::Remove { member }), end) => {
-                let life = lives.entry(*member).or_default();
+                let record = records.entry(*member).or_default();
                 if matches!(end, OpEnd::Fail(_)) {
                     continue;
                 }
-                life.removal_asked = Some(
-                    life.removal_asked
+                record.removal_invoked = Some(
+                    record
+                        .removal_invoked
                         .map_or(op.invoked_at, |at| at.min(op.invoked_at)),
                 );
                 if matches!(end, OpEnd::Ok(..)) {
                     let this = (op.ended_at, op.id);
-                    life.removed = Some(life.removed.map_or(this, |first| first.min(this)));
+                    record.removed = Some(record.removed.map_or(this, |first| first.min(this)));
                 }
             }
             _ => {}
         }
     }
-    // What lists show counts as well: who was listed had been added, and who is missing after that is gone.
+    // Lists are evidence too: a listed member was added, and one that is missing later was removed.
+    // Ids that fit in 32 bits belong to the run's own nodes.
     let mut lists: Vec<(&CompletedOp, BTreeSet<MemberId>)> = ops
         .iter()
         .filter_map(|op| Some((op, listed(op)?)))
         .collect();
     lists.sort_by_key(|(op, _)| op.ended_at);
-    let everybody: BTreeSet<MemberId> = lists
+    let all_members: BTreeSet<MemberId> = lists
         .iter()
         .flat_map(|(_, members)| members.iter().copied())
         .collect();
-    for member in everybody
+    for member in all_members
         .into_iter()
         .filter(|member| member.0 > u64::from(u32::MAX))
     {
-        let life = lives.entry(member).or_default();
+        let record = records.entry(member).or_default();
         for (op, members) in &lists {
             let this = (op.ended_at, op.id);
             match members.contains(&member) {
-                true => life.added = Some(life.added.map_or(this, |first| first.min(this))),
-                false if life.added.is_some_and(|(end, _)| end < op.invoked_at) => {
-                    life.removed = Some(life.removed.map_or(this, |first| first.min(this)));
+                true => record.added = Some(record.added.map_or(this, |first| first.min(this))),
+                false if record.added.is_some_and(|(end, _)| end < op.invoked_at) => {
+                    record.removed = Some(record.removed.map_or(this, |first| first.min(this)));
                 }
                 false => {}
             }
         }
     }
-    // For each member, the first answer that showed it to vote.
-    let mut votes: Lookup<MemberId, (usize, OpId)> = Lookup::default();
+    // For each member, the first response that showed it as a voter.
+    let mut voter_since: Lookup<MemberId, (usize, OpId)> = Lookup::default();
     for op in ops {
         let mut promoted = Vec::new();
         match (&op.ask, op.output()) {
@@ -101,7 +107,7 @@ fn check(view: &View<'_>) -> Verdict {
             _ => {}
         }
         for member in promoted {
-            let first = votes.entry(member).or_insert((op.ended_at, op.id));
+            let first = voter_since.entry(member).or_insert((op.ended_at, op.id));
             *first = (*first).min((op.ended_at, op.id));
         }
     }
@@ -109,19 +115,24 @@ fn check(view: &View<'_>) -> Verdict {
         let OpEnd::Ok(at, Output::Member(MemberOutput::Members { members })) = &op.end else {
             continue;
         };
-        // Who was seen to vote does not only learn later, unless it is on its way out.
-        let stays = |member: MemberId| {
-            let asked = lives.get(&member).and_then(|life| life.removal_asked);
-            member.0 > u64::from(u32::MAX) && asked.is_none_or(|asked| asked > op.ended_at)
+        // A voter may become a learner only while it is being removed.
+        let is_not_leaving = |member: MemberId| {
+            let invoked = records
+                .get(&member)
+                .and_then(|record| record.removal_invoked);
+            member.0 > u64::from(u32::MAX) && invoked.is_none_or(|invoked| invoked > op.ended_at)
         };
-        for seen in members.iter().filter(|m| m.learner && stays(m.member)) {
-            if let Some((_, by)) = votes
+        for seen in members
+            .iter()
+            .filter(|m| m.learner && is_not_leaving(m.member))
+        {
+            if let Some((_, by)) = voter_since
                 .get(&seen.member)
                 .filter(|(end, _)| *end < op.invoked_at)
             {
                 let text = format!(
-                    "in {} by {} member {} only learns, and {by} saw it vote",
-                    op.id, op.client, seen.member
+                    "{}'s {} listed member {} as a learner, but {by} had already shown it as a voter",
+                    op.client, op.id, seen.member
                 );
                 let witness = Witness {
                     kind: "demoted",
@@ -134,9 +145,9 @@ fn check(view: &View<'_>) -> Verdict {
                 return Verdict::Invalid(Box::new(witness));
             }
         }
-        for (member, life) in &lives {
+        for (member, record) in &records {
             let listed = members.iter().any(|m| m.member == *member);
-            if let Some(witness) = judge(op, *at, *member, life, listed) {
+            if let Some(witness) = check_listing(op, *at, *member, record, listed) {
                 return Verdict::Invalid(Box::new(witness));
             }
         }
@@ -153,38 +164,45 @@ fn listed(op: &CompletedOp) -> Option<BTreeSet<MemberId>> {
     }
 }
 
-fn judge(
+fn check_listing(
     list: &CompletedOp,
     at: SimTime,
     member: MemberId,
-    life: &Life,
+    record: &MemberHistory,
     listed: bool,
 ) -> Option<Witness> {
-    let (kind, by, why) = match (listed, life) {
+    let (kind, by, finding, evidence) = match (listed, record) {
         (
             true,
-            Life {
+            MemberHistory {
                 removed: Some((end, by)),
                 ..
             },
-        ) if *end < list.invoked_at => ("came-back", *by, "is listed, and had been removed"),
+        ) if *end < list.invoked_at => {
+            ("came-back", *by, "listed", "had already shown its removal")
+        }
         (
             false,
-            Life {
+            MemberHistory {
                 added: Some((end, by)),
-                removal_asked,
+                removal_invoked,
                 ..
             },
-        ) if *end < list.invoked_at && removal_asked.is_none_or(|asked| asked > list.ended_at) => (
-            "lost",
-            *by,
-            "is not listed; it had been added, and nobody asked for its removal",
-        ),
+        ) if *end < list.invoked_at
+            && removal_invoked.is_none_or(|invoked| invoked > list.ended_at) =>
+        {
+            (
+                "lost",
+                *by,
+                "did not list",
+                "had shown it as a member and no client removed it",
+            )
+        }
         _ => return None,
     };
     let summary = format!(
-        "in {} by {} member {member} {why} by {by}",
-        list.id, list.client
+        "{}'s {} {finding} member {member}, although {by} {evidence}",
+        list.client, list.id
     );
     Some(Witness {
         kind,
@@ -201,25 +219,26 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, EntryKind, MemberSeen};
 
-    /// Members from 7 on are clients' own. Lines: `add 1 7` (asked and answered), `remove 2 7`, `ok 2`, `list 3`, `listed 3 7` or `listed 3`;
-    /// with a `+` it votes.
+    /// Checks a script with steps such as `add 1 7` (a complete operation), `remove 2 7`, `ok 2`,
+    /// `list 3` and `listed 3 7`. The first number is the operation and the others are members. A
+    /// `+` marks a voter.
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         for line in script.split("; ") {
             let words: Vec<&str> = line.split(' ').collect();
             let op = OpId(words[1].parse().unwrap());
             let member = |word: &str| MemberId((1 << 40) + word.parse::<u64>().unwrap());
-            let invoke = |ask| EntryKind::Invoke {
+            let invoke = |request| EntryKind::Invoke {
                 client: ClientId(1),
                 op,
-                ask: Op::Member(ask),
+                ask: Op::Member(request),
             };
             let done = |output| EntryKind::Ok {
                 op,
                 output: Output::Member(output),
                 position: None,
             };
-            let whats = match words[..] {
+            let kinds = match words[..] {
                 ["add", _, m] => {
                     vec![
                         invoke(MemberOp::AddLearner { url: "u".into() }),
@@ -250,7 +269,7 @@ mod tests {
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(whats.into_iter().map(|what| Entry {
+            history.extend(kinds.into_iter().map(|what| Entry {
                 t: SimTime(1),
                 what,
             }));
@@ -262,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_lists() {
+    fn classifies_member_lists() {
         for (script, expect) in [
             (
                 "add 1 7; list 2; listed 2 7; remove 3 7; ok 3; list 4; listed 4",

@@ -1,4 +1,4 @@
-//! What an etcd-style service promises. Each checker decides one promise, from what clients and nodes observed.
+//! The checkers for an etcd-style service. Each verifies one property of a history.
 
 mod durable;
 pub mod generate;
@@ -18,7 +18,7 @@ mod writes;
 use crate::ops::View;
 pub(crate) use squall_judge::{Checker, Verdict, Witness};
 
-/// Every checker, in the order of reports.
+/// All checkers, in the order in which reports list them.
 pub static ALL: &[Checker] = &[
     linearizable::CHECKER,
     durable::CHECKER,
@@ -33,18 +33,19 @@ pub static ALL: &[Checker] = &[
     shards::CHECKER,
 ];
 
-/// Whether a checker has anything to decide.
+/// Evaluates a checker's `applies` test. Returns false for a history from another service.
 fn applies(view: &squall_history::View<'_>, applies: impl FnOnce(&View<'_>) -> bool) -> bool {
     View::of(view, applies).unwrap_or(false)
 }
 
-/// A checker's verdict on each shard by itself, where the data is in several: what goes by revisions is promised there.
-fn verdict_of_shards(
+/// Runs `check` on each shard separately, because revisions are only ordered within a shard. An
+/// unsharded history is checked as a whole.
+fn check_each_shard(
     view: &squall_history::View<'_>,
     check: impl Fn(&View<'_>) -> Verdict,
 ) -> Verdict {
     let mut unknown = None;
-    let judged = View::of_shards(view, |view, shard| match check(view) {
+    let result = View::of_shards(view, |view, shard| match check(view) {
         Verdict::Valid => None,
         Verdict::Unknown(why) => {
             unknown.get_or_insert(Verdict::Unknown(why));
@@ -53,18 +54,19 @@ fn verdict_of_shards(
         Verdict::Invalid(mut witness) => {
             witness
                 .details
-                .extend(shard.map(|shard| format!("shard {shard}, judged by itself")));
+                .extend(shard.map(|shard| format!("found in shard {shard}, checked separately")));
             Some(Verdict::Invalid(witness))
         }
     });
-    match judged {
-        Some(wrong) => wrong.or(unknown).unwrap_or(Verdict::Valid),
-        None => Verdict::Unknown("the history is another service's".to_string()),
+    match result {
+        Some(invalid) => invalid.or(unknown).unwrap_or(Verdict::Valid),
+        None => Verdict::Unknown("the history is not from an etcd-style service".to_string()),
     }
 }
 
-/// A checker's verdict.
+/// Runs `check` on the whole history.
 fn verdict(view: &squall_history::View<'_>, check: impl FnOnce(&View<'_>) -> Verdict) -> Verdict {
-    View::of(view, check)
-        .unwrap_or_else(|| Verdict::Unknown("the history is another service's".to_string()))
+    View::of(view, check).unwrap_or_else(|| {
+        Verdict::Unknown("the history is not from an etcd-style service".to_string())
+    })
 }

@@ -1,10 +1,12 @@
-//! What else happens in a store: leases end, places in line come and go, whoever holds one works.
+//! Accounts for store activity that the key-value specification does not model.
 //!
-//! The sequential specification knows keys and values only. Whatever belongs to a lease or a line takes
-//! revisions all the same: those that its answers claim are steps at which the keys and values stay as they
-//! are. A lease that ends takes one that nobody claims, and so does what nobody was told the outcome of; so where
-//! there are leases a revision that nobody claims may be such a step too: as often as they may have taken one, and
-//! not before the first was asked for. That makes this checker see less there, never too much.
+//! Leases, wait queues and writes under a lock consume revisions too. A revision that one of their
+//! responses reports is treated as a step that leaves the modelled keys unchanged.
+//!
+//! A lease expiry, or such an operation with an unknown outcome, consumes a revision that no
+//! response reports. So a bounded number of unclaimed revisions may also be such steps, from the
+//! invocation of the first of these operations. This can hide a violation, but never causes a false
+//! one.
 
 use crate::ops::{
     CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output,
@@ -16,28 +18,29 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-/// What belongs to leases and lines.
+/// The keys and revisions that belong to leases and wait queues.
 #[derive(Clone, Default)]
 pub(crate) struct OutOfModel {
     keys: BTreeSet<String>,
     prefixes: BTreeSet<String>,
-    /// The revisions that an answer claims, and the place of its operation.
+    /// The revisions that their responses report, each with the index of its operation.
     pub(crate) claims: BTreeMap<u64, usize>,
-    /// How many revisions that nobody claims may belong to them at the most, and where in the history the first
-    /// operation was asked for that may have taken one.
-    pub(crate) unclaimed: usize,
-    pub(crate) from: usize,
+    /// The maximum number of unclaimed revisions that they may have consumed.
+    pub(crate) max_unclaimed: usize,
+    /// The history index of the first invocation that may have consumed an unclaimed revision.
+    pub(crate) first_invoked_at: usize,
 }
 
 impl OutOfModel {
-    /// Of a whole history. What other shards have takes revisions, too, of which this one sees nothing.
+    /// Like [`OutOfModel::of`], but in a shard's view also allows for revisions that other shards
+    /// consume.
     pub(crate) fn in_view(view: &View<'_>) -> OutOfModel {
         let all = OutOfModel::of(view.ops());
-        // As many as nobody can count.
+        // Other shards can consume any number of revisions.
         if view.is_shard() {
             OutOfModel {
-                unclaimed: usize::MAX / 2,
-                from: 0,
+                max_unclaimed: usize::MAX / 2,
+                first_invoked_at: 0,
                 ..all
             }
         } else {
@@ -47,27 +50,27 @@ impl OutOfModel {
 
     pub(crate) fn of(ops: &[CompletedOp]) -> OutOfModel {
         let mut out_of_model = OutOfModel {
-            from: usize::MAX,
+            first_invoked_at: usize::MAX,
             ..OutOfModel::default()
         };
         let mut used: LookupSet<LeaseId> = LookupSet::default();
         for (at, op) in ops.iter().enumerate() {
             match &op.ask {
                 Op::Lease(LeaseOp::Attach { key, .. }) => _ = out_of_model.keys.insert(key.clone()),
-                Op::Line(ask) => {
-                    out_of_model.keys.insert(work_key(ask.name()));
-                    out_of_model.prefixes.insert(format!("{}/", ask.name()));
+                Op::Line(request) => {
+                    out_of_model.keys.insert(work_key(request.name()));
+                    out_of_model.prefixes.insert(format!("{}/", request.name()));
                 }
                 _ => {}
             }
             let failed = matches!(op.end, OpEnd::Fail(_));
             let open = op.end == OpEnd::Open;
             let unclaimed = match &op.ask {
-                // It takes what hangs on the lease with it, whenever that ends.
+                // The end of a lease consumes one revision to delete its keys.
                 Op::Lease(LeaseOp::Attach { lease, .. }) if !failed => {
                     usize::from(used.insert(*lease)) + usize::from(open)
                 }
-                // Taken, said anew, given up again by the server: whatever became of it.
+                // The server may create the queue entry, update it and delete it again.
                 Op::Line(LineOp::Acquire { lease, .. }) => {
                     usize::from(used.insert(*lease)) + if op.output().is_some() { 1 } else { 3 }
                 }
@@ -76,8 +79,8 @@ impl OutOfModel {
                 _ => 0,
             };
             if unclaimed > 0 {
-                out_of_model.unclaimed += unclaimed;
-                out_of_model.from = out_of_model.from.min(op.invoked_at);
+                out_of_model.max_unclaimed += unclaimed;
+                out_of_model.first_invoked_at = out_of_model.first_invoked_at.min(op.invoked_at);
             }
             let claim = match op.output() {
                 Some(Output::Lease(LeaseOutput::Attached)) => op.position,
@@ -87,7 +90,7 @@ impl OutOfModel {
                 }
                 _ => None,
             };
-            // A place that is asked for again is the same place.
+            // A repeated acquire returns the same ticket, so it claims the same revision.
             out_of_model
                 .claims
                 .extend(claim.map(|revision| (revision, at)));
@@ -95,8 +98,8 @@ impl OutOfModel {
         out_of_model
     }
 
-    /// Whether a key belongs to a lease or a line.
-    pub(crate) fn has(&self, key: &str) -> bool {
+    /// Returns whether `key` belongs to a lease or a wait queue.
+    pub(crate) fn contains_key(&self, key: &str) -> bool {
         self.keys.contains(key)
             || self
                 .prefixes
@@ -104,28 +107,32 @@ impl OutOfModel {
                 .any(|prefix| key.starts_with(prefix.as_str()))
     }
 
-    fn is_own(&self, op: &CompletedOp) -> bool {
-        let nothing = self.keys.is_empty() && self.prefixes.is_empty();
-        op.ask.is_kv() && (nothing || !op.ask.keys().iter().any(|key| self.has(key)))
+    fn is_modelled(&self, op: &CompletedOp) -> bool {
+        let is_empty = self.keys.is_empty() && self.prefixes.is_empty();
+        op.ask.is_kv() && (is_empty || !op.ask.keys().iter().any(|key| self.contains_key(key)))
     }
 
-    /// Whether anything is left without what is out of the model.
-    pub(crate) fn leaves_any(&self, ops: &[CompletedOp]) -> bool {
-        ops.iter().any(|op| self.is_own(op))
+    /// Returns whether the specification covers any of `ops`.
+    pub(crate) fn has_modelled_ops(&self, ops: &[CompletedOp]) -> bool {
+        ops.iter().any(|op| self.is_modelled(op))
     }
 
-    /// The operations on keys and values, without what of their answers is out of the model.
-    pub(crate) fn without<'o>(&self, ops: &'o [CompletedOp]) -> Cow<'o, [CompletedOp]> {
+    /// Returns the operations that the specification covers, with unmodelled keys removed from
+    /// range results.
+    pub(crate) fn modelled_ops<'o>(&self, ops: &'o [CompletedOp]) -> Cow<'o, [CompletedOp]> {
         if self.keys.is_empty() && self.prefixes.is_empty() && ops.iter().all(|op| op.ask.is_kv()) {
             return Cow::Borrowed(ops);
         }
         let clean = |op: &CompletedOp| {
             let mut op = op.clone();
             if let OpEnd::Ok(_, Output::Ranged { kvs }) = &mut op.end {
-                kvs.retain(|KeyValue { key, .. }| !self.has(key));
+                kvs.retain(|KeyValue { key, .. }| !self.contains_key(key));
             }
             op
         };
-        ops.iter().filter(|op| self.is_own(op)).map(clean).collect()
+        ops.iter()
+            .filter(|op| self.is_modelled(op))
+            .map(clean)
+            .collect()
     }
 }

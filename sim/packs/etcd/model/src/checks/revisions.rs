@@ -1,20 +1,21 @@
-//! `revisions`: the numbers that etcd's answers carry follow etcd's rules.
+//! The `revisions` checker: the revisions and versions in responses follow etcd's rules.
 //!
-//! * No two requests that changed something say that they made the same revision, and all that one changed has
-//!   the revision that it was told.
-//! * A client is never told an older revision than before (its operations are linearizable).
-//! * A key's `mod_revision` is at most the revision at which it was seen; `version` is 1 exactly when
-//!   `create_revision` is `mod_revision`; both stay the same for the same `mod_revision`, whoever looks.
-//! * Along a key's revisions: while it is the same key (`create_revision`), the version grows; where it is
-//!   another one, it was made later. What was deleted is another one afterwards, and so is what was made anew: something
-//!   took a revision to delete it.
+//! * No two writes report the same revision, and all changes of a write have the revision that it
+//!   reports.
+//! * A client's linearizable operations never report a lower revision than its earlier ones.
+//! * A key's `mod_revision` is at most the revision at which it was read. Its `version` is 1
+//!   exactly when `create_revision` equals `mod_revision`.
+//! * All clients see the same value and metadata for the same key and `mod_revision`.
+//! * While a key's `create_revision` stays the same, its version grows. The `create_revision`
+//!   changes exactly when the key was deleted in between, which takes a revision of its own.
+//! * A read fails as compacted only if some node has compacted beyond its revision. This is checked
+//!   only if nodes report compactions.
 //!
-//! * Nobody is refused a read of the past as compacted away that no node was seen to compact (where nodes tell of it).
-//!
-//! What it cannot see: that a request that changed nothing took no revision (the revisions that nobody
-//! claims are `linearizable`'s), and anything of keys that only gets looked at.
+//! Each rule is one scan of the responses and watch events. The checker ignores keys that only gets
+//! have read, since those return no metadata. It does not verify that a request without effect
+//! consumes no revision: `linearizable` does.
 
-use crate::checks::{Checker, Verdict, Witness, applies, verdict_of_shards, writes};
+use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, writes};
 use crate::ops::{
     COMPACTED, CompletedOp, EntryKind, LeaseOutput, LineOutput, Made, Observation, Op, OpEnd, OpId,
     Output, SimTime, StreamEvent, View, brief,
@@ -32,23 +33,23 @@ pub(crate) const CHECKER: Checker = Checker {
             view.ops().iter().any(|op| op.position.is_some())
         })
     },
-    check: &|view| verdict_of_shards(view, check),
+    check: &|view| check_each_shard(view, check),
 };
 
-/// A key at one of its revisions.
+/// A key's value and metadata at one revision.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Fact {
+struct KeyState {
     value: String,
     made: Made,
 }
 
-impl std::fmt::Display for Fact {
+impl std::fmt::Display for KeyState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} ({})", brief(&self.value), self.made)
     }
 }
 
-fn wrong(kind: &'static str, at: SimTime, ops: Vec<OpId>, summary: String) -> Verdict {
+fn invalid(kind: &'static str, at: SimTime, ops: Vec<OpId>, summary: String) -> Verdict {
     Verdict::Invalid(Box::new(Witness {
         kind,
         summary,
@@ -59,7 +60,7 @@ fn wrong(kind: &'static str, at: SimTime, ops: Vec<OpId>, summary: String) -> Ve
     }))
 }
 
-fn ended(op: &CompletedOp) -> SimTime {
+fn end_time(op: &CompletedOp) -> SimTime {
     if let OpEnd::Ok(at, _) | OpEnd::Fail(at) = op.end {
         at
     } else {
@@ -67,7 +68,7 @@ fn ended(op: &CompletedOp) -> SimTime {
     }
 }
 
-/// Whether its answer carries the revision of a linearizable operation.
+/// Returns whether the response to `op` reports a linearizable revision.
 fn is_linearizable(op: &CompletedOp) -> bool {
     let writes = matches!(
         op.output(),
@@ -78,32 +79,34 @@ fn is_linearizable(op: &CompletedOp) -> bool {
 
 fn check(view: &View<'_>) -> Verdict {
     let ops = view.ops();
-    let found = one_request_a_revision(ops)
-        .or_else(|| never_back(ops))
-        .or_else(|| keys(view, ops))
-        .or_else(|| kept(view));
+    let found = check_unique_revisions(ops)
+        .or_else(|| check_monotonic(ops))
+        .or_else(|| check_key_metadata(view, ops))
+        .or_else(|| check_compaction_errors(view));
     found.unwrap_or(Verdict::Valid)
 }
 
-/// What is not compacted away can be read.
-fn kept(view: &View<'_>) -> Option<Verdict> {
-    let mut asked: Lookup<OpId, u64> = Lookup::default();
-    let mut floor = None;
+/// Checks that reads fail as compacted only for revisions that some node has compacted.
+fn check_compaction_errors(view: &View<'_>) -> Option<Verdict> {
+    let mut requested: Lookup<OpId, u64> = Lookup::default();
+    let mut compacted = None;
     for (_, entry) in view.entries() {
         match &entry.what {
-            EntryKind::Invoke { op, ask, .. } => asked.extend(ask.earliest().map(|at| (*op, at))),
+            EntryKind::Invoke {
+                op, ask: request, ..
+            } => requested.extend(request.earliest().map(|at| (*op, at))),
             EntryKind::Node {
                 saw: Observation::Forgot { before: revision },
                 ..
-            } => floor = floor.max(Some(*revision)),
+            } => compacted = compacted.max(Some(*revision)),
             EntryKind::Fail { op, code, why } if &**code == COMPACTED => {
-                if let (Some(at), Some(floor)) = (asked.get(op), floor)
-                    && *at >= floor
+                if let (Some(at), Some(compacted)) = (requested.get(op), compacted)
+                    && *at >= compacted
                 {
                     let text = format!(
-                        "{op} read revision {at} and failed with `{why}`, but no node has compacted beyond {floor}"
+                        "{op} read revision {at} and failed with `{why}`, but no node has compacted beyond {compacted}"
                     );
-                    return Some(wrong("compacted-too-much", entry.t, vec![*op], text));
+                    return Some(invalid("compacted-too-much", entry.t, vec![*op], text));
                 }
             }
             _ => {}
@@ -112,20 +115,20 @@ fn kept(view: &View<'_>) -> Option<Verdict> {
     None
 }
 
-fn one_request_a_revision(ops: &[CompletedOp]) -> Option<Verdict> {
-    let mut made: Lookup<u64, OpId> = Lookup::default();
+fn check_unique_revisions(ops: &[CompletedOp]) -> Option<Verdict> {
+    let mut writers: Lookup<u64, OpId> = Lookup::default();
     for op in ops {
-        let Some(revision) = op.position.filter(|_| !writes::certain(op).is_empty()) else {
+        let Some(revision) = op.position.filter(|_| !writes::acknowledged(op).is_empty()) else {
             continue;
         };
-        if let Some(other) = made.insert(revision, op.id) {
+        if let Some(other) = writers.insert(revision, op.id) {
             let text = format!(
                 "{other} and {} {} were both acknowledged as the write of revision {revision}",
                 op.id, op.ask
             );
-            return Some(wrong(
+            return Some(invalid(
                 "one-request-a-revision",
-                ended(op),
+                end_time(op),
                 vec![other, op.id],
                 text,
             ));
@@ -134,46 +137,47 @@ fn one_request_a_revision(ops: &[CompletedOp]) -> Option<Verdict> {
     None
 }
 
-fn never_back(ops: &[CompletedOp]) -> Option<Verdict> {
-    let mut told = Lookup::default();
+fn check_monotonic(ops: &[CompletedOp]) -> Option<Verdict> {
+    let mut latest = Lookup::default();
     for op in ops.iter().filter(|op| is_linearizable(op)) {
         let Some(revision) = op.position else {
             continue;
         };
-        let (before, by) = *told.get(&op.client).unwrap_or(&(0, op.id));
+        let (before, by) = *latest.get(&op.client).unwrap_or(&(0, op.id));
         if revision < before {
             let text = format!(
                 "{} {} returned revision {revision} to {}, after {by} had returned revision {before}",
                 op.id, op.ask, op.client
             );
-            return Some(wrong("monotonic", ended(op), vec![by, op.id], text));
+            return Some(invalid("monotonic", end_time(op), vec![by, op.id], text));
         }
-        told.insert(op.client, (revision, op.id));
+        latest.insert(op.client, (revision, op.id));
     }
     None
 }
 
-fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
-    // A value that was written once was written at the revision that its writer was told.
+fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
+    // A value with a single writer must appear at the revision that this writer's response
+    // reported.
     let mut writers: Lookup<(String, String), Vec<&CompletedOp>> = Lookup::default();
     for op in ops {
         for write in writes::possible(op) {
             writers.entry(write).or_default().push(op);
         }
     }
-    let elsewhere = |key: &str, value: &str, revision: u64| {
+    let conflicting_write = |key: &str, value: &str, revision: u64| {
         let [one] = writers.get(&(key.to_string(), value.to_string()))?[..] else {
             return None;
         };
-        let told = one
+        let reported = one
             .position
-            .filter(|told| *told != revision && !writes::certain(one).is_empty());
-        told.map(|told| (one.id, told))
+            .filter(|reported| *reported != revision && !writes::acknowledged(one).is_empty());
+        reported.map(|reported| (one.id, reported))
     };
-    let mut facts: BTreeMap<(String, u64), (Fact, OpId, SimTime)> = BTreeMap::new();
+    let mut states: BTreeMap<(String, u64), (KeyState, OpId, SimTime)> = BTreeMap::new();
     let ranged = ops.iter().filter_map(|op| match (&op.ask, op.output()) {
         (Op::Range { at, .. }, Some(Output::Ranged { kvs })) => {
-            Some((op.id, ended(op), at.or(op.position), kvs))
+            Some((op.id, end_time(op), at.or(op.position), kvs))
         }
         _ => None,
     });
@@ -181,140 +185,146 @@ fn keys(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
         .shown()
         .iter()
         .map(|shown| (shown.op, shown.at, shown.seen_at, &shown.kvs));
-    for (op, told_at, seen_at, kvs) in ranged.chain(shown) {
+    for (op, returned, seen_at, kvs) in ranged.chain(shown) {
         for kv in kvs {
             let (Some(revision), Some(made)) = (kv.revision, kv.made) else {
                 continue;
             };
-            let says = format_args!(
+            let description = format_args!(
                 "{op} returned {} with mod revision {revision}, {made}",
                 kv.key
             );
             if let Some(seen_at) = seen_at.filter(|at| revision > *at) {
-                return Some(wrong(
+                return Some(invalid(
                     "from-the-future",
-                    told_at,
+                    returned,
                     vec![op],
-                    format!("{says}, but was served at revision {seen_at}"),
+                    format!("{description}, but was served at revision {seen_at}"),
                 ));
             }
             if made.version == 0
                 || made.created > revision
                 || (made.version == 1) != (made.created == revision)
             {
-                return Some(wrong("version", told_at, vec![op], says.to_string()));
+                let text = format!("{description}, which are inconsistent");
+                return Some(invalid("version", returned, vec![op], text));
             }
-            if let Some((writer, told)) = elsewhere(&kv.key, &kv.value, revision) {
-                let text = format!("{says}, but its write ({writer}) returned revision {told}");
-                return Some(wrong(
+            if let Some((writer, reported)) = conflicting_write(&kv.key, &kv.value, revision) {
+                let text =
+                    format!("{description}, but its write ({writer}) returned revision {reported}");
+                return Some(invalid(
                     "one-revision-a-request",
-                    told_at,
+                    returned,
                     vec![writer, op],
                     text,
                 ));
             }
-            let fact = Fact {
+            let state = KeyState {
                 value: kv.value.clone(),
                 made,
             };
             let (known, by, _) =
-                facts
+                states
                     .entry((kv.key.clone(), revision))
-                    .or_insert((fact.clone(), op, told_at));
-            if *known != fact {
-                return Some(wrong(
+                    .or_insert((state.clone(), op, returned));
+            if *known != state {
+                return Some(invalid(
                     "disagreement",
-                    told_at,
+                    returned,
                     vec![*by, op],
-                    format!("{says}, but {by} observed {known}"),
+                    format!("{description}, but {by} observed {known}"),
                 ));
             }
         }
     }
-    for (_, at, op, heard) in view.heard() {
-        let StreamEvent::Events { events, .. } = heard else {
+    for (_, at, op, response) in view.heard() {
+        let StreamEvent::Events { events, .. } = response else {
             continue;
         };
-        for told in events {
-            let Some(value) = &told.value else { continue };
-            if let Some((writer, revision)) = elsewhere(&told.key, value, told.revision) {
+        for event in events {
+            let Some(value) = &event.value else { continue };
+            if let Some((writer, revision)) = conflicting_write(&event.key, value, event.revision) {
                 let text = format!(
                     "{op} received {} at revision {}, but its write ({writer}) returned revision {revision}",
-                    told.key, told.revision
+                    event.key, event.revision
                 );
-                return Some(wrong("one-revision-a-request", at, vec![writer, op], text));
+                return Some(invalid(
+                    "one-revision-a-request",
+                    at,
+                    vec![writer, op],
+                    text,
+                ));
             }
-            let fact = Fact {
+            let state = KeyState {
                 value: value.clone(),
                 made: Made {
-                    created: told.created,
-                    version: told.version,
+                    created: event.created,
+                    version: event.version,
                 },
             };
-            let (known, by, _) =
-                facts
-                    .entry((told.key.clone(), told.revision))
-                    .or_insert((fact.clone(), op, at));
-            if *known != fact {
+            let (known, by, _) = states
+                .entry((event.key.clone(), event.revision))
+                .or_insert((state.clone(), op, at));
+            if *known != state {
                 let text = format!(
-                    "{op} received {} at revision {} as {fact}, but {by} observed {known}",
-                    told.key, told.revision
+                    "{op} received {} at revision {} as {state}, but {by} observed {known}",
+                    event.key, event.revision
                 );
-                return Some(wrong("disagreement", at, vec![*by, op], text));
+                return Some(invalid("disagreement", at, vec![*by, op], text));
             }
         }
     }
-    // Where a key was certainly deleted.
+    // The keys and revisions of all known deletions.
     let mut gone: BTreeSet<(String, u64)> = BTreeSet::new();
     for op in ops {
         let Some(revision) = op.position else {
             continue;
         };
-        let deleted = writes::certain(op)
+        let deleted = writes::acknowledged(op)
             .into_iter()
             .filter(|(_, value)| value.is_none());
         gone.extend(deleted.map(|(key, _)| (key, revision)));
     }
-    for (_, _, _, heard) in view.heard() {
-        if let StreamEvent::Events { events, .. } = heard {
+    for (_, _, _, response) in view.heard() {
+        if let StreamEvent::Events { events, .. } = response {
             gone.extend(
                 events
                     .iter()
-                    .filter(|told| told.value.is_none())
-                    .map(|told| (told.key.clone(), told.revision)),
+                    .filter(|event| event.value.is_none())
+                    .map(|event| (event.key.clone(), event.revision)),
             );
         }
     }
-    let mut before: Option<(&String, u64, &Fact, OpId)> = None;
-    for ((key, revision), (fact, by, at)) in &facts {
+    let mut before: Option<(&String, u64, &KeyState, OpId)> = None;
+    for ((key, revision), (state, by, at)) in &states {
         let deleted = gone
             .range((key.clone(), 0)..(key.clone(), *revision))
             .next_back();
-        if let Some((_, gone)) = deleted.filter(|(_, gone)| fact.made.created < *gone) {
+        if let Some((_, gone)) = deleted.filter(|(_, gone)| state.made.created < *gone) {
             let text = format!(
-                "{key} was deleted at revision {gone}, and at revision {revision} it is {}",
-                fact.made
+                "{key} was deleted at revision {gone}, but at revision {revision} it has {}",
+                state.made
             );
-            return Some(wrong("version", *at, vec![*by], text));
+            return Some(invalid("version", *at, vec![*by], text));
         }
-        if let Some((_, earlier, was, by_before)) = before.filter(|(k, ..)| *k == key) {
-            let fits = match fact.made.created == was.made.created {
+        if let Some((_, earlier, previous, by_before)) = before.filter(|(k, ..)| *k == key) {
+            let fits = match state.made.created == previous.made.created {
                 true => {
-                    fact.made.version > was.made.version
-                        && fact.made.version - was.made.version <= revision - earlier
+                    state.made.version > previous.made.version
+                        && state.made.version - previous.made.version <= revision - earlier
                 }
-                // Between the two somebody deleted it.
-                false => fact.made.created > earlier + 1,
+                // The key was recreated, so there must be a revision in between for its deletion.
+                false => state.made.created > earlier + 1,
             };
             if !fits {
                 let text = format!(
-                    "{key} at revision {earlier}: {}; at revision {revision}: {}",
-                    was.made, fact.made
+                    "{key} cannot change from ({}) at revision {earlier} to ({}) at revision {revision}",
+                    previous.made, state.made
                 );
-                return Some(wrong("version", *at, vec![by_before, *by], text));
+                return Some(invalid("version", *at, vec![by_before, *by], text));
             }
         }
-        before = Some((key, *revision, fact, *by));
+        before = Some((key, *revision, state, *by));
     }
     None
 }
@@ -324,25 +334,26 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, KeyValue, NodeId};
 
-    /// Lines: `c1 put 3`, `c1 get 3`, `c1 see 5 a@3,2,2` (at revision 5, `a` of revision 3, made at 2, version 2).
+    /// Checks a script with steps such as `c1 put 3`, where 3 is the response's revision. `c1 see 5
+    /// a@3,2,2` reads `a` at revision 5, with mod revision 3, create revision 2 and version 2.
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         for (i, line) in (1..).zip(script.split("; ")) {
             let words: Vec<&str> = line.split(' ').collect();
             if let ["compact", revision] = words[..] {
-                let saw = Observation::Forgot {
+                let observation = Observation::Forgot {
                     before: revision.parse().unwrap(),
                 };
                 history.push(Entry {
                     t: SimTime(i),
                     what: EntryKind::Node {
                         node: NodeId(1),
-                        saw,
+                        saw: observation,
                     },
                 });
                 continue;
             }
-            let (ask, output) = match words[1..] {
+            let (request, output) = match words[1..] {
                 ["write", _, value] => (
                     Op::Put {
                         key: "a".into(),
@@ -382,7 +393,7 @@ mod tests {
                     )
                 }
                 ["past", at] => {
-                    let ask = Op::Range {
+                    let request = Op::Range {
                         prefix: String::new(),
                         at: at.parse().ok(),
                     };
@@ -392,7 +403,7 @@ mod tests {
                         what: EntryKind::Invoke {
                             client: ClientId(1),
                             op: OpId(i),
-                            ask,
+                            ask: request,
                         },
                     });
                     history.push(Entry {
@@ -413,7 +424,7 @@ mod tests {
                 what: EntryKind::Invoke {
                     client,
                     op: OpId(i),
-                    ask,
+                    ask: request,
                 },
             });
             history.push(Entry {
@@ -432,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_numbers() {
+    fn classifies_revisions_and_versions() {
         for (script, expect) in [
             ("c1 put 2; c2 put 3; c1 get 3", "valid"),
             ("c1 put 2; c2 put 2", "one-request-a-revision"),

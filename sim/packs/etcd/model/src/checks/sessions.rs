@@ -1,7 +1,9 @@
-//! `sessions`: what is asked in a session is done once, however often it is sent, and always answered as it was the first time.
+//! The `sessions` checker: a session request is applied once, and every resend gets the same
+//! response.
 //!
-//! Where nobody else writes the same value, one revision must have written it, wherever it is seen, in answers and by watches. A write
-//! that was done twice and seen once does not show here; where answers tell their revisions, it shows to `linearizable`.
+//! For each value that only one session request writes, the checker verifies that all responses and
+//! watch events show it at the same revision. It misses a write that was applied twice but observed
+//! only once. `linearizable` detects that case if responses report revisions.
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{EntryKind, KeyValue, Op, OpId, Output, SimTime, StreamEvent, View};
@@ -11,7 +13,7 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "sessions",
     client_side: true,
     prefix: true,
-    about: "a request of a session is done once, however often it is sent, and always answered alike",
+    about: "a session request is applied once and gets the same response, however often it is sent",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Once { .. }))
@@ -20,32 +22,34 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &|view| verdict(view, check),
 };
 
-/// A write of a session.
-struct Written {
+/// A write requested in a session.
+struct SessionWrite {
     op: OpId,
-    /// The revision that wrote it, as it was seen first, and where.
+    /// The revision at which the value was first observed, and the time of that observation.
     seen: Option<(u64, SimTime)>,
 }
 
-/// Who writes what, by key and value. `None`: several may have written it, or who did was in no session.
+/// The writer of each key and value. `None` means that it has several possible writers, or that its
+/// writer used no session.
 #[derive(Default)]
-struct Writes(Lookup<(String, String), Option<Written>>);
+struct Writes(Lookup<(String, String), Option<SessionWrite>>);
 
 impl Writes {
-    fn asked(&mut self, op: OpId, ask: &Op) {
-        for change in ask.changes(None) {
+    fn record_invocation(&mut self, op: OpId, request: &Op) {
+        for change in request.changes(None) {
             if let Some(value) = change.value {
-                let is_once = matches!(ask, Op::Once { .. });
+                let is_once = matches!(request, Op::Once { .. });
                 let entry = self.0.entry((change.key.to_string(), value.to_string()));
                 entry
                     .and_modify(|known| *known = None)
-                    .or_insert(is_once.then_some(Written { op, seen: None }));
+                    .or_insert(is_once.then_some(SessionWrite { op, seen: None }));
             }
         }
     }
 
-    /// This key was written so at this revision, as somebody is told now. Wrong if it was another one before.
-    fn sees(
+    /// Records that `key` was observed with `value`, written at `revision`. Fails if that value was
+    /// previously observed with another revision.
+    fn observe(
         &mut self,
         at: SimTime,
         key: &str,
@@ -55,14 +59,14 @@ impl Writes {
         let Some(Some(written)) = self.0.get_mut(&(key.to_string(), value.to_string())) else {
             return Ok(());
         };
-        let (first, told) = *written.seen.get_or_insert((revision, at));
+        let (first, first_seen) = *written.seen.get_or_insert((revision, at));
         if first == revision {
             return Ok(());
         }
         let summary = format!(
             "{key} = {value} was requested once, but written at both revision {first} and revision {revision}"
         );
-        let details = vec![format!("the first write was observed at {told}")];
+        let details = vec![format!("the first write was observed at {first_seen}")];
         Err(Box::new(Witness {
             kind: "done-twice",
             summary,
@@ -73,22 +77,24 @@ impl Writes {
         }))
     }
 
-    fn shown(&mut self, at: SimTime, kvs: &[KeyValue]) -> Result<(), Box<Witness>> {
+    fn observe_all(&mut self, at: SimTime, kvs: &[KeyValue]) -> Result<(), Box<Witness>> {
         kvs.iter().try_for_each(|kv| {
             kv.revision.map_or(Ok(()), |revision| {
-                self.sees(at, &kv.key, &kv.value, revision)
+                self.observe(at, &kv.key, &kv.value, revision)
             })
         })
     }
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let (mut writes, mut asked) = (Writes::default(), Lookup::default());
+    let (mut writes, mut pending) = (Writes::default(), Lookup::default());
     let found = view.entries().try_for_each(|(_, entry)| match &entry.what {
-        EntryKind::Invoke { op, ask, .. } => {
-            writes.asked(*op, ask);
-            if matches!(ask, Op::Once { .. }) {
-                asked.insert(*op, ask);
+        EntryKind::Invoke {
+            op, ask: request, ..
+        } => {
+            writes.record_invocation(*op, request);
+            if matches!(request, Op::Once { .. }) {
+                pending.insert(*op, request);
             }
             Ok(())
         }
@@ -96,10 +102,10 @@ fn check(view: &View<'_>) -> Verdict {
             op,
             output,
             position,
-        } => answered(
+        } => check_response(
             &mut writes,
             entry.t,
-            asked.remove(op).map(|ask| (*op, ask)),
+            pending.remove(op).map(|request| (*op, request)),
             output,
             *position,
         ),
@@ -108,10 +114,10 @@ fn check(view: &View<'_>) -> Verdict {
             ..
         } => events.iter().try_for_each(|event| {
             if let Some(before) = &event.before {
-                writes.sees(entry.t, &event.key, &before.value, before.revision)?;
+                writes.observe(entry.t, &event.key, &before.value, before.revision)?;
             }
             event.value.as_ref().map_or(Ok(()), |value| {
-                writes.sees(entry.t, &event.key, value, event.revision)
+                writes.observe(entry.t, &event.key, value, event.revision)
             })
         }),
         _ => Ok(()),
@@ -119,23 +125,23 @@ fn check(view: &View<'_>) -> Verdict {
     found.map_or_else(Verdict::Invalid, |()| Verdict::Valid)
 }
 
-fn answered(
+fn check_response(
     writes: &mut Writes,
     at: SimTime,
-    asked: Option<(OpId, &Op)>,
+    pending: Option<(OpId, &Op)>,
     output: &Output,
     revision: Option<u64>,
 ) -> Result<(), Box<Witness>> {
     if let (
-        Some((op, ask)),
+        Some((op, request)),
         Output::Once {
             output: first,
             then: Some(then),
             ..
         },
-    ) = (asked, output)
+    ) = (pending, output)
     {
-        let summary = format!("`{ask}` returned `{first}`, but `{then}` when it was resent");
+        let summary = format!("`{request}` returned `{first}`, but `{then}` when it was resent");
         return Err(Box::new(Witness {
             kind: "answered-otherwise",
             summary,
@@ -145,16 +151,18 @@ fn answered(
             surviving: vec![],
         }));
     }
-    if let (Some((_, ask)), Some(revision)) = (asked, revision) {
-        for change in ask.changes(Some(output)) {
-            change
-                .value
-                .map_or(Ok(()), |value| writes.sees(at, change.key, value, revision))?;
+    if let (Some((_, request)), Some(revision)) = (pending, revision) {
+        for change in request.changes(Some(output)) {
+            change.value.map_or(Ok(()), |value| {
+                writes.observe(at, change.key, value, revision)
+            })?;
         }
     }
     match output {
-        Output::Ranged { kvs } | Output::Removed { kvs, .. } => writes.shown(at, kvs),
-        Output::ReadAll { ranges } => ranges.iter().try_for_each(|kvs| writes.shown(at, kvs)),
+        Output::Ranged { kvs } | Output::Removed { kvs, .. } => writes.observe_all(at, kvs),
+        Output::ReadAll { ranges } => ranges
+            .iter()
+            .try_for_each(|kvs| writes.observe_all(at, kvs)),
         _ => Ok(()),
     }
 }
@@ -183,8 +191,8 @@ mod tests {
         }
     }
 
-    fn told(whats: Vec<EntryKind>) -> &'static str {
-        let history: Vec<Entry> = whats
+    fn verdict_of(kinds: Vec<EntryKind>) -> &'static str {
+        let history: Vec<Entry> = kinds
             .into_iter()
             .map(|what| Entry {
                 t: SimTime(1),
@@ -197,16 +205,16 @@ mod tests {
         }
     }
 
-    fn invoke(op: u64, ask: Op) -> EntryKind {
+    fn invoke(op: u64, request: Op) -> EntryKind {
         EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
-            ask,
+            ask: request,
         }
     }
 
     #[test]
-    fn legal_and_illegal_sessions() {
+    fn classifies_session_histories() {
         let ok = |output, revision| EntryKind::Ok {
             op: OpId(1),
             output,
@@ -236,7 +244,7 @@ mod tests {
                 revision: Some(revision),
                 made: None,
             }];
-            let ask = Op::Reads {
+            let request = Op::Reads {
                 reads: vec![Read {
                     prefix: "k".into(),
                     at: None,
@@ -245,7 +253,7 @@ mod tests {
                 serializable: false,
             };
             [
-                invoke(3, ask),
+                invoke(3, request),
                 EntryKind::Ok {
                     op: OpId(3),
                     output: Output::ReadAll { ranges: vec![kvs] },
@@ -254,47 +262,52 @@ mod tests {
             ]
         };
         assert_eq!(
-            told(vec![invoke(1, once("a")), ok(done(None), 7), event(7)]),
+            verdict_of(vec![invoke(1, once("a")), ok(done(None), 7), event(7)]),
             "valid"
         );
         assert_eq!(
-            told(vec![invoke(1, once("a")), event(7), event(8)]),
+            verdict_of(vec![invoke(1, once("a")), event(7), event(8)]),
             "done-twice",
-            "whether it was answered or not"
+            "a double write is detected even without a response"
         );
         assert_eq!(
-            told(vec![invoke(1, once("a")), ok(done(None), 8), event(7)]),
+            verdict_of(vec![invoke(1, once("a")), ok(done(None), 8), event(7)]),
             "done-twice"
         );
         assert_eq!(
-            told(vec![
+            verdict_of(vec![
                 invoke(1, once("a")),
                 ok(done(Some("ok at revision 9")), 8)
             ]),
             "answered-otherwise"
         );
-        let [ask, answer] = range(7);
+        let [request, response] = range(7);
         assert_eq!(
-            told(vec![
+            verdict_of(vec![
                 invoke(1, once("a")),
                 ok(done(None), 7),
-                ask.clone(),
-                answer
+                request.clone(),
+                response
             ]),
             "valid"
         );
-        let [_, answer] = range(8);
+        let [_, response] = range(8);
         assert_eq!(
-            told(vec![invoke(1, once("a")), ok(done(None), 7), ask, answer]),
+            verdict_of(vec![
+                invoke(1, once("a")),
+                ok(done(None), 7),
+                request,
+                response
+            ]),
             "done-twice"
         );
-        // Another one wrote the same.
+        // Another operation wrote the same value.
         let put = || Op::Put {
             key: "k".into(),
             value: "a".into(),
         };
         assert_eq!(
-            told(vec![
+            verdict_of(vec![
                 invoke(1, once("a")),
                 event(7),
                 invoke(4, put()),
@@ -303,7 +316,7 @@ mod tests {
             "valid"
         );
         assert_eq!(
-            told(vec![
+            verdict_of(vec![
                 invoke(4, once("a")),
                 invoke(1, once("a")),
                 event(7),
@@ -311,9 +324,9 @@ mod tests {
             ]),
             "valid"
         );
-        // Who is in no session may be done twice, for all that is known here.
+        // This checker ignores writes outside a session.
         assert_eq!(
-            told(vec![
+            verdict_of(vec![
                 invoke(
                     1,
                     Op::Put {

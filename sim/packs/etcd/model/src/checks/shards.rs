@@ -1,11 +1,14 @@
-//! `shards`: while parts of the data move between groups of replicas, each is in one place, whole.
+//! The `shards` checker: a shard that moves between replica groups has one owner and keeps its
+//! data.
 //!
-//! * **one owner**: in one epoch a shard comes to one group only, and each move begins the next epoch.
-//! * **whole**: what comes is what left, key by key (but for keys that hang on leases, which may end on the way).
-//! * **somewhere**: some time after the faults every shard is served by somebody.
-//! * **one at a time**: what asks for keys of several shards at once is refused, since nobody could answer it of one moment.
+//! * In each epoch, a shard arrives at only one group. Every move starts a new epoch.
+//! * A shard arrives with the data that it left with. Keys attached to leases are exempt, because
+//!   they may expire in transit.
+//! * Some time after the faults end, every shard has an owner.
+//! * A request for keys of several shards is rejected, because no group can serve it atomically.
 //!
-//! It goes by what nodes tell. What clients were told of moved keys is for the other checkers.
+//! The checker compares the arrivals and departures that nodes report, including a hash of the
+//! shard's content. The other checkers verify what clients observe of the moved keys.
 
 use crate::{
     checks::{Checker, Verdict, Witness},
@@ -19,64 +22,68 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "shards",
     client_side: false,
     prefix: true,
-    about: "each shard is in one group at a time, loses nothing on its way, and is served by somebody in the end; nobody is answered over several",
-    applies: &|view| moves(view).next().is_some() || over_several(view).is_some(),
+    about: "each shard has one owner at a time, keeps its data when it moves and eventually arrives; cross-shard requests are rejected",
+    applies: &|view| moves(view).next().is_some() || first_cross_shard_success(view).is_some(),
     check: &check,
 };
 
-/// How long after the faults a shard may still be on its way.
-const SETTLED: Duration = Duration::from_secs(10);
+/// The longest time that a shard may stay in transit once the faults have ended.
+const MAX_TRANSFER_TIME: Duration = Duration::from_secs(10);
 
-/// A shard that came to a group, or left it.
-struct Told {
+/// A replica's report that a shard arrived at its group or left it.
+struct Move {
     at: SimTime,
     group: u64,
     shard: u64,
     epoch: u64,
-    here: bool,
-    holds: u32,
+    arrived: bool,
+    hash: u32,
 }
 
-fn moves<'h>(view: &View<'h>) -> impl Iterator<Item = Told> + use<'h> {
-    view.observations().filter_map(|(at, _, saw)| match saw {
-        Observation::Group { group, saw } => match **saw {
-            Observation::Shard {
-                shard,
-                epoch,
-                here,
-                holds,
-            } => Some(Told {
-                at,
-                group: *group,
-                shard,
-                epoch,
-                here,
-                holds,
-            }),
+fn moves<'h>(view: &View<'h>) -> impl Iterator<Item = Move> + use<'h> {
+    view.observations()
+        .filter_map(|(at, _, observation)| match observation {
+            Observation::Group {
+                group,
+                saw: observation,
+            } => match **observation {
+                Observation::Shard {
+                    shard,
+                    epoch,
+                    here: arrived,
+                    holds: hash,
+                } => Some(Move {
+                    at,
+                    group: *group,
+                    shard,
+                    epoch,
+                    arrived,
+                    hash,
+                }),
+                _ => None,
+            },
             _ => None,
-        },
-        _ => None,
-    })
+        })
 }
 
-/// Which group had each shard that has moved, from then on.
+/// Returns the intervals in which each group owned a shard, from the shard's first move onwards.
 pub(crate) fn owners(view: &View<'_>, end: SimTime) -> Vec<Ownership> {
     let mut all: Vec<(u64, Ownership)> = vec![];
-    // Every replica tells of it; the first one counts.
-    let mut told_of = LookupSet::default();
-    for Told {
+    // Every replica reports each move. Use the first report.
+    let mut seen = LookupSet::default();
+    for Move {
         at,
         group,
         shard,
         epoch,
-        here,
+        arrived,
         ..
     } in moves(view)
     {
-        if !told_of.insert((shard, epoch, here)) {
+        if !seen.insert((shard, epoch, arrived)) {
             continue;
         }
-        if here {
+        if arrived {
             let owner = format!("group {group}, epoch {epoch}");
             all.push((
                 shard,
@@ -87,36 +94,38 @@ pub(crate) fn owners(view: &View<'_>, end: SimTime) -> Vec<Ownership> {
                     to: end,
                 },
             ));
-        } else if let Some((_, own)) = all
+        } else if let Some((_, ownership)) = all
             .iter_mut()
-            .rfind(|(other, own)| *other == shard && own.to == end)
+            .rfind(|(other, ownership)| *other == shard && ownership.to == end)
         {
-            own.to = at;
+            ownership.to = at;
         }
     }
-    all.into_iter().map(|(_, own)| own).collect()
+    all.into_iter().map(|(_, ownership)| ownership).collect()
 }
 
-/// The first operation over several shards that was answered, and when.
-fn over_several(view: &View<'_>) -> Option<(SimTime, OpId)> {
+/// Returns the time and the id of the first cross-shard operation that succeeded.
+fn first_cross_shard_success(view: &View<'_>) -> Option<(SimTime, OpId)> {
     view.observations()
-        .find(|(_, _, saw)| matches!(saw, Observation::Group { .. }))?;
-    let answered = |view: &ops::View<'_>| {
-        let mut asked = LookupSet::default();
+        .find(|(_, _, observation)| matches!(observation, Observation::Group { .. }))?;
+    let find = |view: &ops::View<'_>| {
+        let mut cross_shard = LookupSet::default();
         view.entries().find_map(|(_, entry)| match &entry.what {
-            EntryKind::Invoke { op, ask, .. } => {
-                asked.extend(ops::over_several(ask).then_some(*op));
+            EntryKind::Invoke {
+                op, ask: request, ..
+            } => {
+                cross_shard.extend(ops::spans_shards(request).then_some(*op));
                 None
             }
-            EntryKind::Ok { op, .. } => asked.contains(op).then_some((entry.t, *op)),
+            EntryKind::Ok { op, .. } => cross_shard.contains(op).then_some((entry.t, *op)),
             _ => None,
         })
     };
-    ops::View::of(view, answered)?
+    ops::View::of(view, find)?
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let wrong = |kind, at, summary| {
+    let invalid = |kind, at, summary| {
         Verdict::Invalid(Box::new(Witness {
             kind,
             summary,
@@ -126,9 +135,8 @@ fn check(view: &View<'_>) -> Verdict {
             surviving: vec![],
         }))
     };
-    if let Some((at, op)) = over_several(view) {
-        let summary =
-            format!("operation {op} asked for keys of several shards at once, and was answered");
+    if let Some((at, op)) = first_cross_shard_success(view) {
+        let summary = format!("{op} spans several shards, but succeeded instead of being rejected");
         return Verdict::Invalid(Box::new(Witness {
             kind: "not-refused",
             summary,
@@ -138,46 +146,46 @@ fn check(view: &View<'_>) -> Verdict {
             surviving: vec![],
         }));
     }
-    // Who let go of a shard and who took it in, by shard and epoch; every replica tells of it.
-    let mut known: BTreeMap<(u64, u64, bool), Told> = BTreeMap::new();
-    for told in moves(view) {
-        let Told {
+    // The first report of each arrival and departure, by shard and epoch. Every replica reports it.
+    let mut known: BTreeMap<(u64, u64, bool), Move> = BTreeMap::new();
+    for event in moves(view) {
+        let Move {
             at,
             group,
             shard,
             epoch,
-            here,
-            holds,
-        } = told;
-        let did = if here { "took in" } else { "let go of" };
-        if let Some(first) = known.get(&(shard, epoch, here)) {
+            arrived,
+            hash,
+        } = event;
+        let action = if arrived { "received" } else { "released" };
+        if let Some(first) = known.get(&(shard, epoch, arrived)) {
             if first.group != group {
                 let text = format!(
-                    "group {} {did} shard {shard} in epoch {epoch}, and so did group {group}",
+                    "groups {} and {group} both {action} shard {shard} in epoch {epoch}",
                     first.group
                 );
-                return wrong("two-owners", at, text);
+                return invalid("two-owners", at, text);
             }
-            if first.holds != holds {
+            if first.hash != hash {
                 let text = format!(
-                    "replicas of group {group} {did} shard {shard} in epoch {epoch}, and do not agree on what it holds"
+                    "replicas of group {group} {action} shard {shard} in epoch {epoch} with different contents"
                 );
-                return wrong("disagreement", at, text);
+                return invalid("disagreement", at, text);
             }
             continue;
         }
-        if here
+        if arrived
             && let Some(left) = known
                 .get(&(shard, epoch, false))
-                .filter(|left| left.holds != holds)
+                .filter(|left| left.hash != hash)
         {
             let text = format!(
-                "shard {shard} came to group {group} in epoch {epoch}, and is not what group {} let go of",
+                "shard {shard} arrived at group {group} in epoch {epoch} with different contents than it had when it left group {}",
                 left.group
             );
-            return wrong("not-whole", at, text);
+            return invalid("not-whole", at, text);
         }
-        known.insert((shard, epoch, here), told);
+        known.insert((shard, epoch, arrived), event);
     }
     let healed = view
         .entries()
@@ -188,20 +196,20 @@ fn check(view: &View<'_>) -> Verdict {
         .last()
         .filter(|_| view.ended())
         .map(|(_, entry)| entry.t);
-    let last: BTreeMap<u64, &Told> = known
+    let last: BTreeMap<u64, &Move> = known
         .iter()
-        .map(|((shard, ..), told)| (*shard, told))
+        .map(|((shard, ..), event)| (*shard, event))
         .collect();
     if let Some((healed, end)) = healed.zip(end)
         && let Some(lost) = last
             .values()
-            .find(|told| !told.here && told.at.max(healed) + SETTLED <= end)
+            .find(|event| !event.arrived && event.at.max(healed) + MAX_TRANSFER_TIME <= end)
     {
         let text = format!(
-            "shard {} left group {} in epoch {}, and came nowhere",
+            "shard {} left group {} in epoch {}, but never arrived at another group",
             lost.shard, lost.group, lost.epoch
         );
-        return wrong("nowhere", end, text);
+        return invalid("nowhere", end, text);
     }
     Verdict::Valid
 }
@@ -212,8 +220,8 @@ mod tests {
     use squall_history::{ClientId, Entry, NodeId};
 
     #[test]
-    fn who_asks_of_several_shards_is_refused() {
-        let ask = |prefix: &str| ops::EntryKind::Invoke {
+    fn cross_shard_request_must_be_rejected() {
+        let request = |prefix: &str| ops::EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(1),
             ask: ops::Op::Range {
@@ -225,14 +233,14 @@ mod tests {
             group: 1,
             saw: Box::new(Observation::Forgot { before: 1 }),
         };
-        let judged = |prefix, what: ops::EntryKind, groups: bool| {
-            let told = ops::EntryKind::Node {
+        let verdict_of = |prefix, what: ops::EntryKind, groups: bool| {
+            let observation = ops::EntryKind::Node {
                 node: NodeId(1),
                 saw: group.clone(),
             };
-            let all = [ask(prefix), what]
+            let all = [request(prefix), what]
                 .into_iter()
-                .chain(groups.then_some(told));
+                .chain(groups.then_some(observation));
             let history: Vec<Entry> = all
                 .map(|what| {
                     ops::Entry {
@@ -247,25 +255,26 @@ mod tests {
                 other => other.word(),
             }
         };
-        let answer = || ops::EntryKind::Ok {
+        let response = || ops::EntryKind::Ok {
             op: OpId(1),
             output: ops::Output::Ranged { kvs: vec![] },
             position: None,
         };
-        let refusal = ops::EntryKind::Fail {
+        let rejection = ops::EntryKind::Fail {
             op: OpId(1),
             code: "".into(),
             why: String::new(),
         };
-        assert_eq!(judged("a", answer(), true), "not-refused");
-        assert_eq!(judged("a/", answer(), true), "valid");
-        assert_eq!(judged("a", answer(), false), "valid");
-        assert_eq!(judged("a", refusal, true), "valid");
+        assert_eq!(verdict_of("a", response(), true), "not-refused");
+        assert_eq!(verdict_of("a/", response(), true), "valid");
+        assert_eq!(verdict_of("a", response(), false), "valid");
+        assert_eq!(verdict_of("a", rejection, true), "valid");
     }
 
-    /// Lines: `group shard epoch here|away holds`, a second apart.
+    /// Checks a script whose steps have the form `GROUP SHARD EPOCH here|away HASH` and are six
+    /// seconds apart.
     fn verdict(script: &str) -> &'static str {
-        let told = |line: &str| {
+        let parse = |line: &str| {
             let words: Vec<&str> = line.split(' ').collect();
             let n = |i: usize| words[i].parse::<u64>().unwrap();
             match words[0] {
@@ -275,7 +284,7 @@ mod tests {
                 },
                 "end" => EntryKind::End,
                 _ => {
-                    let saw = Observation::Shard {
+                    let observation = Observation::Shard {
                         shard: n(1),
                         epoch: n(2),
                         here: words[3] == "here",
@@ -285,7 +294,7 @@ mod tests {
                         node: NodeId(1),
                         saw: Observation::Group {
                             group: n(0),
-                            saw: Box::new(saw),
+                            saw: Box::new(observation),
                         },
                     }
                 }
@@ -293,7 +302,7 @@ mod tests {
         };
         let line = |(t, line): (u64, &str)| Entry {
             t: SimTime(t * 6_000_000_000),
-            what: told(line),
+            what: parse(line),
         };
         let history: Vec<Entry> = (0..).zip(script.split("; ")).map(line).collect();
         match check(&View::new(&history)) {
@@ -303,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_moves() {
+    fn classifies_shard_moves() {
         for (script, expect) in [
             (
                 "1 7 2 away 5; 2 7 2 here 5; 2 7 3 away 6; 1 7 3 here 6; 1 7 2 away 5; healed; end",

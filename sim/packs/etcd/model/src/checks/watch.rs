@@ -1,4 +1,4 @@
-//! `watch`: what watches tell is what happened (etcd's API guarantees for watches).
+//! The `watch` checker: watches honour etcd's API guarantees.
 //!
 //! ```text
 //!   revision    4     5     6     7     8
@@ -6,20 +6,27 @@
 //!   watch a*    |=====from 5: a@6 ... progress 7 | from 8: a@8
 //! ```
 //!
-//! * **filter**: only keys that were asked for, only from the revision that was asked for.
-//! * **ordered**, **unique**, **atomic**: revisions never go back, none is told twice, and the changes of
-//!   one revision come in one answer.
-//! * **bookmarkable**: after "everything up to here is told" nothing older comes, and no compaction below that ends the watch.
-//! * **reliable**, **resumable**: between its start and the last revision that it told, or vouched for, a
-//!   watch leaves nothing out that an acknowledged write did or another watch told.
-//! * **is-create**: version and create revision fit each other, and a key that was deleted is another one afterwards.
-//! * **prev-kv**: what was before is told, unless it was compacted away, and is what was before.
-//! * Nothing is told that nobody wrote, and all watches tell the same of the same.
+//! * **Filter**: a watch delivers only the requested keys and kinds of change, from the requested
+//!   revision onwards.
+//! * **Ordered, unique, atomic**: revisions never decrease, no change is delivered twice, and all
+//!   changes of a revision are in one response.
+//! * **Bookmarkable**: after a progress notification, no change at or below its revision is
+//!   delivered, and no compaction at or below it cancels the watch.
+//! * **Reliable, resumable**: between its start and its last event or progress notification, a
+//!   watch delivers every change that a write's response or another watch shows.
+//! * **Create revision**: version and create revision are consistent, and a key that is recreated
+//!   gets a new create revision.
+//! * **Previous value**: an event includes the correct previous value, unless that was compacted.
+//! * Every delivered value was written by a client, and all watches agree on each change.
 //!
-//! What it cannot see: a change that no watch told and whose write was never acknowledged; a watch that
-//! tells nothing at all. What was before is demanded only where nodes tell of compactions.
+//! A first pass checks each stream in order. A second pass compares all delivered changes with the
+//! writes in the history.
+//!
+//! The checker cannot detect a missed change that was neither acknowledged nor delivered by any
+//! watch, or a watch that delivers nothing at all. It requires previous values only if nodes report
+//! their compactions.
 
-use crate::checks::{Checker, Verdict, Witness, applies, verdict_of_shards, writes};
+use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, writes};
 use crate::ops::{
     ClientId, EntryKind, Kind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent, brief,
 };
@@ -30,36 +37,38 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "watch",
     client_side: true,
     prefix: true,
-    about: "a watch delivers every change that it asked for exactly once, in order, with all changes of a revision together",
+    about: "a watch delivers every matching change exactly once and in order, with each revision in one response",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Watch { .. }))
         })
     },
-    check: &|view| verdict_of_shards(view, check),
+    check: &|view| check_each_shard(view, check),
 };
 
-/// One watch.
-struct Session<'h> {
+/// The request and the progress of one watch.
+struct WatchState<'h> {
     client: ClientId,
     prefix: &'h str,
-    /// Only that key.
+    /// Whether only the key that equals `prefix` is watched.
     single: bool,
     without: Option<Kind>,
-    /// The first revision that it is to tell; unknown until the watch is there, when it begins with now.
+    /// The first revision to deliver. For a watch without a start revision, it is unknown until the
+    /// watch is created.
     from: Option<u64>,
-    is_there: bool,
-    is_over: bool,
-    /// The last revision that it told a change of, and the last that it vouched for.
-    told: u64,
-    vouched: u64,
-    /// Whatever it told.
+    is_created: bool,
+    is_canceled: bool,
+    /// The revision of the last delivered change.
+    delivered: u64,
+    /// The revision of the last progress notification.
+    progress: u64,
+    /// The revision and the key of every delivered change.
     changes: LookupSet<(u64, &'h str)>,
 }
 
-impl Session<'_> {
-    /// Whether a change of this key that leaves this is to be told.
-    fn asks_for(&self, key: &str, value: Option<&str>) -> bool {
+impl WatchState<'_> {
+    /// Returns whether the watch must deliver a change that sets `key` to `value`.
+    fn matches(&self, key: &str, value: Option<&str>) -> bool {
         let is_key = if self.single {
             key == self.prefix
         } else {
@@ -68,8 +77,8 @@ impl Session<'_> {
         is_key && self.without != Some(Kind::of(value))
     }
 
-    /// In words.
-    fn what(&self) -> String {
+    /// Describes the watch for witnesses.
+    fn describe(&self) -> String {
         let all = if self.single { "" } else { "*" };
         let without = self
             .without
@@ -77,21 +86,22 @@ impl Session<'_> {
         format!("watch {}{all}{without} by {}", self.prefix, self.client)
     }
 
-    /// The first revision that it may tell next, by what it told, whatever it vouched for.
-    fn next_told(&self) -> u64 {
-        self.from.unwrap_or(0).max(self.told + 1)
+    /// Returns the lowest revision that can follow the delivered changes, ignoring progress
+    /// notifications.
+    fn next_revision(&self) -> u64 {
+        self.from.unwrap_or(0).max(self.delivered + 1)
     }
 }
 
-/// A change, and who told of it first.
-struct Known<'h> {
-    told: &'h WatchEvent,
+/// A change, and the watch that delivered it first.
+struct Delivery<'h> {
+    event: &'h WatchEvent,
     by: OpId,
 }
 
-type Broken = Box<Witness>;
+type Violation = Box<Witness>;
 
-fn broken(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> Broken {
+fn violation(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> Violation {
     Box::new(Witness {
         kind,
         summary,
@@ -103,7 +113,7 @@ fn broken(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> Bro
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    match Watches::follow(view).and_then(|watches| watches.complete(view)) {
+    match Watches::check_streams(view).and_then(|watches| watches.check_against_writes(view)) {
         Ok(()) => Verdict::Valid,
         Err(witness) => Verdict::Invalid(witness),
     }
@@ -111,20 +121,20 @@ fn check(view: &View<'_>) -> Verdict {
 
 #[derive(Default)]
 struct Watches<'h> {
-    sessions: BTreeMap<OpId, Session<'h>>,
-    known: BTreeMap<(u64, &'h str), Known<'h>>,
-    /// When the last thing was heard.
+    by_op: BTreeMap<OpId, WatchState<'h>>,
+    deliveries: BTreeMap<(u64, &'h str), Delivery<'h>>,
+    /// The time of the last stream message.
     last: SimTime,
-    /// The highest revision that a node told that its store is compacted up to (at its start, and whenever it changes); `None` where
-    /// nodes tell nothing.
-    floor: Option<u64>,
-    /// Whether a node told that its keys left it.
+    /// The highest compaction revision that a node reported, or `None` if none did. Nodes report it
+    /// at startup and after each compaction.
+    compacted: Option<u64>,
+    /// Whether a node reported that the shard left its group.
     have_moved: bool,
 }
 
 impl<'h> Watches<'h> {
-    /// What each watch by itself may not say.
-    fn follow(view: &View<'h>) -> Result<Watches<'h>, Broken> {
+    /// Checks each watch's stream by itself, and collects the delivered changes.
+    fn check_streams(view: &View<'h>) -> Result<Watches<'h>, Violation> {
         let mut watches = Watches::default();
         for (_, entry) in view.entries() {
             match &entry.what {
@@ -140,31 +150,34 @@ impl<'h> Watches<'h> {
                             ..
                         },
                 } => {
-                    let session = Session {
+                    let watch = WatchState {
                         client: *client,
                         prefix,
                         single: *single,
                         without: *without,
                         from: *from,
-                        is_there: false,
-                        is_over: false,
-                        told: 0,
-                        vouched: 0,
+                        is_created: false,
+                        is_canceled: false,
+                        delivered: 0,
+                        progress: 0,
                         changes: LookupSet::default(),
                     };
-                    watches.sessions.insert(*op, session);
+                    watches.by_op.insert(*op, watch);
                 }
                 EntryKind::Node {
                     saw: Observation::Forgot { before: revision },
                     ..
-                } => watches.floor = watches.floor.max(Some(*revision)),
+                } => watches.compacted = watches.compacted.max(Some(*revision)),
                 EntryKind::Node {
                     saw: Observation::Shard { here: false, .. },
                     ..
                 } => watches.have_moved = true,
-                EntryKind::Heard { op, heard } => {
+                EntryKind::Heard {
+                    op,
+                    heard: response,
+                } => {
                     watches.last = entry.t;
-                    watches.hear(entry.t, *op, heard)?;
+                    watches.on_response(entry.t, *op, response)?;
                 }
                 _ => {}
             }
@@ -172,275 +185,291 @@ impl<'h> Watches<'h> {
         Ok(watches)
     }
 
-    fn hear(&mut self, at: SimTime, op: OpId, heard: &'h StreamEvent) -> Result<(), Broken> {
-        // What is heard of elections is not for this checker.
-        let Some(session) = self.sessions.get_mut(&op) else {
+    fn on_response(
+        &mut self,
+        at: SimTime,
+        op: OpId,
+        response: &'h StreamEvent,
+    ) -> Result<(), Violation> {
+        // Ignore the observe streams of elections.
+        let Some(watch) = self.by_op.get_mut(&op) else {
             return Ok(());
         };
-        let who = format!("{op} ({})", session.what());
-        let wrong =
-            |kind, summary: String| Err(broken(kind, at, &[op], format!("{who} {summary}")));
-        if session.is_over {
-            return wrong(
+        let label = format!("{op} ({})", watch.describe());
+        let fail =
+            |kind, summary: String| Err(violation(kind, at, &[op], format!("{label} {summary}")));
+        if watch.is_canceled {
+            return fail(
                 "told-after-the-end",
-                format!("received a response after it was canceled: {heard}"),
+                format!("received a response after it was canceled: {response}"),
             );
         }
-        match heard {
-            StreamEvent::Created { .. } if session.is_there => {
-                return wrong("created-twice", "was created twice".to_string());
+        match response {
+            StreamEvent::Created { .. } if watch.is_created => {
+                return fail("created-twice", "was created twice".to_string());
             }
             StreamEvent::Created { revision } => {
-                session.is_there = true;
-                session.from.get_or_insert(revision + 1);
+                watch.is_created = true;
+                watch.from.get_or_insert(revision + 1);
             }
-            // etcd addresses a requested progress notification to the stream (watch id -1) and does not hold it back until the watch is
-            // announced, as it does with events. It says nothing about a watch that the client does not know yet.
-            StreamEvent::Progress { .. } if !session.is_there => {}
-            StreamEvent::Events { .. } if !session.is_there => {
-                return wrong(
+            // etcd addresses a requested progress notification to the stream (watch id -1). Unlike
+            // events, it is not held back until the created response, so it does not apply to this
+            // watch yet.
+            StreamEvent::Progress { .. } if !watch.is_created => {}
+            StreamEvent::Events { .. } if !watch.is_created => {
+                return fail(
                     "told-before-created",
-                    format!("received events before the created response: {heard}"),
+                    format!("received events before the created response: {response}"),
                 );
             }
             StreamEvent::Progress { revision } => {
-                // That a change may be told before an older vouching comes is legal: they are two queues in etcd.
-                if *revision < session.vouched {
-                    let before = session.vouched;
-                    return wrong(
+                // A notification may be older than a change that was already delivered, because
+                // etcd queues them separately. So compare only with earlier notifications.
+                if *revision < watch.progress {
+                    let before = watch.progress;
+                    return fail(
                         "progress-goes-back",
                         format!(
                             "received a progress notification for revision {revision} after one for revision {before}"
                         ),
                     );
                 }
-                session.vouched = *revision;
+                watch.progress = *revision;
             }
-            // Whose keys have gone elsewhere is told the rest there.
-            StreamEvent::Canceled { moved: true, .. } if self.have_moved => session.is_over = true,
+            // After a shard move, the new group delivers the remaining changes.
+            StreamEvent::Canceled { moved: true, .. } if self.have_moved => {
+                watch.is_canceled = true
+            }
             StreamEvent::Canceled { compacted, .. } => {
-                session.is_over = true;
-                if *compacted == 0 && session.is_there {
-                    return wrong(
+                watch.is_canceled = true;
+                if *compacted == 0 && watch.is_created {
+                    return fail(
                         "ended-for-nothing",
-                        format!("was canceled without a compaction: {heard}"),
+                        format!("was canceled without a compaction: {response}"),
                     );
                 }
-                if *compacted > 0 && *compacted < session.next_told() {
-                    let next = session.next_told();
+                if *compacted > 0 && *compacted < watch.next_revision() {
+                    let next = watch.next_revision();
                     let text = format!(
                         "was canceled by a compaction at revision {compacted}, although its next revision was {next}"
                     );
-                    return wrong("ended-for-nothing", text);
+                    return fail("ended-for-nothing", text);
                 }
-                // What it was to go on from is gone, so it had not come as far as it said.
-                if *compacted > 0 && *compacted <= session.vouched {
-                    let vouched = session.vouched;
+                // The watch still needed a compacted revision, so its progress notification was
+                // premature.
+                if *compacted > 0 && *compacted <= watch.progress {
+                    let progress = watch.progress;
                     let text = format!(
-                        "was canceled by a compaction at revision {compacted}, after a progress notification for revision {vouched}"
+                        "was canceled by a compaction at revision {compacted}, after a progress notification for revision {progress}"
                     );
-                    return wrong("overtaken", text);
+                    return fail("overtaken", text);
                 }
             }
-            StreamEvent::Events { revision, events } => self.events(at, op, *revision, events)?,
+            StreamEvent::Events { revision, events } => {
+                self.on_events(at, op, *revision, events)?
+            }
             StreamEvent::Observing | StreamEvent::Leader { .. } => {}
         }
         Ok(())
     }
 
-    /// One answer's changes.
-    fn events(
+    /// Checks the changes in one response whose header revision is `header`.
+    fn on_events(
         &mut self,
         at: SimTime,
         op: OpId,
         header: u64,
         events: &'h [WatchEvent],
-    ) -> Result<(), Broken> {
-        let session = self.sessions.get_mut(&op).expect("it is known");
-        let who = format!("{op} ({})", session.what());
-        let before = session.told;
-        for told in events {
-            let change = format!("{} at revision {}", told.key, told.revision);
-            let wrong = |kind, why: String| {
-                Err(broken(
+    ) -> Result<(), Violation> {
+        let watch = self
+            .by_op
+            .get_mut(&op)
+            .expect("the caller found this watch");
+        let label = format!("{op} ({})", watch.describe());
+        let before = watch.delivered;
+        for event in events {
+            let change = format!("{} at revision {}", event.key, event.revision);
+            let fail = |kind, why: String| {
+                Err(violation(
                     kind,
                     at,
                     &[op],
-                    format!("{who} received {change}, {why}"),
+                    format!("{label} received {change}, {why}"),
                 ))
             };
-            if !session.asks_for(&told.key, told.value.as_deref()) {
-                return wrong(
+            if !watch.matches(&event.key, event.value.as_deref()) {
+                return fail(
                     "filter",
                     "which does not match its key or filter".to_string(),
                 );
             }
-            if let Some(from) = session.from.filter(|from| told.revision < *from) {
-                return wrong("filter", format!("although it starts at revision {from}"));
+            if let Some(from) = watch.from.filter(|from| event.revision < *from) {
+                return fail("filter", format!("although it starts at revision {from}"));
             }
-            if told.revision <= session.vouched {
-                return wrong(
+            if event.revision <= watch.progress {
+                return fail(
                     "overtaken",
                     format!(
                         "after a progress notification for revision {}",
-                        session.vouched
+                        watch.progress
                     ),
                 );
             }
-            if told.revision > header {
-                return wrong(
+            if event.revision > header {
+                return fail(
                     "ahead-of-itself",
                     format!("in a response with header revision {header}"),
                 );
             }
-            if !session.changes.insert((told.revision, &told.key)) {
-                return wrong("unique", "for the second time".to_string());
+            if !watch.changes.insert((event.revision, &event.key)) {
+                return fail("unique", "for the second time".to_string());
             }
-            if told.revision == before {
-                return wrong(
+            if event.revision == before {
+                return fail(
                     "atomic",
                     "although an earlier response had part of that revision".to_string(),
                 );
             }
-            if told.revision < session.told {
-                return wrong("ordered", format!("after revision {}", session.told));
+            if event.revision < watch.delivered {
+                return fail("ordered", format!("after revision {}", watch.delivered));
             }
-            session.told = told.revision;
-            if let Some(why) = misfit(told) {
-                return wrong("versions", why);
+            watch.delivered = event.revision;
+            if let Some(why) = metadata_error(event) {
+                return fail("versions", why);
             }
-            let was_there = told.value.is_none() || told.version > 1;
-            if was_there
-                && told.before.is_none()
-                && self.floor.is_some_and(|floor| told.revision > floor)
+            let existed = event.value.is_none() || event.version > 1;
+            if existed
+                && event.before.is_none()
+                && self.compacted.is_some_and(|floor| event.revision > floor)
             {
-                return wrong("without-before", "without its previous value".to_string());
+                return fail("without-before", "without its previous value".to_string());
             }
             let known = self
-                .known
-                .entry((told.revision, &told.key))
-                .or_insert(Known { told, by: op });
+                .deliveries
+                .entry((event.revision, &event.key))
+                .or_insert(Delivery { event, by: op });
             let same = |t: &WatchEvent| (t.value.clone(), t.created, t.version);
-            if same(known.told) != same(told) {
-                let (by, other) = (known.by, known.told);
-                return Err(broken(
+            if same(known.event) != same(event) {
+                let (by, other) = (known.by, known.event);
+                return Err(violation(
                     "disagreement",
                     at,
                     &[by, op],
-                    format!("{who} received {told}, but {by} received {other}"),
+                    format!("{label} received {event}, but {by} received {other}"),
                 ));
             }
         }
         Ok(())
     }
 
-    /// What all of it together, and what was written, shows.
-    fn complete(&self, view: &View<'h>) -> Result<(), Broken> {
+    /// Checks the changes that all watches delivered against each other and against the writes.
+    fn check_against_writes(&self, view: &View<'h>) -> Result<(), Violation> {
         let ops = view.ops();
         let mut written: BTreeMap<(u64, String), (Option<String>, OpId)> = BTreeMap::new();
         let mut possible: LookupSet<(String, String)> = LookupSet::default();
         for op in ops {
             if let Some(revision) = op.position {
                 written.extend(
-                    writes::certain(op)
+                    writes::acknowledged(op)
                         .into_iter()
                         .map(|(key, value)| ((revision, key), (value, op.id))),
                 );
             }
             possible.extend(writes::possible(op));
         }
-        for ((revision, key), Known { told, by }) in &self.known {
+        for ((revision, key), Delivery { event, by }) in &self.deliveries {
             let holds =
                 |value: &Option<String>| value.as_deref().map_or("(deleted)".to_string(), brief);
             let change = format!(
                 "{by} received {key} = {} at revision {revision}",
-                holds(&told.value)
+                holds(&event.value)
             );
             if let Some((value, op)) = written.get(&(*revision, key.to_string()))
-                && *value != told.value
+                && *value != event.value
             {
-                return Err(broken(
+                return Err(violation(
                     "wrong-value",
                     self.last,
                     &[*by, *op],
                     format!("{change}, but {op} wrote {}", holds(value)),
                 ));
             }
-            let value = told
+            let value = event
                 .value
                 .iter()
-                .chain(told.before.as_ref().map(|b| &b.value));
+                .chain(event.before.as_ref().map(|b| &b.value));
             if let Some(value) = value
                 .into_iter()
                 .find(|value| !possible.contains(&(key.to_string(), (*value).clone())))
             {
-                return Err(broken(
+                return Err(violation(
                     "invented",
                     self.last,
                     &[*by],
                     format!("{change}, but no operation wrote {}", brief(value)),
                 ));
             }
-            if let Some(before) = &told.before
-                && let Some(at) = self.between(&written, key, before.revision, *revision)
+            if let Some(before) = &event.before
+                && let Some(at) = self.change_between(&written, key, before.revision, *revision)
             {
                 let text = format!(
                     "{change} with a previous value from revision {}, but revision {at} also changed the key",
                     before.revision
                 );
-                return Err(broken("wrong-before", self.last, &[*by], text));
+                return Err(violation("wrong-before", self.last, &[*by], text));
             }
-            if let Some(before) = &told.before
-                && let Some(known) = self.known.get(&(before.revision, key))
-                && known.told.value.as_ref() != Some(&before.value)
+            if let Some(before) = &event.before
+                && let Some(known) = self.deliveries.get(&(before.revision, key))
+                && known.event.value.as_ref() != Some(&before.value)
             {
                 let text = format!(
                     "{change} with the previous value {before}, but {} received a different one",
                     known.by
                 );
-                return Err(broken("wrong-before", self.last, &[*by, known.by], text));
+                return Err(violation("wrong-before", self.last, &[*by, known.by], text));
             }
         }
-        self.made_anew(&written)?;
-        self.nothing_left_out(&written)
+        self.check_create_revisions(&written)?;
+        self.check_no_gaps(&written)
     }
 
-    /// A key that was deleted is another one afterwards.
-    fn made_anew(
+    /// Checks that a key that is written after its deletion has a new create revision.
+    fn check_create_revisions(
         &self,
         written: &BTreeMap<(u64, String), (Option<String>, OpId)>,
-    ) -> Result<(), Broken> {
-        let told = self
-            .known
+    ) -> Result<(), Violation> {
+        let event = self
+            .deliveries
             .iter()
-            .filter(|(_, known)| known.told.value.is_none())
+            .filter(|(_, known)| known.event.value.is_none())
             .map(|((at, key), known)| ((*key, *at), known.by));
         let done = written
             .iter()
             .filter(|(_, (value, _))| value.is_none())
             .map(|((at, key), (_, op))| ((key.as_str(), *at), *op));
-        let deleted: BTreeMap<(&str, u64), OpId> = told.chain(done).collect();
-        for ((revision, key), Known { told, by }) in self
-            .known
+        let deleted: BTreeMap<(&str, u64), OpId> = event.chain(done).collect();
+        for ((revision, key), Delivery { event, by }) in self
+            .deliveries
             .iter()
-            .filter(|(_, known)| known.told.value.is_some())
+            .filter(|(_, known)| known.event.value.is_some())
         {
             if let Some(((_, at), op)) = deleted
-                .range((*key, told.created)..(*key, *revision))
+                .range((*key, event.created)..(*key, *revision))
                 .next()
             {
                 let text = format!(
                     "{by} received {key} at revision {revision} with create revision {}, but {op} shows its deletion at {at}",
-                    told.created
+                    event.created
                 );
-                return Err(broken("is-create", self.last, &[*by, *op], text));
+                return Err(violation("is-create", self.last, &[*by, *op], text));
             }
         }
         Ok(())
     }
 
-    /// A revision between these two at which the key is known to have been changed.
-    fn between(
+    /// Returns a revision strictly between `after` and `before` at which `key` is known to have
+    /// changed.
+    fn change_between(
         &self,
         written: &BTreeMap<(u64, String), (Option<String>, OpId)>,
         key: &str,
@@ -448,55 +477,55 @@ impl<'h> Watches<'h> {
         before: u64,
     ) -> Option<u64> {
         (after + 1..before.min(after + 10_000)).find(|r| {
-            self.known.contains_key(&(*r, key)) || written.contains_key(&(*r, key.to_string()))
+            self.deliveries.contains_key(&(*r, key)) || written.contains_key(&(*r, key.to_string()))
         })
     }
 
-    fn nothing_left_out(
+    fn check_no_gaps(
         &self,
         written: &BTreeMap<(u64, String), (Option<String>, OpId)>,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), Violation> {
         let known = self
-            .known
+            .deliveries
             .iter()
-            .map(|(change, known)| (*change, (known.told.value.as_deref(), known.by)));
+            .map(|(change, known)| (*change, (known.event.value.as_deref(), known.by)));
         let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect();
         all.extend(written.iter().map(|((revision, key), (value, op))| {
             ((*revision, key.as_str()), (value.as_deref(), *op))
         }));
-        for (id, session) in &self.sessions {
-            let Some(from) = session.from.filter(|_| session.is_there) else {
+        for (id, watch) in &self.by_op {
+            let Some(from) = watch.from.filter(|_| watch.is_created) else {
                 continue;
             };
-            let upto = session.told.max(session.vouched);
+            let upto = watch.delivered.max(watch.progress);
             if upto < from {
                 continue;
             }
             let due = all
                 .range((from, "")..(upto + 1, ""))
-                .filter(|((_, key), (value, _))| session.asks_for(key, *value));
-            let mut due = due.filter(|(change, _)| !session.changes.contains(change));
+                .filter(|((_, key), (value, _))| watch.matches(key, *value));
+            let mut due = due.filter(|(change, _)| !watch.changes.contains(change));
             if let Some(((revision, key), (_, by))) = due.next() {
-                let who = format!("{id} ({}, from {from})", session.what());
+                let label = format!("{id} ({}, from {from})", watch.describe());
                 let text = format!(
-                    "{who} reached revision {upto}, but missed the change to {key} at revision {revision} (see {by})"
+                    "{label} reached revision {upto}, but missed the change to {key} at revision {revision} (see {by})"
                 );
-                return Err(broken("left-out", self.last, &[*id, *by], text));
+                return Err(violation("left-out", self.last, &[*id, *by], text));
             }
         }
         Ok(())
     }
 }
 
-/// Why the numbers of a change do not fit each other.
-fn misfit(told: &WatchEvent) -> Option<String> {
+/// Describes the inconsistency between an event's revisions and versions, if there is one.
+fn metadata_error(event: &WatchEvent) -> Option<String> {
     let WatchEvent {
         revision,
         created,
         version,
         before,
         ..
-    } = told;
+    } = event;
     if let Some(before) = before
         && before.revision >= *revision
     {
@@ -505,8 +534,8 @@ fn misfit(told: &WatchEvent) -> Option<String> {
             before.revision
         ));
     }
-    // Of a removal only the revision is told.
-    told.value.as_ref()?;
+    // A deletion has no create revision or version to check.
+    event.value.as_ref()?;
     if *version == 0
         || *created == 0
         || created > revision
@@ -532,9 +561,16 @@ mod tests {
     use super::*;
     use crate::ops::{Before, Entry, NodeId, Output};
 
-    /// Lines: `put 3 a v` (acknowledged at revision 3), `try a v` (nobody knows), `watch 1 a 3` or
-    /// `watch 1 a now`, `there 1 2`, `tell 1 4 a=v@3 b=-@4` (answer of revision 4), `upto 1 5`, `end 1 7`, `moved 1` (ended since its keys
-    /// went elsewhere), `leaves 7` (a node tells that shard 7 did).
+    /// Checks a script with these steps:
+    ///
+    /// * `put 3 a v`, `del 3 a`: a write that is acknowledged at revision 3.
+    /// * `try a v`: a put with an unknown outcome.
+    /// * `watch 1 a 3`, `watch 1 a now`: the invocation of watch 1.
+    /// * `there 1 2`: the created response, at revision 2.
+    /// * `tell 1 4 a=v@3 b=-@4`: events in a response with header revision 4.
+    /// * `upto 1 5`: a progress notification.
+    /// * `end 1 7`, `moved 1`: a cancellation by a compaction or by a shard move.
+    /// * `leaves 7`: a node reports that shard 7 left its group.
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         let mut next = 100;
@@ -543,11 +579,16 @@ mod tests {
             let words: Vec<&str> = line.split(' ').collect();
             let id = |w: &str| OpId(w.parse().unwrap());
             let n = |w: &str| w.parse::<u64>().unwrap();
-            let heard = |op: &str, heard| vec![EntryKind::Heard { op: id(op), heard }];
-            let whats = match words[..] {
+            let receive = |op: &str, receive| {
+                vec![EntryKind::Heard {
+                    op: id(op),
+                    heard: receive,
+                }]
+            };
+            let kinds = match words[..] {
                 ["put", revision, key, value] => {
                     next += 1;
-                    let ask = Op::Put {
+                    let request = Op::Put {
                         key: key.into(),
                         value: value.into(),
                     };
@@ -560,7 +601,7 @@ mod tests {
                         EntryKind::Invoke {
                             client: ClientId(9),
                             op: OpId(next),
-                            ask,
+                            ask: request,
                         },
                         done,
                     ]
@@ -583,7 +624,7 @@ mod tests {
                         _ => None,
                     });
                     let (from, single) = (from.parse().ok(), how.contains(&"single"));
-                    let ask = Op::Watch {
+                    let request = Op::Watch {
                         prefix: prefix.into(),
                         from,
                         lasts_ms: 1,
@@ -594,10 +635,10 @@ mod tests {
                     vec![EntryKind::Invoke {
                         client: ClientId(1),
                         op: id(op),
-                        ask,
+                        ask: request,
                     }]
                 }
-                ["there", op, revision] => heard(
+                ["there", op, revision] => receive(
                     op,
                     StreamEvent::Created {
                         revision: n(revision),
@@ -609,7 +650,7 @@ mod tests {
                         before: n(revision),
                     },
                 }],
-                // What was made before, and nothing is told of what it was.
+                // An event with explicit metadata and no previous value.
                 ["bare", op, change] => {
                     let (key, rest) = change.split_once('=').unwrap();
                     let numbers: Vec<u64> = rest
@@ -623,7 +664,7 @@ mod tests {
                     let [revision, created, version] = numbers[..] else {
                         panic!("{line}")
                     };
-                    heard(
+                    receive(
                         op,
                         StreamEvent::Events {
                             revision,
@@ -654,13 +695,13 @@ mod tests {
                         done,
                     ]
                 }
-                ["upto", op, revision] => heard(
+                ["upto", op, revision] => receive(
                     op,
                     StreamEvent::Progress {
                         revision: n(revision),
                     },
                 ),
-                ["end", op, compacted] => heard(
+                ["end", op, compacted] => receive(
                     op,
                     StreamEvent::Canceled {
                         compacted: n(compacted),
@@ -668,7 +709,7 @@ mod tests {
                         moved: false,
                     },
                 ),
-                ["moved", op] => heard(
+                ["moved", op] => receive(
                     op,
                     StreamEvent::Canceled {
                         compacted: 0,
@@ -677,7 +718,7 @@ mod tests {
                     },
                 ),
                 ["leaves", shard] => {
-                    let saw = Observation::Shard {
+                    let observation = Observation::Shard {
                         shard: n(shard),
                         epoch: 2,
                         here: false,
@@ -685,26 +726,26 @@ mod tests {
                     };
                     vec![EntryKind::Node {
                         node: NodeId(1),
-                        saw,
+                        saw: observation,
                     }]
                 }
                 ["tell", op, revision, ref changes @ ..] => {
-                    let tell = |change: &&str| {
+                    let to_event = |change: &&str| {
                         let (key, rest) = change.split_once('=').unwrap();
                         let (value, at) = rest.split_once('@').unwrap();
                         let of_key = versions.entry(key.to_string()).or_default();
                         if of_key.iter().all(|(r, _)| *r != n(at)) {
                             of_key.push((n(at), value.to_string()));
                         }
-                        let place = of_key.iter().position(|(r, _)| *r == n(at)).unwrap();
-                        let made = of_key[..place]
+                        let index = of_key.iter().position(|(r, _)| *r == n(at)).unwrap();
+                        let made = of_key[..index]
                             .iter()
                             .rposition(|(_, v)| v == "-")
                             .map_or(0, |i| i + 1);
-                        let (created, version) = (of_key[made].0, (place - made + 1) as u64);
-                        let before = (place > made).then(|| Before {
-                            value: of_key[place - 1].1.clone(),
-                            revision: of_key[place - 1].0,
+                        let (created, version) = (of_key[made].0, (index - made + 1) as u64);
+                        let before = (index > made).then(|| Before {
+                            value: of_key[index - 1].1.clone(),
+                            revision: of_key[index - 1].0,
                             created,
                             version: version - 1,
                         });
@@ -723,17 +764,17 @@ mod tests {
                             before,
                         }
                     };
-                    heard(
+                    receive(
                         op,
                         StreamEvent::Events {
                             revision: n(revision),
-                            events: changes.iter().map(tell).collect(),
+                            events: changes.iter().map(to_event).collect(),
                         },
                     )
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(whats.into_iter().map(|what| Entry {
+            history.extend(kinds.into_iter().map(|what| Entry {
                 t: SimTime(1),
                 what,
             }));
@@ -745,7 +786,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_watches() {
+    fn classifies_watch_histories() {
         for (script, expect) in [
             (
                 "watch 1 a now; there 1 2; put 3 a x; tell 1 3 a=x@3; put 4 b y; put 5 a z; tell 1 5 a=z@5; upto 1 9",
@@ -858,7 +899,7 @@ mod tests {
             ("watch 1 a 2; there 1 9; end 1 7", "valid"),
             ("watch 1 a 8; there 1 9; end 1 7", "ended-for-nothing"),
             ("watch 1 a 2; there 1 9; upto 1 6; end 1 9", "valid"),
-            // Etcd's issue 15220, seen by a compaction: it vouched for what it had not come to.
+            // etcd issue 15220: the compaction reveals a premature progress notification.
             ("watch 1 a 2; there 1 9; upto 1 9; end 1 7", "overtaken"),
             ("watch 1 a 2; there 1 9; upto 1 7; end 1 7", "overtaken"),
             (
@@ -878,7 +919,8 @@ mod tests {
                 "put 3 a x; watch 1 a 2; upto 1 9; there 1 9; tell 1 9 a=x@3",
                 "valid",
             ),
-            // What was before is demanded where nodes tell of compactions, and of what is not compacted away.
+            // The previous value is required only if nodes report compactions and it is not
+            // compacted.
             (
                 "put 3 a x; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2",
                 "valid",
@@ -899,7 +941,7 @@ mod tests {
                 "compact 2; put 3 a x; watch 1 a 5; there 1 5; del 5 a; bare 1 a=-@5,0,0",
                 "without-before",
             ),
-            // What was deleted is another key afterwards.
+            // A recreated key must have a new create revision.
             (
                 "put 3 a x; del 4 a; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2",
                 "is-create",
@@ -922,8 +964,8 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_do_not_fit() {
-        let told = |revision, created, version, before: Option<(u64, u64, u64)>| WatchEvent {
+    fn detects_inconsistent_event_metadata() {
+        let event = |revision, created, version, before: Option<(u64, u64, u64)>| WatchEvent {
             key: "k".into(),
             value: Some("v".into()),
             revision,
@@ -936,18 +978,18 @@ mod tests {
                 version,
             }),
         };
-        for (told, fits) in [
-            (told(5, 5, 1, None), true),
-            (told(5, 3, 2, Some((3, 3, 1))), true),
-            (told(5, 3, 2, None), true),
-            (told(5, 3, 1, None), false),
-            (told(5, 5, 2, None), false),
-            (told(5, 6, 2, None), false),
-            (told(5, 3, 3, Some((3, 3, 1))), false),
-            (told(5, 5, 1, Some((3, 3, 1))), false),
-            (told(5, 3, 2, Some((5, 3, 1))), false),
+        for (event, fits) in [
+            (event(5, 5, 1, None), true),
+            (event(5, 3, 2, Some((3, 3, 1))), true),
+            (event(5, 3, 2, None), true),
+            (event(5, 3, 1, None), false),
+            (event(5, 5, 2, None), false),
+            (event(5, 6, 2, None), false),
+            (event(5, 3, 3, Some((3, 3, 1))), false),
+            (event(5, 5, 1, Some((3, 3, 1))), false),
+            (event(5, 3, 2, Some((5, 3, 1))), false),
         ] {
-            assert_eq!(misfit(&told).is_none(), fits, "{told:?}");
+            assert_eq!(metadata_error(&event).is_none(), fits, "{event:?}");
         }
     }
 }

@@ -1,15 +1,15 @@
-//! What an operation wrote, key by key, as far as its answer tells: for the checkers that go by revision.
+//! Extracts the individual key writes of any operation, including lease and lock operations.
 
 use crate::ops::{
     Act, CompletedOp, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, work_key,
 };
 
-/// A key, and what it holds since; `None`: it was removed.
+/// A key and its new value, which is `None` for a deletion.
 pub(crate) type Write = (String, Option<String>);
 
-/// What an answered operation certainly wrote, at the revision that its answer carries. A deletion of
-/// nothing writes nothing.
-pub(crate) fn certain(op: &CompletedOp) -> Vec<Write> {
+/// Returns the writes that a successful operation made at the revision in its response. Deleting an
+/// absent key is not a write.
+pub(crate) fn acknowledged(op: &CompletedOp) -> Vec<Write> {
     let Some(output) = op.output() else {
         return vec![];
     };
@@ -20,12 +20,12 @@ pub(crate) fn certain(op: &CompletedOp) -> Vec<Write> {
             },
             Output::Txn { succeeded, results },
         ) => {
-            let acts = if *succeeded { then } else { otherwise };
-            let wrote = |(act, result): (&Act, &Output)| match result {
+            let steps = if *succeeded { then } else { otherwise };
+            let wrote = |(step, result): (&Act, &Output)| match result {
                 Output::Deleted { count: 0 } => None,
-                _ => Some((act.key().to_string(), act.leaves()?.map(str::to_string))),
+                _ => Some((step.key().to_string(), step.leaves()?.map(str::to_string))),
             };
-            acts.iter().zip(results).filter_map(wrote).collect()
+            steps.iter().zip(results).filter_map(wrote).collect()
         }
         (Op::Lease(LeaseOp::Attach { key, value, .. }), Output::Lease(LeaseOutput::Attached)) => {
             vec![(key.clone(), Some(value.clone()))]
@@ -36,10 +36,17 @@ pub(crate) fn certain(op: &CompletedOp) -> Vec<Write> {
         ) => {
             vec![(work_key(name), Some(value.clone()))]
         }
-        (Op::Line(LineOp::Proclaim { place, value, .. }), Output::Line(LineOutput::Proclaimed)) => {
-            vec![(place.key.clone(), Some(value.clone()))]
+        (
+            Op::Line(LineOp::Proclaim {
+                place: ticket,
+                value,
+                ..
+            }),
+            Output::Line(LineOutput::Proclaimed),
+        ) => {
+            vec![(ticket.key.clone(), Some(value.clone()))]
         }
-        (ask, output) => ask
+        (request, output) => request
             .changes(Some(output))
             .iter()
             .map(|c| (c.key.to_string(), c.value.map(str::to_string)))
@@ -47,7 +54,7 @@ pub(crate) fn certain(op: &CompletedOp) -> Vec<Write> {
     }
 }
 
-/// The values that an operation may have written: those of one that certainly failed it has not.
+/// Returns the keys and values that an operation may have written. A failed operation wrote none.
 pub(crate) fn possible(op: &CompletedOp) -> Vec<(String, String)> {
     if matches!(op.end, OpEnd::Fail(_)) {
         return vec![];
@@ -58,8 +65,12 @@ pub(crate) fn possible(op: &CompletedOp) -> Vec<(String, String)> {
         Op::Line(LineOp::Acquire {
             name, lease, value, ..
         }) => vec![(format!("{name}/{lease}"), value.clone())],
-        Op::Line(LineOp::Proclaim { place, value, .. }) => vec![(place.key.clone(), value.clone())],
-        ask => ask
+        Op::Line(LineOp::Proclaim {
+            place: ticket,
+            value,
+            ..
+        }) => vec![(ticket.key.clone(), value.clone())],
+        request => request
             .changes(op.output())
             .iter()
             .filter_map(|c| Some((c.key.to_string(), c.value?.to_string())))

@@ -1,9 +1,9 @@
-//! How operations are told.
+//! `Display` implementations for operations.
 
 use super::{
     brief,
     op::{Act, Op, Read},
-    output::show,
+    output::format_value,
 };
 use std::fmt;
 
@@ -13,7 +13,7 @@ impl fmt::Display for Op {
             Op::Get { key } => write!(f, "get {key}"),
             Op::Put { key, value } => write!(f, "put {key} = {}", brief(value)),
             Op::Cas { key, expect, value } => {
-                write!(f, "cas {key}: {} -> {}", show(expect), brief(value))
+                write!(f, "cas {key}: {} -> {}", format_value(expect), brief(value))
             }
             Op::Delete { key } => write!(f, "delete {key}"),
             Op::Range { prefix, at: None } => write!(f, "range {prefix}*"),
@@ -30,12 +30,12 @@ impl fmt::Display for Op {
                 ..
             } => {
                 let from = from.map_or("now".to_string(), |from| format!("revision {from}"));
-                let all = if *single { "" } else { "*" };
+                let wildcard = if *single { "" } else { "*" };
                 let without =
                     without.map_or(String::new(), |kind| format!(", without {}", kind.word()));
                 write!(
                     f,
-                    "watch {prefix}{all}{without} from {from} on, for {lasts_ms} ms"
+                    "watch {prefix}{wildcard}{without} from {from} for {lasts_ms} ms"
                 )
             }
             Op::DeleteRange { from, to } => write!(f, "delete from {from} up to {to}"),
@@ -45,12 +45,12 @@ impl fmt::Display for Op {
                 serializable,
             } => {
                 let reads: Vec<String> = reads.iter().map(Read::to_string).collect();
-                let how = if *serializable {
+                let verb = if *serializable {
                     "read serializably"
                 } else {
-                    "read at once"
+                    "read atomically"
                 };
-                write!(f, "{how} {}", reads.join(" and "))?;
+                write!(f, "{verb} {}", reads.join(" and "))?;
                 put.as_ref().map_or(Ok(()), |put| {
                     write!(f, ", then put {} = {}", put.key, brief(&put.value))
                 })
@@ -60,18 +60,18 @@ impl fmt::Display for Op {
                 let session = if *anew {
                     "a new session"
                 } else {
-                    "its session"
+                    "the current session"
                 };
-                let again = if *answers > 1 {
-                    format!(", until it is answered {answers} times")
+                let repeats = if *answers > 1 {
+                    format!(", resent until it has {answers} responses")
                 } else {
                     String::new()
                 };
-                write!(f, "{op}, once, in {session}{again}")
+                write!(f, "{op} in {session}{repeats}")
             }
-            Op::Lease(ask) => ask.fmt(f),
-            Op::Line(ask) => ask.fmt(f),
-            Op::Member(ask) => ask.fmt(f),
+            Op::Lease(request) => request.fmt(f),
+            Op::Line(request) => request.fmt(f),
+            Op::Member(request) => request.fmt(f),
             Op::Hello { name } => write!(f, "hello, I am {name}"),
             Op::Txn {
                 compare,
@@ -80,10 +80,11 @@ impl fmt::Display for Op {
             } => {
                 let compare: Vec<String> = compare
                     .iter()
-                    .map(|c| format!("{} is {}", c.key, show(&c.holds)))
+                    .map(|c| format!("{} is {}", c.key, format_value(&c.holds)))
                     .collect();
-                let acts = |acts: &[Act]| {
-                    acts.iter()
+                let steps = |steps: &[Act]| {
+                    steps
+                        .iter()
                         .map(Act::to_string)
                         .collect::<Vec<_>>()
                         .join(", ")
@@ -92,8 +93,8 @@ impl fmt::Display for Op {
                     f,
                     "txn if {} then [{}] else [{}]",
                     compare.join(" and "),
-                    acts(then),
-                    acts(otherwise)
+                    steps(then),
+                    steps(otherwise)
                 )
             }
         }

@@ -1,77 +1,77 @@
-//! What a client hears while one of its operations lasts: the events of a watch, the leaders that it
-//! observes.
+//! Messages that a client receives on a stream: watch responses and election observations.
 
 use super::{Led, brief};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A change of one key, as a watch tells it.
+/// A change to one key, as delivered by a watch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct WatchEvent {
     /// The key.
     pub key: String,
-    /// What it holds since; `None`: it was removed.
+    /// The new value, or `None` if the key was deleted.
     pub value: Option<String>,
-    /// The revision that did that.
+    /// The revision of the change.
     pub revision: u64,
-    /// The revision that made the key, and how often it was written since; zeros when it was removed.
+    /// The key's create revision, or 0 for a deletion.
     pub created: u64,
-    /// 1 when it was made.
+    /// The key's version: 1 on creation, and 0 for a deletion.
     pub version: u64,
-    /// What it was before, where the watch told it.
+    /// The key's previous state, if the watch included it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Before>,
 }
 
-/// What a key was before a change.
+/// The state of a key before a change: etcd's `prev_kv`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Before {
-    /// What it held.
+    /// The previous value.
     pub value: String,
-    /// The revision that had written that.
+    /// The revision that wrote the previous value.
     pub revision: u64,
-    /// The revision that had made the key.
+    /// The revision that created the key.
     pub created: u64,
-    /// How often it had been written.
+    /// The number of writes to the key since its creation.
     pub version: u64,
 }
 
-/// One thing heard.
+/// One message received on a watch stream or an election's observe stream.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StreamEvent {
-    /// The watch is there; the store was at this revision.
+    /// The server confirmed the watch.
     Created {
-        /// Where the store was.
+        /// The store's revision in the response header.
         revision: u64,
     },
-    /// Changes, in one answer.
+    /// A response that contains changes.
     Events {
-        /// Where the store was.
+        /// The store's revision in the response header.
         revision: u64,
         /// The changes, in order of revision.
         events: Vec<WatchEvent>,
     },
-    /// Everything up to this revision has been told.
+    /// A progress notification.
     Progress {
-        /// Up to where all is told.
+        /// The revision up to which all changes have been delivered.
         revision: u64,
     },
-    /// There is nothing more to come; `compacted`: the store remembers only from there on.
+    /// The server canceled the watch. No further messages follow.
     Canceled {
-        /// The store remembers from this revision on; 0: it was not for that.
+        /// The oldest revision that is still available if a compaction caused the cancellation, and
+        /// otherwise 0.
         compacted: u64,
-        /// In the words of whoever said so.
+        /// The reason that the server gave.
         why: String,
-        /// It was for that its keys are elsewhere by now.
+        /// Whether the watch was canceled because its keys moved to another group.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         moved: bool,
     },
-    /// The observation is there, or there again: whoever led until now is not told.
+    /// The observe stream was opened or reopened. Earlier leaders are not reported.
     Observing,
-    /// This one leads.
+    /// The election has a new leader, or its leader proclaimed a new value.
     Leader {
-        /// Who leads.
+        /// The current leader.
         leader: Led,
     },
 }
@@ -89,11 +89,11 @@ impl fmt::Display for WatchEvent {
                 } = self;
                 write!(
                     f,
-                    "{key} = {} at revision {revision} (made at {created}, version {version})",
+                    "{key} = {} at revision {revision} (create revision {created}, version {version})",
                     brief(value)
                 )
             }
-            None => write!(f, "{} removed at revision {}", self.key, self.revision),
+            None => write!(f, "{} deleted at revision {}", self.key, self.revision),
         }
     }
 }
@@ -108,7 +108,7 @@ impl fmt::Display for Before {
         } = self;
         write!(
             f,
-            "{} of revision {revision} (made at {created}, version {version})",
+            "{} from revision {revision} (create revision {created}, version {version})",
             brief(value)
         )
     }
@@ -118,22 +118,22 @@ impl fmt::Display for StreamEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StreamEvent::Created { revision } => {
-                write!(f, "the watch is there, the store is at revision {revision}")
+                write!(f, "watch created at revision {revision}")
             }
             StreamEvent::Events { events, .. } => {
                 let events: Vec<String> = events.iter().map(WatchEvent::to_string).collect();
                 f.write_str(&events.join("; "))
             }
             StreamEvent::Progress { revision } => {
-                write!(f, "everything up to revision {revision} was told")
+                write!(f, "progress up to revision {revision}")
             }
             StreamEvent::Canceled {
                 compacted: 0, why, ..
-            } => write!(f, "ended: {why}"),
+            } => write!(f, "canceled: {why}"),
             StreamEvent::Canceled { compacted, why, .. } => {
-                write!(f, "ended, compacted up to revision {compacted}: {why}")
+                write!(f, "canceled, compacted up to revision {compacted}: {why}")
             }
-            StreamEvent::Observing => f.write_str("who leads is told from now on"),
+            StreamEvent::Observing => f.write_str("started observing"),
             StreamEvent::Leader { leader } => {
                 write!(f, "{} leads (token {})", leader.value, leader.token)
             }

@@ -1,9 +1,9 @@
-//! Leases: what clients ask of them, and what they are told.
+//! Lease requests and responses.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A lease's number. The server chooses it.
+/// A lease's id, which the server assigns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct LeaseId(pub i64);
@@ -14,46 +14,46 @@ impl fmt::Display for LeaseId {
     }
 }
 
-/// What is asked.
+/// A lease request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LeaseOp {
-    /// A new lease of `ttl` seconds. With `keep` the client renews it in the background, as etcd's
-    /// client library does, until it is revoked, is gone, or the client ends.
+    /// Grants a new lease.
     Grant {
-        /// In seconds.
+        /// The time to live, in seconds.
         ttl: u64,
-        /// Whether the client renews it.
+        /// Whether the client renews the lease in the background, as etcd's client library does,
+        /// until the lease is revoked or expires, or the client exits.
         keep: bool,
     },
-    /// Renews it.
+    /// Renews a lease once.
     KeepAlive {
-        /// Which lease.
+        /// The lease to renew.
         lease: LeaseId,
     },
-    /// Ends it, and removes its keys.
+    /// Revokes a lease and deletes its keys.
     Revoke {
-        /// Which lease.
+        /// The lease to revoke.
         lease: LeaseId,
     },
-    /// How long it has left, and its keys.
+    /// Queries a lease's remaining time to live and its keys.
     TimeLeft {
-        /// Which lease.
+        /// The lease to query.
         lease: LeaseId,
     },
-    /// Writes a key that goes when the lease does.
+    /// Writes a key that is deleted when the lease ends.
     Attach {
-        /// Which lease.
+        /// The lease to attach the key to.
         lease: LeaseId,
-        /// Which key.
+        /// The key to write.
         key: String,
-        /// What is written.
+        /// The value to write.
         value: String,
     },
 }
 
 impl LeaseOp {
-    /// The lease that it is about; a grant is about none yet.
+    /// Returns the lease that this request refers to, or `None` for a grant.
     pub fn lease(&self) -> Option<LeaseId> {
         match self {
             LeaseOp::Grant { .. } => None,
@@ -64,7 +64,7 @@ impl LeaseOp {
         }
     }
 
-    /// Whether it can change anything.
+    /// Returns whether this request can change the service's state.
     pub fn may_write(&self) -> bool {
         !matches!(self, LeaseOp::TimeLeft { .. })
     }
@@ -75,7 +75,7 @@ impl fmt::Display for LeaseOp {
         match self {
             LeaseOp::Grant { ttl, keep: false } => write!(f, "grant a lease of {ttl} s"),
             LeaseOp::Grant { ttl, keep: true } => {
-                write!(f, "grant a lease of {ttl} s, and keep it")
+                write!(f, "grant a lease of {ttl} s and keep it alive")
             }
             LeaseOp::KeepAlive { lease } => write!(f, "keep lease {lease} alive"),
             LeaseOp::Revoke { lease } => write!(f, "revoke lease {lease}"),
@@ -87,32 +87,32 @@ impl fmt::Display for LeaseOp {
     }
 }
 
-/// What is answered.
+/// A response to a lease request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LeaseOutput {
-    /// It is granted, for `ttl` seconds.
+    /// The lease was granted.
     Granted {
-        /// Which lease.
+        /// The new lease's id.
         lease: LeaseId,
-        /// In seconds.
+        /// The granted time to live, in seconds.
         ttl: u64,
     },
-    /// It has `ttl` seconds again; 0: there is no such lease.
+    /// The response to a keep-alive.
     Renewed {
-        /// In seconds; 0: there is no such lease.
+        /// The new time to live in seconds, or 0 if the lease does not exist.
         ttl: u64,
     },
-    /// It is ended.
+    /// The lease was revoked.
     Revoked,
-    /// The seconds that are left, rounded down, and its keys; -1: there is no such lease.
+    /// The response to a time-to-live query.
     Left {
-        /// In seconds, rounded down; -1: there is no such lease.
+        /// The remaining time in seconds, rounded down, or -1 if the lease does not exist.
         ttl: i64,
-        /// The keys that hang on it.
+        /// The keys attached to the lease.
         keys: Vec<String>,
     },
-    /// The key is written.
+    /// The key was written and attached to the lease.
     Attached,
 }
 
@@ -123,7 +123,7 @@ impl fmt::Display for LeaseOutput {
             LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. } => {
                 f.write_str("no such lease")
             }
-            LeaseOutput::Renewed { ttl } => write!(f, "{ttl} s again"),
+            LeaseOutput::Renewed { ttl } => write!(f, "renewed for {ttl} s"),
             LeaseOutput::Revoked => f.write_str("revoked"),
             LeaseOutput::Left { ttl, keys } => {
                 write!(f, "{ttl} s left, keys [{}]", keys.join(", "))

@@ -1,10 +1,13 @@
-//! Waiting in line, as locks and elections do: whoever has the oldest place holds the lock, or leads.
+//! Requests and responses for locks and elections.
+//!
+//! Both are wait queues of keys. The client with the oldest key holds the lock or leads the
+//! election.
 
 use super::LeaseId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Which service is asked.
+/// The etcd service that manages a wait queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LineKind {
@@ -14,79 +17,80 @@ pub enum LineKind {
     Election,
 }
 
-/// A place in a line: a key that hangs on a lease.
+/// A client's entry in a wait queue: a key attached to a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Ticket {
     /// The key: `name/<lease in hex>`.
     pub key: String,
-    /// The revision that made it: the fencing token, higher for whoever comes later. 0: it was not there when it
-    /// was said to be held.
+    /// The fencing token: the key's create revision, so later clients have higher tokens. It is 0
+    /// if the key did not exist at the revision at which the server granted the lock.
     pub token: u64,
-    /// What it hangs on.
+    /// The lease that the key is attached to.
     pub lease: LeaseId,
 }
 
-/// What is asked.
+/// A request to a lock or an election.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LineOp {
-    /// Takes a place on this lease and waits, at most `wait_ms`, until it is at the head.
+    /// Joins the wait queue and waits to reach its head: etcd's `Lock` or `Campaign`.
     Acquire {
-        /// A lock or an election.
+        /// The service to call.
         kind: LineKind,
-        /// The name.
+        /// The name of the lock or election.
         name: String,
-        /// Which lease.
+        /// The lease to attach the queue entry to.
         lease: LeaseId,
-        /// What is written.
+        /// The candidate's value in an election. Empty for a lock.
         value: String,
-        /// In milliseconds.
+        /// The maximum time to wait, in milliseconds.
         wait_ms: u64,
     },
-    /// Writes [`work_key`] as the holder of this place: `fenced`, only while the place is still held.
+    /// Writes the [`work_key`], which stands for the resource that the lock protects.
     Work {
-        /// The name.
+        /// The name of the lock or election.
         name: String,
-        /// Which place.
+        /// The ticket that the client believes it holds.
         place: Ticket,
-        /// What is written.
+        /// The value to write.
         value: String,
-        /// Whether it is done only while the place is held.
+        /// Whether the write is conditional on the ticket still being held.
         fenced: bool,
     },
-    /// The leader says something new.
+    /// Changes the leader's value without a new election.
     Proclaim {
-        /// The name.
+        /// The name of the election.
         name: String,
-        /// Which place.
+        /// The leader's ticket.
         place: Ticket,
-        /// What is written.
+        /// The new value.
         value: String,
     },
-    /// Gives the place up.
+    /// Leaves the wait queue: etcd's `Unlock` or `Resign`.
     Release {
-        /// A lock or an election.
+        /// The service to call.
         kind: LineKind,
-        /// The name.
+        /// The name of the lock or election.
         name: String,
-        /// Which place.
+        /// The ticket to release.
         place: Ticket,
     },
-    /// Who leads?
+    /// Queries the current leader.
     Leader {
-        /// The name.
+        /// The name of the election.
         name: String,
     },
-    /// Follows who leads, for `lasts_ms`.
+    /// Streams changes of the leader.
     Observe {
-        /// The name.
+        /// The name of the election.
         name: String,
-        /// In milliseconds.
+        /// The time to keep the stream open, in milliseconds.
         lasts_ms: u64,
     },
 }
 
-/// The key that those who hold `name` work on: with the same {tag}, if it has one.
+/// Returns the key that holders of the lock or election `name` write to. A leading `{tag}` in
+/// `name` is preserved, so that both are in the same shard.
 pub fn work_key(name: &str) -> String {
     match name.split_once('}') {
         Some((tag, rest)) if tag.starts_with('{') => format!("{tag}}}work/{rest}"),
@@ -95,7 +99,7 @@ pub fn work_key(name: &str) -> String {
 }
 
 impl LineOp {
-    /// The line that it is about.
+    /// Returns the name of the lock or election.
     pub fn name(&self) -> &str {
         match self {
             LineOp::Acquire { name, .. }
@@ -107,7 +111,7 @@ impl LineOp {
         }
     }
 
-    /// Whether it can change anything.
+    /// Returns whether this request can change the store.
     pub fn may_write(&self) -> bool {
         !matches!(self, LineOp::Leader { .. } | LineOp::Observe { .. })
     }
@@ -137,12 +141,16 @@ impl fmt::Display for LineOp {
                 value,
                 fenced,
             } => {
-                let how = if *fenced {
+                let fencing = if *fenced {
                     "fenced by"
                 } else {
                     "unfenced, with"
                 };
-                write!(f, "work on {name}: {value}, {how} token {}", place.token)
+                write!(
+                    f,
+                    "work on {name}: {value}, {fencing} token {}",
+                    place.token
+                )
             }
             LineOp::Proclaim { name, place, value } => {
                 write!(f, "proclaim {value} for {name}, token {}", place.token)
@@ -163,43 +171,43 @@ impl fmt::Display for LineOp {
     }
 }
 
-/// Who is at the head of a line.
+/// The leader of an election.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Led {
-    /// The place's key.
+    /// The key of the leader's queue entry.
     pub key: String,
-    /// The revision that made it.
+    /// The key's create revision, which is the fencing token.
     pub token: u64,
-    /// What its holder says.
+    /// The value that the leader campaigned with or last proclaimed.
     pub value: String,
-    /// The revision that wrote that.
+    /// The revision that wrote `value`.
     pub revision: u64,
 }
 
-/// What is answered.
+/// A response from a lock or an election.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LineOutput {
-    /// The place is at the head.
+    /// The client acquired the lock or won the election.
     Held {
-        /// Which place.
+        /// The client's ticket.
         place: Ticket,
     },
-    /// Whether the work was done: fenced work is not, once the place is gone.
+    /// The response to a write of the [`work_key`].
     Worked {
-        /// Whether it was done.
+        /// Whether the write was applied. A fenced write is rejected once its ticket is gone.
         yes: bool,
     },
-    /// It is said.
+    /// The new value was proclaimed.
     Proclaimed,
-    /// The place is given up.
+    /// The ticket was released.
     Released,
-    /// Who leads, if anybody does.
+    /// The response to a leader query.
     Led {
-        /// Who leads; `None`: nobody.
+        /// The leader, or `None` if there is none.
         leader: Option<Led>,
     },
-    /// The time is over.
+    /// The observe stream reached the end of its duration.
     Observed,
 }
 
@@ -208,14 +216,16 @@ impl fmt::Display for LineOutput {
         match self {
             LineOutput::Held { place } => write!(f, "held, token {}", place.token),
             LineOutput::Worked { yes: true } => f.write_str("done"),
-            LineOutput::Worked { yes: false } => f.write_str("not done: the place is gone"),
+            LineOutput::Worked { yes: false } => f.write_str("rejected: the lock was lost"),
             LineOutput::Proclaimed => f.write_str("ok"),
-            LineOutput::Released => f.write_str("given up"),
-            LineOutput::Led { leader: Some(led) } => {
-                write!(f, "{} (token {})", led.value, led.token)
+            LineOutput::Released => f.write_str("released"),
+            LineOutput::Led {
+                leader: Some(leader),
+            } => {
+                write!(f, "{} (token {})", leader.value, leader.token)
             }
-            LineOutput::Led { leader: None } => f.write_str("nobody"),
-            LineOutput::Observed => f.write_str("time is over"),
+            LineOutput::Led { leader: None } => f.write_str("no leader"),
+            LineOutput::Observed => f.write_str("finished observing"),
         }
     }
 }

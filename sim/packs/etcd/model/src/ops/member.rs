@@ -1,9 +1,9 @@
-//! The cluster's members: what an administrator asks.
+//! Cluster membership requests and responses.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A member's number.
+/// A cluster member's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct MemberId(pub u64);
@@ -14,31 +14,31 @@ impl fmt::Display for MemberId {
     }
 }
 
-/// What is asked.
+/// A membership request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberOp {
-    /// A linearizable list of all.
+    /// Lists all members, linearizably.
     List,
-    /// A new member that does not vote, at this address.
+    /// Adds a non-voting member.
     AddLearner {
-        /// The address.
+        /// The new member's peer URL.
         url: String,
     },
-    /// It shall vote.
+    /// Promotes a learner to a voter.
     Promote {
-        /// Which member.
+        /// The member to promote.
         member: MemberId,
     },
-    /// It shall go.
+    /// Removes a member from the cluster.
     Remove {
-        /// Which member.
+        /// The member to remove.
         member: MemberId,
     },
 }
 
 impl MemberOp {
-    /// Whether it can change anything.
+    /// Returns whether this request can change the membership.
     pub fn may_write(&self) -> bool {
         !matches!(self, MemberOp::List)
     }
@@ -55,32 +55,32 @@ impl fmt::Display for MemberOp {
     }
 }
 
-/// A member as a list shows it.
+/// An entry of a member list.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MemberSeen {
-    /// Which.
+    /// The member's id.
     pub member: MemberId,
-    /// Whether it does not vote.
+    /// Whether the member is a learner, which does not vote.
     pub learner: bool,
 }
 
-/// What is answered.
+/// A response to a membership request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberOutput {
-    /// Everybody.
+    /// The member list.
     Members {
-        /// Every member.
+        /// All members of the cluster.
         members: Vec<MemberSeen>,
     },
-    /// It is one now.
+    /// The learner was added.
     Added {
-        /// Which member.
+        /// The new member's id.
         member: MemberId,
     },
-    /// It votes now.
+    /// The learner was promoted.
     Promoted,
-    /// It is gone.
+    /// The member was removed.
     Removed,
 }
 

@@ -1,4 +1,5 @@
-//! What clients ask of an etcd-style service, what it answers, and what they hear.
+//! Requests to an etcd-style service ([`Op`]), its responses ([`Output`]) and its stream messages
+//! ([`StreamEvent`]).
 
 mod display;
 mod heard;
@@ -17,7 +18,7 @@ pub use line::{Led, LineKind, LineOp, LineOutput, Ticket, work_key};
 pub use member::{MemberId, MemberOp, MemberOutput, MemberSeen};
 pub use op::{Act, Change, Changes, Compare, Kind, Op, Put, Read};
 pub use output::{KeyValue, Made, Output};
-pub(crate) use shard::over_several;
+pub(crate) use shard::spans_shards;
 pub use shard::{only_shard, shard_of};
 pub use view::{Shown, View};
 
@@ -26,27 +27,27 @@ pub use squall_history::{
     SeededStream, SimTime, Until, brief, in_words, stream,
 };
 
-/// A line of a history of this service.
+/// A history entry with this service's request and response types.
 pub type Entry = squall_history::Entry<Op, Output, StreamEvent>;
-/// What it says.
+/// The content of an [`Entry`], without its timestamp.
 pub type EntryKind = squall_history::EntryKind<Op, Output, StreamEvent>;
-/// An operation, from its invocation to its end.
+/// An operation with its invocation and its outcome.
 pub type CompletedOp = squall_history::CompletedOp<Op, Output>;
-/// How one ended.
+/// The outcome of a [`CompletedOp`].
 pub type OpEnd = squall_history::OpEnd<Output>;
-/// An answer.
+/// A response, with the store revision that it reports.
 pub type Answer = squall_history::Answer<Output>;
-/// How an operation ended, as its client says.
+/// An operation's outcome, as its client reports it.
 pub type Outcome = squall_history::Outcome<Output>;
 
-/// The code of a failure: the revision that is asked for is compacted away.
+/// The failure code for a read of a revision that has been compacted.
 pub const COMPACTED: &str = "compacted";
-/// The code of a failure: there is no such lease, or no more.
+/// The failure code for a lease that does not exist.
 pub const LEASE_NOT_FOUND: &str = "lease-not-found";
-/// The code of a failure: the session was closed, or there never was one.
+/// The failure code for a session that was closed or never existed.
 pub const SESSION_NOT_FOUND: &str = "session-not-found";
 
-/// As everybody carries it.
+/// Converts typed entries to the type-erased history that the other crates use.
 pub fn untyped(history: &[Entry]) -> squall_history::History {
     history.iter().cloned().map(Entry::untyped).collect()
 }

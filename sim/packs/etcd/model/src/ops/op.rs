@@ -1,117 +1,117 @@
-//! What a client asks, and what that does to keys.
+//! Requests, and their effects on keys.
 
 use super::{CompletedOp, LeaseOp, LineOp, MemberOp, OpEnd, StreamEvent, output::Output};
 use serde::{Deserialize, Serialize};
 use squall_history::Ask;
 use std::time::Duration;
 
-/// What a client asks of the system under test.
+/// A client's request to the system under test.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Op {
     /// A linearizable read of one key.
     Get {
-        /// Which key.
+        /// The key to read.
         key: String,
     },
     /// Writes one key.
     Put {
-        /// Which key.
+        /// The key to write.
         key: String,
-        /// What is written.
+        /// The value to write.
         value: String,
     },
-    /// Writes `value` if the key holds `expect` (`None`: if the key is absent).
+    /// Compare-and-swap: writes `value` if the key currently holds `expect`.
     Cas {
-        /// Which key.
+        /// The key to compare and write.
         key: String,
-        /// What the key is to hold; `None`: it is absent.
+        /// The expected value, or `None` if the key must be absent.
         expect: Option<String>,
-        /// What is written.
+        /// The value to write.
         value: String,
     },
-    /// Removes one key.
+    /// Deletes one key.
     Delete {
-        /// Which key.
+        /// The key to delete.
         key: String,
     },
-    /// Reads every key with this prefix: as of now, or as of a revision.
+    /// Reads every key with a prefix.
     Range {
-        /// How the keys begin.
+        /// The key prefix.
         prefix: String,
-        /// As of which revision; `None`: now.
+        /// The revision to read, or `None` for the latest.
         at: Option<u64>,
     },
-    /// Does all of `then` if every compare holds, else all of `otherwise`: at once, whole.
+    /// Atomically runs `then` if every comparison holds, and `otherwise` if not.
     Txn {
-        /// What must hold.
+        /// The conditions.
         compare: Vec<Compare>,
-        /// What is done if it holds.
+        /// The steps to run if all conditions hold.
         then: Vec<Act>,
-        /// What is done if it does not.
+        /// The steps to run if a condition does not hold.
         otherwise: Vec<Act>,
     },
-    /// Removes every key from `from` on, up to `to`, which is not removed itself. The answer shows what was removed.
+    /// Deletes every key in `from..to`. The response contains the deleted keys and values.
     DeleteRange {
-        /// The first key.
+        /// The start of the range, inclusive.
         from: String,
-        /// The key that ends the range; it stays.
+        /// The end of the range, exclusive.
         to: String,
     },
-    /// Several ranges read in one transaction; afterwards `put` is written, if there is one. *Serializable*, and without a `put`:
-    /// as the node that is asked has it, which may be old.
+    /// Reads several ranges in one transaction, and then optionally writes a key.
     Reads {
-        /// The ranges.
+        /// The ranges to read.
         reads: Vec<Read>,
-        /// What is written afterwards.
+        /// The write that follows the reads, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         put: Option<Put>,
-        /// Whether the node that is asked answers alone.
+        /// Whether the node responds from its local state, which may be stale. Not valid with
+        /// `put`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         serializable: bool,
     },
-    /// Drops what no read at this revision or later can see.
+    /// Discards the store's history before a revision.
     Compact {
-        /// The oldest revision that reads can see afterwards.
+        /// The oldest revision that remains readable.
         revision: u64,
     },
-    /// Follows every change of the keys with this prefix, for `lasts_ms`: from a revision on, or from now on. With
-    /// `progress` it asks now and then how far the watch has come.
+    /// Streams every change to the keys with a prefix.
     Watch {
-        /// How the keys begin.
+        /// The key prefix.
         prefix: String,
-        /// From which revision on; `None`: from now on.
+        /// The first revision to deliver, or `None` to start after the current revision.
         from: Option<u64>,
-        /// In milliseconds.
+        /// The time to keep the watch open, in milliseconds.
         lasts_ms: u64,
-        /// Whether it asks how far the watch has come.
+        /// Whether the client periodically requests progress notifications.
         progress: bool,
-        /// Only the key that is the prefix itself.
+        /// Whether to watch only the key that equals `prefix`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         single: bool,
-        /// Changes of this kind are not to be told.
+        /// The kind of change to filter out, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         without: Option<Kind>,
     },
-    /// One of the operations on keys, in a session: it is done once, however often it is sent.
+    /// A key-value operation in a client session. It is applied once, even if it is resent.
     Once {
-        /// What is to be done.
+        /// The operation to apply.
         op: Box<Op>,
-        /// It is sent until it was answered so often: whoever has the answer may ask again.
+        /// The number of responses to collect. Above 1, the client resends a request that has
+        /// already succeeded.
         answers: u32,
-        /// In a new session: the one before is forgotten.
+        /// Whether to abandon the current session and start a new one first.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         anew: bool,
     },
-    /// Something about a lease.
+    /// A lease request.
     Lease(LeaseOp),
-    /// Something about a lock or an election.
+    /// A lock or election request.
     Line(LineOp),
-    /// Something about the cluster's members.
+    /// A cluster membership request.
     Member(MemberOp),
-    /// A greeting.
+    /// A request to the example greeting service.
     Hello {
-        /// Who greets.
+        /// The name that the response must contain.
         name: String,
     },
 }
@@ -120,14 +120,14 @@ pub enum Op {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// It holds something afterwards.
+    /// Changes that write a value.
     Puts,
-    /// It is gone afterwards.
+    /// Changes that delete a key.
     Deletes,
 }
 
 impl Kind {
-    /// The kind of a change that leaves this.
+    /// Returns the kind of a change whose new value is `value`. `None` is a deletion.
     pub fn of(value: Option<&str>) -> Kind {
         if value.is_some() {
             Kind::Puts
@@ -136,7 +136,7 @@ impl Kind {
         }
     }
 
-    /// As scenarios and histories have it.
+    /// Returns the name that scenarios and histories use for this kind.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Puts => "puts",
@@ -145,31 +145,31 @@ impl Kind {
     }
 }
 
-/// Reads every key with this prefix: as of now, or as of a revision.
+/// A read of every key with a prefix, as part of [`Op::Reads`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Read {
-    /// How the keys begin.
+    /// The key prefix.
     pub prefix: String,
-    /// `None`: now.
+    /// The revision to read, or `None` for the latest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
 }
 
-/// Writes one key.
+/// A write of one key, as part of [`Op::Reads`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Put {
     /// The key.
     pub key: String,
-    /// What it holds afterwards.
+    /// The value to write.
     pub value: String,
 }
 
-/// "This key holds that" (`None`: is absent).
+/// A transaction's condition on the value of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Compare {
     /// The key.
     pub key: String,
-    /// What it is to hold.
+    /// The expected value, or `None` if the key must be absent.
     pub holds: Option<String>,
 }
 
@@ -179,32 +179,32 @@ pub struct Compare {
 pub enum Act {
     /// Reads a key.
     Get {
-        /// Which key.
+        /// The key to read.
         key: String,
     },
     /// Writes a key.
     Put {
-        /// Which key.
+        /// The key to write.
         key: String,
-        /// What is written.
+        /// The value to write.
         value: String,
     },
-    /// Removes a key.
+    /// Deletes a key.
     Delete {
-        /// Which key.
+        /// The key to delete.
         key: String,
     },
 }
 
 impl Act {
-    /// The key it is about.
+    /// Returns the key that this step accesses.
     pub fn key(&self) -> &str {
         match self {
             Act::Get { key } | Act::Put { key, .. } | Act::Delete { key } => key,
         }
     }
 
-    /// What it leaves in its key: `None` when it only reads, `Some(None)` when it removes it.
+    /// Returns the key's value after this step: `None` for a read, and `Some(None)` for a delete.
     pub fn leaves(&self) -> Option<Option<&str>> {
         match self {
             Act::Get { .. } => None,
@@ -219,12 +219,12 @@ impl Act {
 pub struct Change<'o> {
     /// The key.
     pub key: &'o str,
-    /// What it holds after; `None`: absent.
+    /// The new value, or `None` for a deletion.
     pub value: Option<&'o str>,
 }
 
 impl Op {
-    /// The one key that it is about; `None` when it is about several.
+    /// Returns the key of a get, put, compare-and-swap or delete, and `None` for other operations.
     pub fn key(&self) -> Option<&str> {
         match self {
             Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => {
@@ -242,7 +242,8 @@ impl Op {
         }
     }
 
-    /// Every key that it names, of those whose last value only such operations decide.
+    /// Returns the individual keys that this operation names. Ranges, and keys that belong to
+    /// leases or wait queues, are not included.
     pub fn keys(&self) -> Vec<&str> {
         match self {
             Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => {
@@ -266,9 +267,10 @@ impl Op {
         }
     }
 
-    /// Whether it is one of the operations on keys and values that the sequential specification of a
-    /// store knows: all but those about leases, lines, members, those that listen, and those that may answer of the past without
-    /// being asked for it.
+    /// Returns whether the store's sequential specification covers this operation.
+    ///
+    /// It does not cover compactions, watches, serializable reads, greetings, or lease, lock and
+    /// membership requests.
     pub fn is_kv(&self) -> bool {
         match self {
             Op::Once { op, .. } => op.is_kv(),
@@ -287,14 +289,16 @@ impl Op {
         }
     }
 
-    /// Whether it is asked of a store's KV service: such operations can be written down as a script.
+    /// Returns whether this is a request to the KV service. Only these can appear in a script.
     pub fn is_scriptable(&self) -> bool {
         self.is_kv() || matches!(self, Op::Reads { .. } | Op::Compact { .. })
     }
 
-    /// What it changes of keys and values, given its answer; without one, everything that it might have
-    /// changed. Of leases and lines this says nothing, nor of a range that is deleted: the keys of that are known to whoever
-    /// knows the history ([`super::View::ops`]).
+    /// Returns the key changes that this operation made, given its response. Without a response,
+    /// returns every change that it might have made.
+    ///
+    /// Lease and lock requests return no changes. Neither does a range delete, because its keys
+    /// depend on the rest of the history: see [`super::View::ops`].
     pub fn changes(&self, output: Option<&Output>) -> Vec<Change<'_>> {
         let one = |key, value| vec![Change { key, value }];
         match (self, output) {
@@ -322,7 +326,7 @@ impl Op {
                 },
                 output,
             ) => {
-                let acts: Vec<&Act> = match output {
+                let steps: Vec<&Act> = match output {
                     Some(Output::Txn {
                         succeeded: true, ..
                     }) => then.iter().collect(),
@@ -331,11 +335,12 @@ impl Op {
                     }) => otherwise.iter().collect(),
                     _ => then.iter().chain(otherwise).collect(),
                 };
-                acts.into_iter()
-                    .filter_map(|act| {
+                steps
+                    .into_iter()
+                    .filter_map(|step| {
                         Some(Change {
-                            key: act.key(),
-                            value: act.leaves()?,
+                            key: step.key(),
+                            value: step.leaves()?,
                         })
                     })
                     .collect()
@@ -343,7 +348,7 @@ impl Op {
         }
     }
 
-    /// The earliest revision that it asks to be told of, if it asks for one of the past.
+    /// Returns the oldest past revision that this operation reads, if it reads any.
     pub fn earliest(&self) -> Option<u64> {
         match self {
             Op::Range { at, .. } => *at,
@@ -355,7 +360,7 @@ impl Op {
 }
 
 impl Op {
-    /// What kind of operation it is, in a word.
+    /// Returns the operation's kind as one word, such as `get`.
     pub fn verb(&self) -> &'static str {
         match self {
             Op::Get { .. } => "get",
@@ -376,7 +381,8 @@ impl Op {
         }
     }
 
-    /// How long it takes by its own wish: it listens, or waits for its turn.
+    /// Returns the time for which this operation may block by design, such as a watch or a lock
+    /// wait. It is zero for other operations.
     pub fn max_duration(&self) -> Duration {
         match self {
             Op::Watch { lasts_ms, .. } | Op::Line(LineOp::Observe { lasts_ms, .. }) => {
@@ -387,12 +393,12 @@ impl Op {
         }
     }
 
-    /// Whether it can change anything.
+    /// Returns whether this operation can change the service's state.
     pub fn may_write(&self) -> bool {
         match self {
-            Op::Lease(ask) => ask.may_write(),
-            Op::Line(ask) => ask.may_write(),
-            Op::Member(ask) => ask.may_write(),
+            Op::Lease(request) => request.may_write(),
+            Op::Line(request) => request.may_write(),
+            Op::Member(request) => request.may_write(),
             Op::Once { op, .. } => op.may_write(),
             Op::DeleteRange { .. } | Op::Compact { .. } => true,
             kv => !kv.changes(None).is_empty(),
@@ -429,14 +435,14 @@ impl From<Op> for squall_history::Op {
 }
 
 impl From<StreamEvent> for squall_history::StreamEvent {
-    fn from(heard: StreamEvent) -> squall_history::StreamEvent {
-        squall_history::StreamEvent::new(heard)
+    fn from(event: StreamEvent) -> squall_history::StreamEvent {
+        squall_history::StreamEvent::new(event)
     }
 }
 
-/// What operations did to keys.
+/// Access to the key changes of an operation whose outcome is recorded.
 pub trait Changes {
-    /// What it changed for certain, or may have changed: nothing when it failed.
+    /// Returns the changes that the operation made or may have made. A failed operation made none.
     fn changes(&self) -> Vec<Change<'_>>;
 }
 

@@ -1,30 +1,30 @@
-//! What a client is told.
+//! Responses to requests.
 
 use super::{Answer, LeaseOutput, LineOutput, MemberOutput, brief};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A key as a range read shows it.
+/// A key in the response to a range read.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct KeyValue {
     /// The key.
     pub key: String,
-    /// What it holds.
+    /// The key's value.
     pub value: String,
-    /// The revision that wrote that, where the system has revisions.
+    /// The revision that wrote the value, if the system has revisions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
-    /// The revision that made the key, and how often it was written since, where the system tells.
+    /// The key's create revision and version, if the system reports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub made: Option<Made>,
 }
 
-/// The revision that made a key, and how often it was written since: 1 when it was made.
+/// A key's create revision and version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Made {
-    /// etcd's `create_revision`.
+    /// The revision that created the key: etcd's `create_revision`.
     pub created: u64,
-    /// etcd's `version`.
+    /// The number of writes since the key was created, starting at 1: etcd's `version`.
     pub version: u64,
 }
 
@@ -32,89 +32,89 @@ impl fmt::Display for Made {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "made at revision {}, version {}",
+            "create revision {}, version {}",
             self.created, self.version
         )
     }
 }
 
-/// What an operation that certainly happened answered.
+/// The response to a successful operation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Output {
-    /// The value read; `None`: the key is absent.
+    /// The response to a get.
     Got {
-        /// What the key holds; `None`: it is absent.
+        /// The value, or `None` if the key is absent.
         value: Option<String>,
     },
-    /// The write happened.
+    /// The response to a put.
     Done,
-    /// Whether the compare held, and so the write happened.
+    /// The response to a compare-and-swap.
     Swapped {
-        /// Whether it was done.
+        /// Whether the comparison held, so that the value was written.
         yes: bool,
     },
-    /// How many keys were removed.
+    /// The response to a delete.
     Deleted {
-        /// How many.
+        /// The number of keys deleted.
         count: u64,
     },
-    /// What a range holds, in order of key.
+    /// The response to a range read.
     Ranged {
-        /// The keys, in order.
+        /// The matching keys, sorted by key.
         kvs: Vec<KeyValue>,
     },
-    /// Whether every compare held, and the answer to each step that was taken.
+    /// The response to a transaction.
     Txn {
-        /// Whether every compare held.
+        /// Whether every comparison held.
         succeeded: bool,
-        /// The answers, in order.
+        /// The response to each step of the branch that ran, in order.
         results: Vec<Output>,
     },
-    /// What a range held that was removed, in order of key; and how many keys the server counted.
+    /// The response to a range delete.
     Removed {
-        /// The keys, in order.
+        /// The deleted keys and their last values, sorted by key.
         kvs: Vec<KeyValue>,
-        /// How many keys the server counted.
+        /// The number of deleted keys that the server reported.
         count: u64,
     },
-    /// What each range holds, in order of key.
+    /// The response to a transaction of range reads.
     ReadAll {
-        /// Range by range, each in order of key.
+        /// The result of each read, sorted by key.
         ranges: Vec<Vec<KeyValue>>,
     },
-    /// A compaction happened.
+    /// The response to a compaction.
     Compacted,
-    /// A watch is over; it may be taken up again from this revision on.
+    /// The result of a watch that has ended.
     Watched {
-        /// From which revision it may be taken up again.
+        /// The revision from which a new watch can resume.
         next: u64,
     },
-    /// What was answered in a session.
+    /// The response to a request in a session.
     Once {
-        /// The first answer.
+        /// The first response received.
         output: Box<Output>,
-        /// How often it was sent.
+        /// The number of times that the request was sent.
         sent: u32,
-        /// A later answer to the same request, where that was another one.
+        /// A later response to the same request, formatted as text, if it differed from the first.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         then: Option<String>,
     },
-    /// About a lease.
+    /// The response to a lease request.
     Lease(LeaseOutput),
-    /// About a lock or an election.
+    /// The response to a lock or election request.
     Line(LineOutput),
-    /// About members.
+    /// The response to a membership request.
     Member(MemberOutput),
-    /// A greeting.
+    /// The response to a hello request.
     Greeted {
-        /// The greeting.
+        /// The text of the greeting.
         message: String,
     },
 }
 
-/// The first few keys and what they hold.
-fn listed(kvs: &[KeyValue]) -> String {
+/// Formats the first eight keys with their values, and counts the rest.
+fn format_kvs(kvs: &[KeyValue]) -> String {
     let shown: Vec<String> = kvs
         .iter()
         .take(8)
@@ -128,18 +128,19 @@ fn listed(kvs: &[KeyValue]) -> String {
     format!("{{{}}}{more}", shown.join(", "))
 }
 
+// The text of key-value responses is recorded in histories, as `Output::Once::then`.
 impl fmt::Display for Output {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Output::Got { value } => f.write_str(&show(value)),
+            Output::Got { value } => f.write_str(&format_value(value)),
             Output::Done => f.write_str("ok"),
             Output::Swapped { yes: true } => f.write_str("swapped"),
             Output::Swapped { yes: false } => f.write_str("not swapped"),
             Output::Deleted { count } => write!(f, "{count} deleted"),
-            Output::Ranged { kvs } => f.write_str(&listed(kvs)),
-            Output::Removed { kvs, count } => write!(f, "{count} deleted: {}", listed(kvs)),
+            Output::Ranged { kvs } => f.write_str(&format_kvs(kvs)),
+            Output::Removed { kvs, count } => write!(f, "{count} deleted: {}", format_kvs(kvs)),
             Output::ReadAll { ranges } => {
-                let ranges: Vec<String> = ranges.iter().map(|kvs| listed(kvs)).collect();
+                let ranges: Vec<String> = ranges.iter().map(|kvs| format_kvs(kvs)).collect();
                 f.write_str(&ranges.join(" and "))
             }
             Output::Compacted => f.write_str("compacted"),
@@ -147,11 +148,11 @@ impl fmt::Display for Output {
             Output::Once { output, sent, then } => {
                 write!(f, "{output}, sent {sent} times")?;
                 then.as_ref()
-                    .map_or(Ok(()), |then| write!(f, ", and then answered: {then}"))
+                    .map_or(Ok(()), |then| write!(f, ", and a resend returned: {then}"))
             }
-            Output::Lease(answer) => answer.fmt(f),
-            Output::Line(answer) => answer.fmt(f),
-            Output::Member(answer) => answer.fmt(f),
+            Output::Lease(response) => response.fmt(f),
+            Output::Line(response) => response.fmt(f),
+            Output::Member(response) => response.fmt(f),
             Output::Greeted { message } => f.write_str(message),
             Output::Txn { succeeded, results } => {
                 let results: Vec<String> = results.iter().map(Output::to_string).collect();
@@ -181,7 +182,7 @@ impl From<Output> for Answer {
     }
 }
 
-/// A value in words.
-pub(super) fn show(value: &Option<String>) -> String {
+/// Formats an optional value, abbreviating a long one.
+pub(super) fn format_value(value: &Option<String>) -> String {
     value.as_deref().map_or("(absent)".to_string(), brief)
 }

@@ -1,20 +1,23 @@
-//! A history of data that is spread over shards, one shard at a time: revisions are promised there, and nothing reaches over several.
+//! Splits the history of a sharded cluster into one history per shard.
 //!
-//! ```text
-//!   a shard: every key with one {tag} in front, or with the same beginning up to its first /; and others that fall to it
-//!   its history: what was asked of its keys, and of leases; what nodes did that any shard may show
-//! ```
+//! Revisions are only ordered within a shard, and no operation may span shards. Keys are in the
+//! same shard if they have the same leading `{tag}`, or the same prefix up to their first `/`.
+//! Other keys may hash to that shard too.
+//!
+//! A shard's history contains the operations on its keys, all lease operations, and the node
+//! observations that can affect it.
 
 use super::{
     Entry, EntryKind, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpId, Output, work_key,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many there are.
+/// The number of shards.
 const SHARDS: u32 = 64;
 
-/// What decides of a key, and whether every key that begins so is in the same shard.
-fn deciding(key: &str) -> (&str, bool) {
+/// Returns the part of `key` that determines its shard, and whether all keys that start with `key`
+/// are in that same shard.
+fn routing_prefix(key: &str) -> (&str, bool) {
     let end = if key.starts_with('{') {
         key.find('}')
     } else {
@@ -23,122 +26,132 @@ fn deciding(key: &str) -> (&str, bool) {
     end.map_or((key, false), |last| (&key[..=last], true))
 }
 
-/// The shard of a key: what `squall-cluster` says of it, too.
+/// Returns the shard of a key. This must agree with the routing in `squall-cluster`.
 pub fn shard_of(key: &str) -> u64 {
-    (crc32c::crc32c(deciding(key).0.as_bytes()) % SHARDS).into()
+    (crc32c::crc32c(routing_prefix(key).0.as_bytes()) % SHARDS).into()
 }
 
-/// Where an operation belongs.
+/// The shards that an operation concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
-    /// To one shard.
-    In(u64),
-    /// To each: it is about leases.
-    Everywhere,
-    /// To several at once: it is to be refused.
-    Several,
-    /// To none: it is about something else.
-    Nowhere,
+enum Scope {
+    /// Exactly one shard.
+    Shard(u64),
+    /// Every shard, because leases are global.
+    AllShards,
+    /// Keys of several shards. The server must reject such an operation.
+    CrossShard,
+    /// No shard, as for a membership request.
+    NoShard,
 }
 
-/// Where these shards are, of which `None` is any number of them.
-fn one(shards: impl IntoIterator<Item = Option<u64>>) -> Place {
+/// Returns the scope of an operation that accesses `shards`. A `None` item stands for a prefix that
+/// may span shards.
+fn common_scope(shards: impl IntoIterator<Item = Option<u64>>) -> Scope {
     let mut all = shards.into_iter();
     match all.next() {
-        Some(Some(shard)) if all.all(|other| other == Some(shard)) => Place::In(shard),
-        Some(_) => Place::Several,
-        None => Place::Nowhere,
+        Some(Some(shard)) if all.all(|other| other == Some(shard)) => Scope::Shard(shard),
+        Some(_) => Scope::CrossShard,
+        None => Scope::NoShard,
     }
 }
 
-fn of_prefix(prefix: &str) -> Option<u64> {
-    deciding(prefix).1.then(|| shard_of(prefix))
+fn shard_of_prefix(prefix: &str) -> Option<u64> {
+    routing_prefix(prefix).1.then(|| shard_of(prefix))
 }
 
-fn place(ask: &Op) -> Place {
-    match ask {
+fn scope_of(request: &Op) -> Scope {
+    match request {
         Op::Get { key } | Op::Put { key, .. } | Op::Cas { key, .. } | Op::Delete { key } => {
-            Place::In(shard_of(key))
+            Scope::Shard(shard_of(key))
         }
-        Op::Range { prefix, .. } => one([of_prefix(prefix)]),
-        Op::DeleteRange { from, .. } => one([of_prefix(from)]),
-        Op::Txn { .. } => one(ask.keys().into_iter().map(|key| Some(shard_of(key)))),
-        Op::Reads { reads, put, .. } => one(reads
-            .iter()
-            .map(|read| of_prefix(&read.prefix))
-            .chain(put.iter().map(|put| Some(shard_of(&put.key))))),
+        Op::Range { prefix, .. } => common_scope([shard_of_prefix(prefix)]),
+        Op::DeleteRange { from, .. } => common_scope([shard_of_prefix(from)]),
+        Op::Txn { .. } => common_scope(request.keys().into_iter().map(|key| Some(shard_of(key)))),
+        Op::Reads { reads, put, .. } => common_scope(
+            reads
+                .iter()
+                .map(|read| shard_of_prefix(&read.prefix))
+                .chain(put.iter().map(|put| Some(shard_of(&put.key)))),
+        ),
         Op::Watch {
             prefix,
             single: true,
             ..
-        } => Place::In(shard_of(prefix)),
-        Op::Watch { prefix, .. } => one([of_prefix(prefix)]),
-        Op::Once { op, .. } => place(op),
-        Op::Lease(LeaseOp::Attach { key, .. }) => Place::In(shard_of(key)),
-        Op::Lease(_) => Place::Everywhere,
-        Op::Line(ask) => {
-            let (line, work) = (
-                shard_of(&format!("{}/", ask.name())),
-                shard_of(&work_key(ask.name())),
+        } => Scope::Shard(shard_of(prefix)),
+        Op::Watch { prefix, .. } => common_scope([shard_of_prefix(prefix)]),
+        Op::Once { op, .. } => scope_of(op),
+        Op::Lease(LeaseOp::Attach { key, .. }) => Scope::Shard(shard_of(key)),
+        Op::Lease(_) => Scope::AllShards,
+        Op::Line(request) => {
+            let (queue, work) = (
+                shard_of(&format!("{}/", request.name())),
+                shard_of(&work_key(request.name())),
             );
-            match ask {
-                LineOp::Work { fenced: true, .. } => one([Some(line), Some(work)]),
-                // Not a part of the line's history where it is written elsewhere.
-                LineOp::Work { .. } if line != work => Place::Nowhere,
-                _ => Place::In(line),
+            match request {
+                LineOp::Work { fenced: true, .. } => common_scope([Some(queue), Some(work)]),
+                // A write to another shard is not part of the wait queue's history.
+                LineOp::Work { .. } if queue != work => Scope::NoShard,
+                _ => Scope::Shard(queue),
             }
         }
-        Op::Compact { .. } | Op::Member(_) | Op::Hello { .. } => Place::Nowhere,
+        Op::Compact { .. } | Op::Member(_) | Op::Hello { .. } => Scope::NoShard,
     }
 }
 
-/// The shard that has all keys that it asks for, if it is one.
-pub fn only_shard(ask: &Op) -> Option<u64> {
-    if let Place::In(shard) = place(ask) {
+/// Returns the shard that contains all of the request's keys, if there is exactly one.
+pub fn only_shard(request: &Op) -> Option<u64> {
+    if let Scope::Shard(shard) = scope_of(request) {
         Some(shard)
     } else {
         None
     }
 }
 
-/// Whether it asks for keys of several shards at once, which is to be refused.
-pub(crate) fn over_several(ask: &Op) -> bool {
-    place(ask) == Place::Several
+/// Returns whether the request accesses keys of several shards, which the server must reject.
+pub(crate) fn spans_shards(request: &Op) -> bool {
+    scope_of(request) == Scope::CrossShard
 }
 
-/// What a node did, as any shard may show it; `None`: none does.
-fn shown(saw: &Observation) -> Option<Observation> {
-    match saw {
-        // A shard takes its past along, and so what was forgotten of it: the most that any group forgot bounds that.
-        Observation::Group { saw, .. } => {
-            let is_shown = matches!(
-                **saw,
+/// Returns the form in which an observation appears in shard histories, or `None` to omit it.
+fn observation_for_shards(observation: &Observation) -> Option<Observation> {
+    match observation {
+        // A shard moves with its revision history and its compaction point, so the highest
+        // compaction of any group is an upper bound for the shard's.
+        Observation::Group {
+            saw: observation, ..
+        } => {
+            let is_relevant = matches!(
+                **observation,
                 Observation::Forgot { .. }
                     | Observation::SnapshotInstalled { .. }
                     | Observation::Shard { .. }
             );
-            is_shown.then(|| (**saw).clone())
+            is_relevant.then(|| (**observation).clone())
         }
         other => Some(other.clone()),
     }
 }
 
-/// Whether it is told of a log and no key: most of a history is, and nobody's business who looks at keys.
-pub(super) fn is_of_a_log(saw: &Observation) -> bool {
-    match saw {
+/// Returns whether an observation concerns only the Raft log. Most entries of a history do, and the
+/// key-value checkers do not need them.
+pub(super) fn is_log_observation(observation: &Observation) -> bool {
+    match observation {
         Observation::Append { .. }
         | Observation::Synced { .. }
         | Observation::Commit { .. }
         | Observation::Apply { .. }
         | Observation::Purge { .. }
         | Observation::Vote { .. } => true,
-        Observation::Group { saw, .. } => is_of_a_log(saw),
+        Observation::Group {
+            saw: observation, ..
+        } => is_log_observation(observation),
         _ => false,
     }
 }
 
-/// Of an answer about a lease, what concerns this shard. Its revision is that of the leases.
-fn of_lease(output: &Output, shard: u64) -> Output {
+/// Restricts a lease response to the keys of `shard`. The caller drops the response's revision,
+/// which counts lease changes and not changes to the shard.
+fn lease_output_for_shard(output: &Output, shard: u64) -> Output {
     match output {
         Output::Lease(LeaseOutput::Left { ttl, keys }) => {
             let keys = keys
@@ -152,8 +165,9 @@ fn of_lease(output: &Output, shard: u64) -> Output {
     }
 }
 
-/// The history of each shard of which anything was asked, by its number. `None`: the data is in one place.
-pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
+/// Returns the history of each shard that an operation accessed, by shard number, or `None` if the
+/// cluster is not sharded.
+pub(super) fn split_by_shard(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
     entries.iter().find(|entry| {
         matches!(
             &entry.what,
@@ -163,16 +177,19 @@ pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
             }
         )
     })?;
-    let mut places: BTreeMap<OpId, Place> = BTreeMap::new();
+    let mut scopes: BTreeMap<OpId, Scope> = BTreeMap::new();
     for entry in entries {
-        if let EntryKind::Invoke { op, ask, .. } = &entry.what {
-            places.insert(*op, place(ask));
+        if let EntryKind::Invoke {
+            op, ask: request, ..
+        } = &entry.what
+        {
+            scopes.insert(*op, scope_of(request));
         }
     }
-    let used: BTreeSet<u64> = places
+    let used: BTreeSet<u64> = scopes
         .values()
-        .filter_map(|place| {
-            if let Place::In(shard) = place {
+        .filter_map(|scope| {
+            if let Scope::Shard(shard) = scope {
                 Some(*shard)
             } else {
                 None
@@ -190,32 +207,41 @@ pub(super) fn shards(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entry>>> {
             | EntryKind::Heard { op, .. } => Some(op),
             _ => None,
         };
-        let place = op.map_or(Place::Everywhere, |op| {
-            places.get(op).copied().unwrap_or(Place::Nowhere)
+        let scope = op.map_or(Scope::AllShards, |op| {
+            scopes.get(op).copied().unwrap_or(Scope::NoShard)
         });
-        match place {
-            Place::Nowhere | Place::Several => {}
-            Place::In(shard) => all.entry(shard).or_default().push(Entry {
+        match scope {
+            Scope::NoShard | Scope::CrossShard => {}
+            Scope::Shard(shard) => all.entry(shard).or_default().push(Entry {
                 t: *t,
                 what: what.clone(),
             }),
-            Place::Everywhere => {
+            Scope::AllShards => {
                 for (shard, part) in &mut all {
                     let what = match what {
                         EntryKind::Ok { op, output, .. } => EntryKind::Ok {
                             op: *op,
-                            output: of_lease(output, *shard),
+                            output: lease_output_for_shard(output, *shard),
                             position: None,
                         },
                         EntryKind::Node {
-                            saw: Observation::Group { saw, .. },
+                            saw:
+                                Observation::Group {
+                                    saw: observation, ..
+                                },
                             ..
-                        } if matches!(**saw, Observation::Shard { shard: other, .. } if other != *shard) =>
+                        } if matches!(**observation, Observation::Shard { shard: other, .. } if other != *shard) =>
                         {
                             continue;
                         }
-                        EntryKind::Node { node, saw } => match shown(saw) {
-                            Some(saw) => EntryKind::Node { node: *node, saw },
+                        EntryKind::Node {
+                            node,
+                            saw: observation,
+                        } => match observation_for_shards(observation) {
+                            Some(observation) => EntryKind::Node {
+                                node: *node,
+                                saw: observation,
+                            },
                             None => continue,
                         },
                         other => other.clone(),
@@ -234,7 +260,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_operation_belongs_to_one_shard_or_to_none() {
+    fn classifies_operations_by_shard() {
         let get = |key: &str| Op::Get { key: key.into() };
         let txn = |keys: &[&str]| Op::Txn {
             compare: vec![],
@@ -246,36 +272,39 @@ mod tests {
                 .collect(),
             otherwise: vec![],
         };
-        assert_eq!(place(&get("a/1")), place(&get("a/2")));
-        assert_eq!(place(&txn(&["{t}x", "{t}y"])), Place::In(shard_of("{t}")));
-        assert_eq!(place(&txn(&["a/1", "b/1"])), Place::Several);
-        assert_eq!(place(&txn(&[])), Place::Nowhere);
+        assert_eq!(scope_of(&get("a/1")), scope_of(&get("a/2")));
         assert_eq!(
-            place(&Op::Range {
+            scope_of(&txn(&["{t}x", "{t}y"])),
+            Scope::Shard(shard_of("{t}"))
+        );
+        assert_eq!(scope_of(&txn(&["a/1", "b/1"])), Scope::CrossShard);
+        assert_eq!(scope_of(&txn(&[])), Scope::NoShard);
+        assert_eq!(
+            scope_of(&Op::Range {
                 prefix: "a/".into(),
                 at: None
             }),
-            Place::In(shard_of("a/1"))
+            Scope::Shard(shard_of("a/1"))
         );
         assert_eq!(
-            place(&Op::Range {
+            scope_of(&Op::Range {
                 prefix: "a".into(),
                 at: None
             }),
-            Place::Several
+            Scope::CrossShard
         );
         assert_eq!(
-            place(&Op::Lease(LeaseOp::Revoke { lease: LeaseId(1) })),
-            Place::Everywhere
+            scope_of(&Op::Lease(LeaseOp::Revoke { lease: LeaseId(1) })),
+            Scope::AllShards
         );
     }
 
     #[test]
-    fn a_shard_shows_its_own_keys_and_the_leases() {
-        let ask = |op, ask| EntryKind::Invoke {
+    fn shard_history_has_its_keys_and_all_leases() {
+        let request = |op, request| EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
-            ask,
+            ask: request,
         };
         let left = LeaseOutput::Left {
             ttl: 1,
@@ -285,53 +314,53 @@ mod tests {
             group: 1,
             saw: Box::new(Observation::Forgot { before: 7 }),
         };
-        let whats = vec![
-            ask(1, Op::Get { key: "a/1".into() }),
+        let kinds = vec![
+            request(1, Op::Get { key: "a/1".into() }),
             EntryKind::Node {
                 node: NodeId(1),
                 saw: group,
             },
-            ask(2, Op::Get { key: "b/1".into() }),
-            ask(3, Op::Lease(LeaseOp::TimeLeft { lease: LeaseId(1) })),
+            request(2, Op::Get { key: "b/1".into() }),
+            request(3, Op::Lease(LeaseOp::TimeLeft { lease: LeaseId(1) })),
             EntryKind::Ok {
                 op: OpId(3),
                 output: Output::Lease(left),
                 position: Some(4),
             },
         ];
-        let entries: Vec<Entry> = whats
+        let entries: Vec<Entry> = kinds
             .into_iter()
             .map(|what| Entry {
                 t: SimTime(1),
                 what,
             })
             .collect();
-        let all = shards(&entries).expect("there are groups");
+        let all = split_by_shard(&entries).expect("the history has a group observation");
         assert_eq!(
             all.keys().copied().collect::<BTreeSet<_>>(),
             [shard_of("a/"), shard_of("b/")].into()
         );
-        let of_a = &all[&shard_of("a/")];
+        let shard_a = &all[&shard_of("a/")];
         let of_lease = Output::Lease(LeaseOutput::Left {
             ttl: 1,
             keys: vec!["a/1".into()],
         });
-        assert_eq!(of_a.len(), 4);
+        assert_eq!(shard_a.len(), 4);
         assert_eq!(
-            of_a[1].what,
+            shard_a[1].what,
             EntryKind::Node {
                 node: NodeId(1),
                 saw: Observation::Forgot { before: 7 }
             }
         );
         assert_eq!(
-            of_a[3].what,
+            shard_a[3].what,
             EntryKind::Ok {
                 op: OpId(3),
                 output: of_lease,
                 position: None
             }
         );
-        assert!(shards(&entries[2..]).is_none());
+        assert!(split_by_shard(&entries[2..]).is_none());
     }
 }

@@ -1,45 +1,46 @@
-//! Operations on ranges, said key by key, as checkers look at them.
+//! Rewrites compound operations as the simpler operations that checkers understand.
 //!
-//! ```text
-//!   delete from kv/2 up to kv/4: {kv/3 = a}     is     txn [get kv/2, delete kv/2, get kv/3, delete kv/3]: [-, 0, a, 1]
-//!   read at once kv/* and kv/* at revision 7    is     range kv/*, and a read of revision 7
-//!   read at once kv/*, then put kv/1 = a: at 9  is     put kv/1 = a, and a read of revision 8
-//!   read serializably kv/*, at revision 9       is     a read of revision 9
-//! ```
+//! | operation | rewritten as |
+//! | --- | --- |
+//! | range delete | a transaction that gets and deletes each key in the range |
+//! | atomic reads | a range read, and historical reads for the other ranges |
+//! | atomic reads and a put, at revision 9 | the put, and historical reads of revision 8 |
+//! | serializable reads, at revision 9 | historical reads of revision 9 |
 //!
-//! The keys are those that the history names: no other key can be there.
+//! A range expands to the keys that the history names, since no other key can exist.
 
 use super::{Act, CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read};
 use std::collections::BTreeSet;
 
-/// Every key that an operation on keys and values names.
+/// Returns every key that a key-value operation in `ops` names.
 pub(crate) fn keys_of(ops: &[CompletedOp]) -> BTreeSet<String> {
     let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect();
     keys.into_iter().map(str::to_string).collect()
 }
 
-/// What was asked in a session, as if it was not: it happened once, or it is wrong.
-pub(crate) fn without_session(op: &mut CompletedOp) {
-    while let Op::Once { op: within, .. } = &mut op.ask {
-        op.ask = std::mem::replace(within, Op::Compact { revision: 0 });
+/// Replaces a session request and its response with the inner ones. Checkers then require that it
+/// took effect exactly once, like any other operation.
+pub(crate) fn unwrap_session(op: &mut CompletedOp) {
+    while let Op::Once { op: inner, .. } = &mut op.ask {
+        op.ask = std::mem::replace(inner, Op::Compact { revision: 0 });
     }
-    if let OpEnd::Ok(_, answer) = &mut op.end {
-        while let Output::Once { output, .. } = answer {
-            *answer = std::mem::replace(output, Output::Done);
+    if let OpEnd::Ok(_, response) = &mut op.end {
+        while let Output::Once { output, .. } = response {
+            *response = std::mem::replace(output, Output::Done);
         }
     }
 }
 
-/// The same operation, without ranges.
-pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
-    let answer = if let OpEnd::Ok(_, output) = &op.end {
+/// Rewrites a range delete or a transaction of reads in place. `keys` are all keys of the history.
+pub(crate) fn expand_ranges(op: &mut CompletedOp, keys: &BTreeSet<String>) {
+    let response = if let OpEnd::Ok(_, output) = &op.end {
         Some(output)
     } else {
         None
     };
-    let (then, results) = match (&op.ask, answer) {
-        (Op::DeleteRange { from, to }, answer) => {
-            let shown = match answer {
+    let (then, results) = match (&op.ask, response) {
+        (Op::DeleteRange { from, to }, response) => {
+            let shown = match response {
                 Some(Output::Removed { kvs, .. }) => &kvs[..],
                 _ => &[],
             };
@@ -52,16 +53,19 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                 .collect();
             let mut results = Vec::new();
             for key in &all {
-                let was = value_of(shown, key);
+                let previous = value_of(shown, key);
                 results.extend([
-                    Output::Got { value: was.clone() },
+                    Output::Got {
+                        value: previous.clone(),
+                    },
                     Output::Deleted {
-                        count: u64::from(was.is_some()),
+                        count: u64::from(previous.is_some()),
                     },
                 ]);
             }
-            // A count that does not fit what is shown, or a key that was not asked for, is no answer that there can be.
-            if let Some(Output::Removed { kvs, count }) = answer
+            // A wrong count or a key outside the range makes the response invalid. Empty results
+            // make the checker reject it.
+            if let Some(Output::Removed { kvs, count }) = response
                 && (kvs.len() as u64 != *count
                     || kvs.iter().any(|kv| !(from..to).contains(&&kv.key)))
             {
@@ -85,9 +89,9 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                 put,
                 serializable: false,
             },
-            answer,
-        ) if op.position.is_none() && answer.is_some() => {
-            expanded(reads, put.as_ref(), answer, keys)
+            response,
+        ) if op.position.is_none() && response.is_some() => {
+            reads_as_gets(reads, put.as_ref(), response, keys)
         }
         (
             Op::Reads {
@@ -95,11 +99,11 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                 put,
                 serializable: false,
             },
-            answer,
+            response,
         ) => {
-            let is_whole = answer.is_none_or(|answer| fits(reads, answer));
+            let is_well_formed = response.is_none_or(|response| matches_reads(reads, response));
             let first = reads.iter().position(|read| read.at.is_none());
-            let (ask, told) = match (put, first) {
+            let (request, simplified) = match (put, first) {
                 (Some(put), _) => (
                     Op::Put {
                         key: put.key.clone(),
@@ -108,7 +112,7 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                     Output::Done,
                 ),
                 (None, Some(first)) => {
-                    let kvs = if let Some(Output::ReadAll { ranges }) = answer {
+                    let kvs = if let Some(Output::ReadAll { ranges }) = response {
                         ranges.get(first).cloned()
                     } else {
                         None
@@ -135,12 +139,12 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                     },
                 ),
             };
-            op.ask = ask;
-            // What is no answer to this question stays as it is: no specification gives it.
+            op.ask = request;
+            // A malformed response is left unchanged, so that the checker rejects it.
             if let OpEnd::Ok(_, output) = &mut op.end
-                && is_whole
+                && is_well_formed
             {
-                *output = told;
+                *output = simplified;
             }
             return;
         }
@@ -159,11 +163,12 @@ pub(crate) fn key_by_key(op: &mut CompletedOp, keys: &BTreeSet<String>) {
     }
 }
 
-/// Reads in a transaction whose answer tells no revision, as gets of every key.
-fn expanded(
+/// Expands a transaction of reads to a get of every key, and returns the steps and their results.
+/// This is for responses that report no revision.
+fn reads_as_gets(
     reads: &[Read],
     put: Option<&Put>,
-    answer: Option<&Output>,
+    response: Option<&Output>,
     keys: &BTreeSet<String>,
 ) -> (Vec<Act>, Vec<Output>) {
     let (mut then, mut results) = (vec![], vec![]);
@@ -172,7 +177,7 @@ fn expanded(
         .enumerate()
         .filter(|(_, read)| read.at.is_none())
     {
-        let shown = match answer {
+        let shown = match response {
             Some(Output::ReadAll { ranges }) => ranges.get(i).map_or(&[][..], Vec::as_slice),
             _ => &[],
         };
@@ -195,19 +200,19 @@ fn expanded(
         value: put.value.clone(),
     }));
     results.extend(put.iter().map(|_| Output::Done));
-    if answer.is_some_and(|answer| !fits(reads, answer)) {
+    if response.is_some_and(|response| !matches_reads(reads, response)) {
         results.clear();
     }
     (then, results)
 }
 
-/// Whether there is an answer to each question, and of no other keys.
-fn fits(reads: &[Read], answer: &Output) -> bool {
-    let own = |(read, kvs): (&Read, &Vec<KeyValue>)| {
+/// Returns whether `response` has one result per read, each with only keys that match its prefix.
+fn matches_reads(reads: &[Read], response: &Output) -> bool {
+    let is_in_range = |(read, kvs): (&Read, &Vec<KeyValue>)| {
         kvs.iter()
             .all(|kv| kv.key.starts_with(read.prefix.as_str()))
     };
-    matches!(answer, Output::ReadAll { ranges } if ranges.len() == reads.len() && reads.iter().zip(ranges).all(own))
+    matches!(response, Output::ReadAll { ranges } if ranges.len() == reads.len() && reads.iter().zip(ranges).all(is_in_range))
 }
 
 fn value_of(shown: &[KeyValue], key: &str) -> Option<String> {
@@ -217,10 +222,15 @@ fn value_of(shown: &[KeyValue], key: &str) -> Option<String> {
         .map(|kv| kv.value.clone())
 }
 
-/// The reads in it that are of one revision whenever they happened: those of the past; those that are serializable, which are
-/// of the revision that they tell, and may have been answered at any time before; and beside the first one that is of now the others.
-/// What is read before something is written is of the revision before.
-pub(crate) fn as_of(op: &CompletedOp) -> Vec<CompletedOp> {
+/// Returns the parts of a transaction of reads that can be checked against a fixed revision, each
+/// as a historical range read. These are:
+///
+/// * reads of an explicit revision;
+/// * serializable reads, at the revision that the response reports. They may be stale, so they
+///   count as invoked at the start of the history;
+/// * reads that precede a put, at the revision before the put;
+/// * all other reads except the first, which [`expand_ranges`] turns into a range read.
+pub(crate) fn historical_reads(op: &CompletedOp) -> Vec<CompletedOp> {
     let (
         Op::Reads {
             reads,
@@ -233,7 +243,7 @@ pub(crate) fn as_of(op: &CompletedOp) -> Vec<CompletedOp> {
     else {
         return vec![];
     };
-    let OpEnd::Ok(told, _) = op.end else {
+    let OpEnd::Ok(returned, _) = op.end else {
         return vec![];
     };
     let first = reads
@@ -247,7 +257,7 @@ pub(crate) fn as_of(op: &CompletedOp) -> Vec<CompletedOp> {
             at: Some(at.unwrap_or(now)),
         },
         invoked_at: if *serializable { 0 } else { op.invoked_at },
-        end: OpEnd::Ok(told, Output::Ranged { kvs: kvs.clone() }),
+        end: OpEnd::Ok(returned, Output::Ranged { kvs: kvs.clone() }),
         ..op.clone()
     };
     reads
@@ -274,24 +284,29 @@ mod tests {
         }
     }
 
-    /// A put of `k2` and of `k5`, and this one, answered at revision 7.
-    fn history(ask: Op, output: Option<Output>) -> Vec<Entry> {
+    /// Returns a history with puts of `k2` and `k5`, and then `request`, which returns `output` at
+    /// revision 7.
+    fn history(request: Op, output: Option<Output>) -> Vec<Entry> {
         let put = |key: &str| Op::Put {
             key: key.into(),
             value: "v".into(),
         };
-        let invoke = |op, ask| EntryKind::Invoke {
+        let invoke = |op, request| EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
-            ask,
+            ask: request,
         };
-        let mut whats = vec![invoke(1, put("k2")), invoke(2, put("k5")), invoke(3, ask)];
-        whats.extend(output.map(|output| EntryKind::Ok {
+        let mut kinds = vec![
+            invoke(1, put("k2")),
+            invoke(2, put("k5")),
+            invoke(3, request),
+        ];
+        kinds.extend(output.map(|output| EntryKind::Ok {
             op: OpId(3),
             output,
             position: Some(7),
         }));
-        whats
+        kinds
             .into_iter()
             .enumerate()
             .map(|(t, what)| Entry {
@@ -301,7 +316,7 @@ mod tests {
             .collect()
     }
 
-    fn told(view: &View<'_>) -> String {
+    fn describe(view: &View<'_>) -> String {
         let op = &view.ops()[2];
         let as_of = view.as_of().iter().map(|op| {
             format!(
@@ -320,12 +335,12 @@ mod tests {
     }
 
     #[test]
-    fn without_a_revision_reads_are_gets_of_every_key() {
+    fn reads_without_revision_expand_to_gets() {
         let reads = vec![Read {
             prefix: "k".into(),
             at: None,
         }];
-        let ask = Op::Reads {
+        let request = Op::Reads {
             reads,
             put: Some(Put {
                 key: "k2".into(),
@@ -338,13 +353,13 @@ mod tests {
                 vec![kv("k2", "v")],
                 "txn if  then [get k2, get k5, put k2 = w] else []: then [v, (absent), ok]",
             ),
-            // A key that was not asked for.
+            // A key outside the requested range.
             (
                 vec![kv("x", "v")],
                 "txn if  then [get k2, get k5, get x, put k2 = w] else []: then []",
             ),
         ] {
-            let mut history = history(ask.clone(), Some(Output::ReadAll { ranges: vec![kvs] }));
+            let mut history = history(request.clone(), Some(Output::ReadAll { ranges: vec![kvs] }));
             if let Some(Entry {
                 what: EntryKind::Ok {
                     position: revision, ..
@@ -354,12 +369,12 @@ mod tests {
             {
                 *revision = None;
             }
-            assert_eq!(told(&View::new(&history)), expect);
+            assert_eq!(describe(&View::new(&history)), expect);
         }
     }
 
     #[test]
-    fn ranges_are_told_key_by_key() {
+    fn range_operations_expand_key_by_key() {
         let range = || Op::DeleteRange {
             from: "k1".into(),
             to: "k5".into(),
@@ -376,7 +391,7 @@ mod tests {
         let both = || Output::ReadAll {
             ranges: vec![vec![kv("k2", "a")], vec![]],
         };
-        for (ask, output, expect) in [
+        for (request, output, expect) in [
             (range(), None, "txn if  then [get k2, delete k2] else []: ?"),
             (
                 range(),
@@ -386,7 +401,7 @@ mod tests {
                 }),
                 "txn if  then [get k2, delete k2, get k3, delete k3] else []: then [(absent), 0 deleted, x, 1 deleted]",
             ),
-            // No answer that there can be.
+            // An impossible response: `k5` is outside the range.
             (
                 range(),
                 Some(Output::Removed {
@@ -428,7 +443,7 @@ mod tests {
                 }),
                 "put k9 = w: ok; range k2* at revision 6: {} (from 2)",
             ),
-            // A key that was not asked for.
+            // A key outside the requested range.
             (
                 Op::Reads {
                     reads: vec![read("k2", None), read("k", None)],
@@ -442,10 +457,10 @@ mod tests {
             ),
         ] {
             let is_removal = matches!(output, Some(Output::Removed { .. }));
-            let history = history(ask, output);
+            let history = history(request, output);
             let view = View::new(&history);
-            assert_eq!(told(&view), expect);
-            // What is deleted, or read before something is written, is of the revision before.
+            assert_eq!(describe(&view), expect);
+            // The keys that a range delete returns are from the revision before the delete.
             let seen: Vec<_> = view.shown().iter().map(|shown| shown.seen_at).collect();
             assert!(!is_removal || seen == [Some(6)], "{seen:?}");
         }

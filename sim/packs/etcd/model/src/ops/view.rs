@@ -1,4 +1,4 @@
-//! A history of this service without its effects, as checkers look at it.
+//! The typed view of a history that this service's checkers use.
 
 use super::{
     CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, shard, spread,
@@ -10,30 +10,33 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-type Plain<'h> = squall_history::View<'h, Op, Output, StreamEvent>;
+type BaseView<'h> = squall_history::View<'h, Op, Output, StreamEvent>;
 
-/// A history without its effects. What it tells besides operations is told as [`squall_history::View`] does.
+/// A history without its effects, with this service's request and response types.
+///
+/// It dereferences to [`squall_history::View`] for everything other than operations.
 pub struct View<'h> {
-    plain: Plain<'h>,
-    /// Put together when somebody asks for them first.
+    base: BaseView<'h>,
+    /// The operations, computed on first use.
     ops: Arc<OnceLock<Operations>>,
     is_shard: bool,
 }
 
 impl<'h> Deref for View<'h> {
-    type Target = Plain<'h>;
+    type Target = BaseView<'h>;
 
-    fn deref(&self) -> &Plain<'h> {
-        &self.plain
+    fn deref(&self) -> &BaseView<'h> {
+        &self.base
     }
 }
 
-/// A history that everybody carries, as this pack knows it. Made once for all checkers.
-struct Known {
-    /// `None`: it is another service's.
+/// A type-erased history converted to this service's types. It is computed once and shared by all
+/// checkers.
+struct TypedHistory {
+    /// The typed entries, or `None` if the history is from another service.
     entries: Option<Vec<Entry>>,
     ops: Arc<OnceLock<Operations>>,
-    /// The same of each shard. `None`: there is but one.
+    /// The history of each shard, or `None` if the cluster is not sharded.
     shards: OnceLock<Option<BTreeMap<u64, Shard>>>,
 }
 
@@ -42,19 +45,19 @@ struct Shard {
     ops: Arc<OnceLock<Operations>>,
 }
 
-impl Known {
-    fn of<'v>(view: &'v squall_history::View<'_>) -> &'v Known {
-        view.once(|| Known {
-            entries: Known::typed(view),
+impl TypedHistory {
+    fn of<'v>(view: &'v squall_history::View<'_>) -> &'v TypedHistory {
+        view.once(|| TypedHistory {
+            entries: TypedHistory::typed(view),
             ops: Arc::default(),
             shards: OnceLock::new(),
         })
     }
 
     fn typed(view: &squall_history::View<'_>) -> Option<Vec<Entry>> {
-        let concerns = |entry: &&squall_history::Entry| !matches!(&entry.what, EntryKind::Node { saw, .. } if shard::is_of_a_log(saw));
-        let entries = || view.entries().map(|(_, entry)| entry).filter(concerns);
-        // Counted first: what grows is there twice while it is moved.
+        let is_relevant = |entry: &&squall_history::Entry| !matches!(&entry.what, EntryKind::Node { saw: observation, .. } if shard::is_log_observation(observation));
+        let entries = || view.entries().map(|(_, entry)| entry).filter(is_relevant);
+        // Count first, because a growing vector needs twice its memory while it is reallocated.
         let mut typed = Vec::with_capacity(entries().count());
         for entry in entries() {
             typed.push(entry.typed()?);
@@ -66,25 +69,25 @@ impl Known {
 #[derive(Default)]
 struct Operations {
     all: Vec<CompletedOp>,
-    as_of: Vec<CompletedOp>,
-    shown: Vec<Shown>,
+    historical_reads: Vec<CompletedOp>,
+    returned_keys: Vec<Shown>,
 }
 
-/// Keys as an answer showed them that is not that of a plain range read.
+/// The keys that a range delete or a transaction of reads returned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shown {
-    /// Whose answer.
+    /// The operation that returned the keys.
     pub op: OpId,
-    /// When it was answered.
+    /// The time of the response.
     pub at: SimTime,
-    /// Of which revision, at the latest.
+    /// The store revision at which the keys were read, if known.
     pub seen_at: Option<u64>,
-    /// The keys, in order.
+    /// The keys, sorted by key.
     pub kvs: Vec<KeyValue>,
 }
 
-/// What the answer of a deletion or of reads in a transaction showed.
-fn shown(op: &CompletedOp) -> Vec<Shown> {
+/// Returns the keys in the response to a range delete or a transaction of reads.
+fn returned_keys(op: &CompletedOp) -> Vec<Shown> {
     let OpEnd::Ok(at, output) = &op.end else {
         return vec![];
     };
@@ -110,33 +113,36 @@ fn shown(op: &CompletedOp) -> Vec<Shown> {
 }
 
 impl<'h> View<'h> {
-    /// The view of a history.
+    /// Creates a view of typed entries.
     pub fn new(entries: &'h [Entry]) -> View<'h> {
         View {
-            plain: Plain::new(entries),
+            base: BaseView::new(entries),
             ops: Arc::default(),
             is_shard: false,
         }
     }
 
-    /// What this says of the history that is viewed there; `None` where it is another service's.
-    pub fn of<R>(view: &squall_history::View<'_>, say: impl FnOnce(&View<'_>) -> R) -> Option<R> {
-        let known = Known::of(view);
-        Some(say(&View {
-            plain: Plain::new(known.entries.as_deref()?),
-            ops: known.ops.clone(),
+    /// Calls `f` with the typed form of `view`. Returns `None` if the history is from another
+    /// service.
+    pub fn of<R>(view: &squall_history::View<'_>, f: impl FnOnce(&View<'_>) -> R) -> Option<R> {
+        let history = TypedHistory::of(view);
+        Some(f(&View {
+            base: BaseView::new(history.entries.as_deref()?),
+            ops: history.ops.clone(),
             is_shard: false,
         }))
     }
 
-    /// What this says of each shard, with its number, until it says something. Where the data is in one place it is asked of all, without
-    /// one. `None` where it is another service's.
+    /// Calls `f` with the view and the number of each shard, and returns its first `Some` result.
+    ///
+    /// For an unsharded history, calls `f` once with the whole history and no shard number. The
+    /// outer `Option` is `None` if the history is from another service.
     pub fn of_shards<R>(
         view: &squall_history::View<'_>,
-        mut say: impl FnMut(&View<'_>, Option<u64>) -> Option<R>,
+        mut f: impl FnMut(&View<'_>, Option<u64>) -> Option<R>,
     ) -> Option<Option<R>> {
-        let known = Known::of(view);
-        let entries = known.entries.as_deref()?;
+        let history = TypedHistory::of(view);
+        let entries = history.entries.as_deref()?;
         let split = || {
             let shard = |(shard, entries)| {
                 (
@@ -147,21 +153,21 @@ impl<'h> View<'h> {
                     },
                 )
             };
-            shard::shards(entries).map(|all| all.into_iter().map(shard).collect())
+            shard::split_by_shard(entries).map(|all| all.into_iter().map(shard).collect())
         };
-        let Some(shards) = known.shards.get_or_init(split) else {
-            return Some(say(
+        let Some(shards) = history.shards.get_or_init(split) else {
+            return Some(f(
                 &View {
-                    plain: Plain::new(entries),
-                    ops: known.ops.clone(),
+                    base: BaseView::new(entries),
+                    ops: history.ops.clone(),
                     is_shard: false,
                 },
                 None,
             ));
         };
-        let view = |shard: &Shard, say: &mut dyn FnMut(&View<'_>) -> Option<R>| {
-            say(&View {
-                plain: Plain::new(&shard.entries),
+        let view = |shard: &Shard, f: &mut dyn FnMut(&View<'_>) -> Option<R>| {
+            f(&View {
+                base: BaseView::new(&shard.entries),
                 ops: shard.ops.clone(),
                 is_shard: true,
             })
@@ -169,36 +175,42 @@ impl<'h> View<'h> {
         Some(
             shards
                 .iter()
-                .find_map(|(number, shard)| view(shard, &mut |view| say(view, Some(*number)))),
+                .find_map(|(number, shard)| view(shard, &mut |view| f(view, Some(*number)))),
         )
     }
 
-    /// Whether others' keys take revisions in between.
+    /// Returns whether this view covers a single shard. If so, writes to other shards also consume
+    /// revisions.
     pub fn is_shard(&self) -> bool {
         self.is_shard
     }
 
-    /// Every operation with its end, in order of invocation. What was asked in a session is told as if it was not. The deletion of a range is told as a transaction of gets and deletes, reads
-    /// in one transaction as a range read or a put; the rest of those is in [`View::as_of`].
+    /// Returns every operation with its outcome, in order of invocation.
+    ///
+    /// Session requests are unwrapped. A range delete appears as a transaction of gets and deletes.
+    /// A transaction of reads appears as a range read or a put, and its other reads are in
+    /// [`View::as_of`].
     pub fn ops(&self) -> &[CompletedOp] {
         &self.operations().all
     }
 
-    /// Reads of one revision that are a part of an operation, or that may be old: each as a range read of the past. Those that may
-    /// be old count as invoked at the beginning.
+    /// Returns the reads within transactions that refer to a fixed revision, each as a historical
+    /// range read. Serializable reads may be stale, so they count as invoked at the start of the
+    /// history.
     pub fn as_of(&self) -> &[CompletedOp] {
-        &self.operations().as_of
+        &self.operations().historical_reads
     }
 
-    /// What answers showed of keys that [`View::ops`] tells without its revisions.
+    /// Returns the keys in the responses to range deletes and transactions of reads, including the
+    /// revision metadata that [`View::ops`] can omit.
     pub fn shown(&self) -> &[Shown] {
-        &self.operations().shown
+        &self.operations().returned_keys
     }
 
     fn operations(&self) -> &Operations {
         self.ops.get_or_init(|| {
-            let mut all = self.plain.to_ops();
-            all.iter_mut().for_each(spread::without_session);
+            let mut all = self.base.to_ops();
+            all.iter_mut().for_each(spread::unwrap_session);
             let ranges =
                 |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });
             if !all.iter().any(ranges) {
@@ -208,10 +220,15 @@ impl<'h> View<'h> {
                 };
             }
             let keys = spread::keys_of(&all);
-            let as_of = all.iter().flat_map(spread::as_of).collect();
-            let shown = all.iter().flat_map(shown).collect();
-            all.iter_mut().for_each(|op| spread::key_by_key(op, &keys));
-            Operations { all, as_of, shown }
+            let as_of = all.iter().flat_map(spread::historical_reads).collect();
+            let shown = all.iter().flat_map(returned_keys).collect();
+            all.iter_mut()
+                .for_each(|op| spread::expand_ranges(op, &keys));
+            Operations {
+                all,
+                historical_reads: as_of,
+                returned_keys: shown,
+            }
         })
     }
 }

@@ -20,7 +20,7 @@ use store::{Operation, Request, Response, Store};
 /// If a record is not in the format of etcd's robustness tests.
 pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
     let history = RawHistory {
-        calls: history.calls.iter().map(reopened).collect(),
+        calls: history.calls.iter().map(reopen_if_unknown).collect(),
         remarks: vec![],
     };
     let parse = |call: &RawCall| {
@@ -69,7 +69,8 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
     Ok(judged)
 }
 
-/// The same history for reports: each call's kind is a description such as `put a=1: revision 2`, in place of its input and output.
+/// Returns a copy of the history for reports, in which each call's kind is a description such as
+/// `put a=1: revision 2` that replaces its input and output.
 pub fn described(history: &RawHistory) -> RawHistory {
     let describe = |call: RawCall| {
         let Ok(Some((request, response))) = record::parse(&call) else {
@@ -92,13 +93,19 @@ pub fn described(history: &RawHistory) -> RawHistory {
         }
     };
     RawHistory {
-        calls: history.calls.iter().map(reopened).map(describe).collect(),
+        calls: history
+            .calls
+            .iter()
+            .map(reopen_if_unknown)
+            .map(describe)
+            .collect(),
         remarks: history.remarks.clone(),
     }
 }
 
-/// A request that ended with an error may take effect at any later time.
-fn reopened(call: &RawCall) -> RawCall {
+/// Marks a call that ended with an error as having an unknown outcome, because it may take effect
+/// at any later time.
+fn reopen_if_unknown(call: &RawCall) -> RawCall {
     match &call.end {
         RawEnd::Ok(Some(output)) if record::is_unknown(output) => RawCall {
             end: RawEnd::Unknown,

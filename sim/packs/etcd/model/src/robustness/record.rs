@@ -90,7 +90,7 @@ impl<'v> Object<'v> {
     }
 }
 
-/// Whether an `Output` leaves the outcome open.
+/// Returns whether an `Output` means that the request's outcome is unknown.
 pub(super) fn is_unknown(output: &Value) -> bool {
     Object::new(output, "Output").is_ok_and(|output| {
         ["Error", "Persisted", "PartialResponse"]
@@ -99,7 +99,8 @@ pub(super) fn is_unknown(output: &Value) -> bool {
     })
 }
 
-/// The request and, if it is known, the response. `None` if the record is not checked.
+/// Returns the request and, if it is known, the response. Returns `None` for a record that is not
+/// checked.
 pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)>, String> {
     let input = Object::new(&call.input, "Input")?;
     let kind = input.text("Type")?;

@@ -65,9 +65,9 @@ pub(super) struct Entry {
     /// The value's text, or its hash if it is long.
     pub(super) value: Value,
     pub(super) revision: i64,
-    /// 0 in the responses of older reports, which do not record it.
+    /// The key's version, or 0 in the responses of older reports, which do not record it.
     pub(super) version: i64,
-    /// 0 for none. Responses do not record it.
+    /// The id of the key's lease, or 0 for none. Responses do not record it.
     pub(super) lease: i64,
 }
 

@@ -1,4 +1,4 @@
-//! `hello`: clients that say hello.
+//! The `hello` workload: calls to the example greeting service.
 
 use crate::ops::{Answer, Op, Output, stream};
 use squall_scenario::{
@@ -8,13 +8,13 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// Greetings: MyService answers "Hello " and the name, on every node.
+    /// Calls MyService, which must respond with "Hello " and the given name on every node.
     pub(crate) struct Hello => Greeting, "the hello workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(1),
-        /// how fast they ask
+        /// request rate or think time
         @flat pace: Loop,
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
@@ -58,12 +58,12 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
         Some((
-            self.workload.pace.pace(&mut draws, self.workload.clients.0),
+            self.workload.pace.pace(&mut rng, self.workload.clients.0),
             Op::Hello {
                 name: format!("{}-{}", self.name, self.ordinal),
             },

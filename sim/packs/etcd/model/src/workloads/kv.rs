@@ -1,6 +1,8 @@
-//! `kv`: a key-value service used as its clients use it: deletes, transactions over several keys,
-//! prefix ranges, reads of the past, deletions of ranges, several reads in a transaction, reads that may be stale, compactions.
-//! Every value written is unique; some are large. The past is read near the last compaction more often than elsewhere.
+//! The `kv` and `txn` workloads: a mix of all key-value operations.
+//!
+//! The mix includes deletes, multi-key transactions, prefix ranges, historical reads, range
+//! deletes, transactions of reads, serializable reads and compactions. Every value written is
+//! unique, and some are large. Historical reads favour revisions near the last compaction.
 
 use crate::ops::{Act, Answer, Compare, Op, Output, Put, Read, SeededStream, stream};
 use squall_scenario::{
@@ -11,47 +13,47 @@ use squall_scenario::{
 use std::{collections::BTreeMap, sync::LazyLock};
 
 arguments! {
-    /// How many ask, how fast.
+    /// The number of clients and keys, and the request rate.
     pub(crate) struct Crowd => Crowding, "a workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(5),
-        /// how many keys; with more than 50, most range reads cover a part of them
+        /// number of keys; above 50, most range reads cover only some of them
         keys: Keys = Number(5),
-        /// how fast they ask
+        /// request rate or think time
         @flat pace: Loop,
     }
 }
 
 arguments! {
-    /// What they write.
+    /// Options for generating values.
     pub(crate) struct Writes => Writing, "a workload" {
-        /// how many values span several disk sectors
+        /// fraction of values that span several disk sectors
         large: Probability = Probability { numerator: 1, denominator: 8 },
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
 
 arguments! {
-    /// Gets, puts, deletes, transactions, ranges, reads of the past, compactions; every value is unique.
+    /// Gets, puts, deletes, transactions, range reads, historical reads and compactions.
     pub(crate) struct Kv => KeyValue, "the kv workload" {
-        /// who asks
+        /// clients, keys and request rate
         @flat crowd: Crowd,
-        /// how often each operation, by weight
+        /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[40, 30, 10, 30, 20, 10, 6, 14, 1]),
-        /// what they write
+        /// value size and seed
         @flat writes: Writes,
     }
 }
 
 arguments! {
-    /// Transactions above all, on the same keys as `kv`: swaps and moves over several keys.
+    /// Mostly multi-key transactions that swap or move values, on the same keys as `kv`.
     pub(crate) struct Txn => Transacting, "the txn workload" {
-        /// who asks
+        /// clients, keys and request rate
         @flat crowd: Crowd,
-        /// how often each operation, by weight
+        /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[10, 10, 0, 80, 20, 10, 5, 20, 0]),
-        /// what they write
+        /// value size and seed
         @flat writes: Writes,
     }
 }
@@ -74,21 +76,24 @@ impl Mixed for Ops {
     ];
 }
 
-/// Every key begins so.
+/// The prefix of every key.
 pub(super) const PREFIX: &str = "kv/";
 
-/// How far a read of the past looks back, in revisions.
-const PAST: u64 = 300;
+/// The maximum age of a historical read, in revisions.
+const MAX_LOOKBACK: u64 = 300;
 
 /// With up to this many keys, every range read covers all of them.
 const FULL_RANGE_KEYS: u64 = 50;
 
-/// The length of a large value: it spans two to four disk sectors.
-const LARGE: std::ops::RangeInclusive<u64> = 600..=1800;
+/// The length of a large value in bytes: two to four disk sectors.
+const LARGE_VALUE_LEN: std::ops::RangeInclusive<u64> = 600..=1800;
 
-/// What makes a value large. No two pieces of it look alike: a misplaced or stale sector shows.
-static FILLER: LazyLock<String> =
-    LazyLock::new(|| (0..LARGE.end() / 2).map(|i| format!("{i:x}.")).collect());
+/// The padding for large values. No part of it repeats, so a misplaced or stale sector is detected.
+static FILLER: LazyLock<String> = LazyLock::new(|| {
+    (0..LARGE_VALUE_LEN.end() / 2)
+        .map(|i| format!("{i:x}."))
+        .collect()
+});
 
 impl Kind for Kv {
     const NAME: &'static str = "kv";
@@ -100,7 +105,7 @@ impl Kind for Kv {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(used(&self.mix))
+        asks(sample_ops(&self.mix))
     }
 }
 
@@ -113,12 +118,12 @@ impl Kind for Txn {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(used(&self.mix))
+        asks(sample_ops(&self.mix))
     }
 }
 
-/// An operation of each kind that comes.
-fn used(mix: &Mix<Ops>) -> Vec<Op> {
+/// Returns one example of each kind of operation that has a weight in `mix`.
+fn sample_ops(mix: &Mix<Ops>) -> Vec<Op> {
     let (key, prefix) = (format!("{PREFIX}1"), PREFIX.to_string());
     mix.used([
         Op::Get { key: key.clone() },
@@ -178,25 +183,26 @@ impl Asks for Transacting {
 }
 
 pub(super) struct Source {
-    /// Every key begins so.
+    /// The prefix of every key.
     prefix: String,
-    crowd: Crowding,
+    load: Crowding,
     mix: Mix<Ops>,
     writes: Writing,
     name: String,
     client: u32,
     ordinal: u64,
-    /// What this client last saw in each key: what its transactions expect.
+    /// The last value that this client observed for each key. Its transactions compare against
+    /// these.
     seen: BTreeMap<String, Option<String>>,
-    /// The highest revision that it was told of.
+    /// The highest revision that this client has observed.
     revision: u64,
-    /// The last revision up to which it compacted.
-    floor: Option<u64>,
+    /// The revision of this client's last compaction.
+    compacted: Option<u64>,
 }
 
 impl Source {
     pub(super) fn new(
-        crowd: &Crowding,
+        load: &Crowding,
         mix: &Mix<Ops>,
         writes: &Writing,
         (client, name): (u32, &str),
@@ -204,7 +210,7 @@ impl Source {
     ) -> Source {
         Source {
             prefix: prefix.to_string(),
-            crowd: crowd.clone(),
+            load: load.clone(),
             mix: mix.clone(),
             writes: writes.clone(),
             name: name.to_string(),
@@ -212,78 +218,76 @@ impl Source {
             ordinal: 0,
             seen: BTreeMap::new(),
             revision: 0,
-            floor: None,
+            compacted: None,
         }
     }
 
-    fn key(&self, draws: &mut SeededStream) -> String {
-        format!("{}{}", self.prefix, draws.in_range(1..=self.crowd.keys.0))
+    fn key(&self, rng: &mut SeededStream) -> String {
+        format!("{}{}", self.prefix, rng.in_range(1..=self.load.keys.0))
     }
 
     /// The prefix of a range read. A history holds every response, so with many keys most reads cover only those with the same first
     /// digits, and a few cover all. A response then has about 30 keys on average, however many there are.
-    fn range_prefix(&self, draws: &mut SeededStream) -> String {
-        let keys = self.crowd.keys.0;
-        if keys <= FULL_RANGE_KEYS || draws.ratio(8, keys) {
+    fn range_prefix(&self, rng: &mut SeededStream) -> String {
+        let keys = self.load.keys.0;
+        if keys <= FULL_RANGE_KEYS || rng.ratio(8, keys) {
             return self.prefix.clone();
         }
-        let digits = if keys < 100 || draws.ratio(1, 8) {
-            1
-        } else {
-            2
-        };
-        let mut prefix = self.key(draws);
+        let digits = if keys < 100 || rng.ratio(1, 8) { 1 } else { 2 };
+        let mut prefix = self.key(rng);
         prefix.truncate(self.prefix.len() + digits);
         prefix
     }
 
-    /// A value that nobody else writes; `part` tells those of one operation apart.
-    fn value(&self, draws: &mut SeededStream, part: u32) -> String {
+    /// Returns a value that no other operation writes. `part` distinguishes the values within one
+    /// operation.
+    fn value(&self, rng: &mut SeededStream, part: u32) -> String {
         let mut value = format!("{}-{}", self.name, self.ordinal);
         if part > 1 {
             value.push_str(&format!(".{part}"));
         }
-        if draws.ratio(
+        if rng.ratio(
             u64::from(self.writes.large.numerator),
             u64::from(self.writes.large.denominator),
         ) {
-            let length = draws.in_range(LARGE) as usize;
+            let length = rng.in_range(LARGE_VALUE_LEN) as usize;
             value.push('~');
-            // Up to the end of a piece.
+            // Extend the padding to the next dot.
             if let Some(last) = length.checked_sub(value.len() + 1) {
                 value.push_str(
                     &FILLER[..=last
                         + FILLER[last..]
                             .find('.')
-                            .expect("each piece ends with a dot")],
+                            .expect("the filler has a dot after every number")],
                 );
             }
         }
         value
     }
 
-    /// A revision of the past, once there is one: near what this client compacted last as often as not.
-    fn past(&self, draws: &mut SeededStream) -> Option<u64> {
-        let at = match self.floor {
-            Some(floor) if draws.ratio(1, 2) => (floor + draws.below(4))
+    /// Picks a past revision to read, or returns `None` if nothing has been written yet. After a
+    /// compaction, half of the picks are close to the compacted revision.
+    fn past_revision(&self, rng: &mut SeededStream) -> Option<u64> {
+        let at = match self.compacted {
+            Some(compacted) if rng.ratio(1, 2) => (compacted + rng.below(4))
                 .saturating_sub(1)
                 .min(self.revision),
-            Some(floor) if draws.ratio(3, 4) => {
-                draws.in_range(floor.min(self.revision)..=self.revision)
+            Some(compacted) if rng.ratio(3, 4) => {
+                rng.in_range(compacted.min(self.revision)..=self.revision)
             }
-            _ => self.revision.saturating_sub(draws.in_range(0..=PAST)),
+            _ => self.revision.saturating_sub(rng.in_range(0..=MAX_LOOKBACK)),
         };
         (self.revision > 1).then_some(at.max(1))
     }
 
-    /// A range of up to three keys, and the key that comes after them, in order of key.
-    fn delete_range(&self, draws: &mut SeededStream) -> Op {
-        let mut keys: Vec<String> = (1..=self.crowd.keys.0)
+    /// Returns a delete of up to three keys that are adjacent in sort order.
+    fn delete_range(&self, rng: &mut SeededStream) -> Op {
+        let mut keys: Vec<String> = (1..=self.load.keys.0)
             .map(|n| format!("{}{n}", self.prefix))
             .collect();
         keys.sort();
-        let first = draws.below(keys.len() as u64) as usize;
-        let after = first + draws.in_range(1..=3) as usize;
+        let first = rng.below(keys.len() as u64) as usize;
+        let after = first + rng.in_range(1..=3) as usize;
         let to = keys
             .get(after)
             .cloned()
@@ -294,37 +298,37 @@ impl Source {
         }
     }
 
-    fn reads(&self, draws: &mut SeededStream) -> Op {
-        let how = draws.below(5);
-        let count = draws.in_range(1..=2);
+    fn reads(&self, rng: &mut SeededStream) -> Op {
+        let variant = rng.below(5);
+        let count = rng.in_range(1..=2);
         let reads = (0..count).map(|_| {
-            let prefix = if draws.ratio(1, 2) {
-                self.range_prefix(draws)
+            let prefix = if rng.ratio(1, 2) {
+                self.range_prefix(rng)
             } else {
-                self.key(draws)
+                self.key(rng)
             };
-            let is_past = how >= 3 && draws.ratio(2, 3);
+            let is_past = variant >= 3 && rng.ratio(2, 3);
             Read {
                 prefix,
-                at: is_past.then(|| self.past(draws)).flatten(),
+                at: is_past.then(|| self.past_revision(rng)).flatten(),
             }
         });
         let reads = reads.collect();
-        let put = (how == 4).then(|| Put {
-            key: self.key(draws),
-            value: self.value(draws, 1),
+        let put = (variant == 4).then(|| Put {
+            key: self.key(rng),
+            value: self.value(rng, 1),
         });
         Op::Reads {
             reads,
             put,
-            serializable: how < 2,
+            serializable: variant < 2,
         }
     }
 
-    fn txn(&self, draws: &mut SeededStream) -> Op {
+    fn txn(&self, rng: &mut SeededStream) -> Op {
         let mut keys = Vec::new();
         for _ in 0..3 {
-            let key = self.key(draws);
+            let key = self.key(rng);
             if !keys.contains(&key) {
                 keys.push(key);
             }
@@ -336,24 +340,24 @@ impl Source {
         let read = |key: &String| Act::Get { key: key.clone() };
         let compare = keys
             .iter()
-            .take(draws.in_range(1..=2) as usize)
+            .take(rng.in_range(1..=2) as usize)
             .map(expect)
             .collect();
-        let then = match draws.below(3) {
-            // A swap of several keys.
+        let then = match rng.below(3) {
+            // Write several keys at once.
             0 => {
                 let puts: Vec<Act> = (1..)
                     .zip(&keys)
                     .map(|(i, key)| Act::Put {
                         key: key.clone(),
-                        value: self.value(draws, i),
+                        value: self.value(rng, i),
                     })
                     .collect();
                 puts.into_iter().chain([read(&keys[0])]).collect()
             }
-            // A move: the first key's place is taken by the last one.
+            // A move: delete the first key and write the last one.
             1 if keys.len() > 1 => {
-                let value = self.value(draws, 1);
+                let value = self.value(rng, 1);
                 let to = keys[keys.len() - 1].clone();
                 vec![
                     Act::Delete {
@@ -366,14 +370,14 @@ impl Source {
             // A compare-and-swap.
             _ => vec![Act::Put {
                 key: keys[0].clone(),
-                value: self.value(draws, 1),
+                value: self.value(rng, 1),
             }],
         };
-        // The loser looks, or writes elsewhere.
-        let otherwise = match draws.below(3) {
+        // If the comparison fails, either write the last key or read all of them.
+        let otherwise = match rng.below(3) {
             0 => vec![Act::Put {
                 key: keys[keys.len() - 1].clone(),
-                value: self.value(draws, 9),
+                value: self.value(rng, 9),
             }],
             _ => keys.iter().map(read).collect(),
         };
@@ -391,41 +395,41 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.writes.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let key = self.key(&mut draws);
-        let op = match self.mix.choose(&mut draws) {
+        let key = self.key(&mut rng);
+        let op = match self.mix.choose(&mut rng) {
             0 => Op::Get { key },
             1 => Op::Put {
                 key,
-                value: self.value(&mut draws, 1),
+                value: self.value(&mut rng, 1),
             },
             2 => Op::Delete { key },
-            3 => self.txn(&mut draws),
+            3 => self.txn(&mut rng),
             4 => Op::Range {
-                prefix: self.range_prefix(&mut draws),
+                prefix: self.range_prefix(&mut rng),
                 at: None,
             },
             5 => Op::Range {
-                prefix: self.range_prefix(&mut draws),
-                at: self.past(&mut draws),
+                prefix: self.range_prefix(&mut rng),
+                at: self.past_revision(&mut rng),
             },
-            6 => self.delete_range(&mut draws),
-            7 => self.reads(&mut draws),
+            6 => self.delete_range(&mut rng),
+            7 => self.reads(&mut rng),
             _ => {
-                let keep = if draws.ratio(1, 3) {
-                    draws.in_range(0..=10)
+                let keep = if rng.ratio(1, 3) {
+                    rng.in_range(0..=10)
                 } else {
-                    draws.in_range(0..=PAST)
+                    rng.in_range(0..=MAX_LOOKBACK)
                 };
                 Op::Compact {
                     revision: self.revision.saturating_sub(keep).max(1),
                 }
             }
         };
-        Some((self.crowd.pace.pace(&mut draws, self.crowd.clients.0), op))
+        Some((self.load.pace.pace(&mut rng, self.load.clients.0), op))
     }
 
     fn probe(&self) -> Op {
@@ -434,9 +438,9 @@ impl squall_scenario::workloads::Source for Source {
         }
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        self.revision = self.revision.max(answer.position.unwrap_or(0));
-        match (op, &answer.output) {
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        self.revision = self.revision.max(response.position.unwrap_or(0));
+        match (op, &response.output) {
             (Op::Get { key }, Output::Got { value }) => {
                 _ = self.seen.insert(key.clone(), value.clone())
             }
@@ -447,7 +451,7 @@ impl squall_scenario::workloads::Source for Source {
                         .map(|kv| (kv.key.clone(), Some(kv.value.clone()))),
                 );
             }
-            (Op::Compact { revision }, _) => self.floor = Some(*revision),
+            (Op::Compact { revision }, _) => self.compacted = Some(*revision),
             (Op::DeleteRange { from, to }, _) => {
                 self.seen
                     .range_mut(from.clone()..to.clone())
@@ -474,7 +478,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_kind_of_operation_comes_and_values_are_unique() {
+    fn generates_every_kind_of_operation_with_unique_values() {
         let workload = nothing_given::<Kv>().resolve(&Draws::new(
             3,
             "kv".to_string(),
@@ -539,7 +543,7 @@ mod tests {
                 assert_eq!(
                     written.iter().collect::<BTreeSet<_>>().len(),
                     written.len(),
-                    "etcd refuses a key that is written twice: {op}"
+                    "etcd rejects a branch that writes a key twice: {op}"
                 );
             }
         }
@@ -557,19 +561,19 @@ mod tests {
             },
         ));
         for keys in [50, 51, 99, 199, 1000] {
-            let crowd = Crowding {
+            let load = Crowding {
                 keys: Number(keys),
                 ..workload.crowd.clone()
             };
-            let (source, mut draws) = (
-                Source::new(&crowd, &workload.mix, &workload.writes, (1, "c1"), PREFIX),
+            let (source, mut rng) = (
+                Source::new(&load, &workload.mix, &workload.writes, (1, "c1"), PREFIX),
                 stream(1, "ranges"),
             );
             let all: Vec<String> = (1..=keys).map(|n| format!("{PREFIX}{n}")).collect();
             let covered =
                 |prefix: String| all.iter().filter(|key| key.starts_with(&prefix)).count();
             let sizes: Vec<usize> = (0..600)
-                .map(|_| covered(source.range_prefix(&mut draws)))
+                .map(|_| covered(source.range_prefix(&mut rng)))
                 .collect();
             let mean = sizes.iter().sum::<usize>() / sizes.len();
             assert!((10..=50).contains(&mean), "{keys} keys: {mean} per range");

@@ -1,5 +1,5 @@
-//! `lease`: clients that take leases, renew them, hang keys on them, end them or forget them, and look
-//! whether they are still there.
+//! The `lease` workload: clients grant, renew, revoke and abandon leases, attach keys to them, and
+//! check whether the leases and keys still exist.
 
 use crate::ops::{Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, stream};
 use squall_scenario::{
@@ -9,20 +9,20 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// Leases: granted, renewed, revoked, forgotten; keys that hang on them; looks at both.
+    /// Grants, renews, revokes and abandons leases, attaches keys to them, and reads both.
     pub(crate) struct Lease => Leasing, "the lease workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(4),
-        /// the pause between an answer and the next question
+        /// pause between a response and the next request
         think: Each = Each(Span::millis(20, 400)),
-        /// the longest time to live, in seconds; each lease has 1 to that
+        /// maximum time to live in seconds; each lease gets between 1 and this
         ttl: Seconds<1, 60> = Seconds(3),
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
 
-/// Every key begins so.
+/// The prefix of every key.
 const PREFIX: &str = "lease/";
 
 impl Kind for Lease {
@@ -34,14 +34,14 @@ impl Kind for Lease {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(every().into_iter().chain([Op::Get {
+        asks(sample_ops().into_iter().chain([Op::Get {
             key: format!("{PREFIX}1"),
         }]))
     }
 }
 
-/// One of each operation on leases.
-pub(super) fn every() -> Vec<Op> {
+/// Returns one example of each lease operation.
+pub(super) fn sample_ops() -> Vec<Op> {
     let lease = LeaseId(1);
     let attach = LeaseOp::Attach {
         lease,
@@ -72,22 +72,22 @@ impl Asks for Leasing {
 }
 
 pub(super) struct Source {
-    /// Every key begins like one of these.
+    /// The key prefixes to use.
     prefixes: Vec<String>,
     workload: Leasing,
     name: String,
     client: u32,
     ordinal: u64,
-    /// The lease that it keeps.
-    mine: Option<LeaseId>,
-    /// Those that it ended, lost or forgot, the newest last.
-    others: Vec<LeaseId>,
-    /// Keys that it hung on a lease, and on which, the newest last.
+    /// The lease that this client currently renews.
+    current: Option<LeaseId>,
+    /// Leases that this client revoked, lost or abandoned, oldest first.
+    former: Vec<LeaseId>,
+    /// Keys that this client attached, each with its lease, oldest first.
     keys: Vec<(LeaseId, String)>,
 }
 
-/// How many of the past are looked at.
-const REMEMBERED: usize = 4;
+/// The number of former leases, and of attached keys, that a client keeps querying.
+const MAX_REMEMBERED: usize = 4;
 
 impl Source {
     pub(super) fn new(
@@ -101,21 +101,21 @@ impl Source {
             name: name.to_string(),
             client,
             ordinal: 0,
-            mine: None,
-            others: vec![],
+            current: None,
+            former: vec![],
             keys: vec![],
         }
     }
 
-    /// Where the next key goes: in turn.
+    /// Returns the prefix for the next key, rotating through `prefixes`.
     fn prefix(&self) -> &str {
         &self.prefixes[self.ordinal as usize % self.prefixes.len()]
     }
 
-    fn forget(&mut self) {
-        self.others.extend(self.mine.take());
-        let surplus = self.others.len().saturating_sub(REMEMBERED);
-        self.others.drain(..surplus);
+    fn abandon(&mut self) {
+        self.former.extend(self.current.take());
+        let surplus = self.former.len().saturating_sub(MAX_REMEMBERED);
+        self.former.drain(..surplus);
     }
 }
 
@@ -125,48 +125,48 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
-        // It goes away without a word.
-        if draws.ratio(1, 12) {
-            self.forget();
+        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        // Sometimes abandon the lease without revoking it.
+        if rng.ratio(1, 12) {
+            self.abandon();
         }
-        let look = |lease: LeaseId| Op::Lease(LeaseOp::TimeLeft { lease });
-        // A lease that was forgotten may be renewed at the last moment, or too late.
-        let look_back = |others: &[LeaseId], draws: &mut SeededStream| {
-            let lease = *draws.pick(others);
-            if draws.ratio(1, 2) {
+        let time_left = |lease: LeaseId| Op::Lease(LeaseOp::TimeLeft { lease });
+        // An abandoned lease may be renewed just before it expires, or too late.
+        let revisit = |former: &[LeaseId], rng: &mut SeededStream| {
+            let lease = *rng.pick(former);
+            if rng.ratio(1, 2) {
                 Op::Lease(LeaseOp::KeepAlive { lease })
             } else {
-                look(lease)
+                time_left(lease)
             }
         };
-        let Some(lease) = self.mine else {
-            return Some(match self.others.is_empty() || draws.ratio(1, 2) {
+        let Some(lease) = self.current else {
+            return Some(match self.former.is_empty() || rng.ratio(1, 2) {
                 true => (
                     pace,
                     Op::Lease(LeaseOp::Grant {
-                        ttl: draws.in_range(1..=self.workload.ttl.0),
+                        ttl: rng.in_range(1..=self.workload.ttl.0),
                         keep: false,
                     }),
                 ),
-                false => (pace, look_back(&self.others, &mut draws)),
+                false => (pace, revisit(&self.former, &mut rng)),
             });
         };
-        let op = match draws.below(12) {
+        let op = match rng.below(12) {
             0..4 => Op::Lease(LeaseOp::KeepAlive { lease }),
             4..7 => {
-                // Often one that hangs on it already.
-                let again = self
+                // Half of the time, rewrite the key that was last attached to this lease.
+                let attached = self
                     .keys
                     .iter()
                     .rev()
                     .find(|(on, _)| *on == lease)
-                    .filter(|_| draws.ratio(1, 2));
-                let key = again.map_or_else(
+                    .filter(|_| rng.ratio(1, 2));
+                let key = attached.map_or_else(
                     || format!("{}{}-{}", self.prefix(), self.name, self.ordinal),
                     |(_, key)| key.clone(),
                 );
@@ -176,12 +176,12 @@ impl squall_scenario::workloads::Source for Source {
                     value: format!("{}-{}", self.name, self.ordinal),
                 })
             }
-            7 => look(lease),
-            8 if !self.others.is_empty() => look_back(&self.others, &mut draws),
+            7 => time_left(lease),
+            8 if !self.former.is_empty() => revisit(&self.former, &mut rng),
             8..11 if !self.keys.is_empty() => Op::Get {
-                key: draws.pick(&self.keys).1.clone(),
+                key: rng.pick(&self.keys).1.clone(),
             },
-            8..11 => look(lease),
+            8..11 => time_left(lease),
             _ => Op::Lease(LeaseOp::Revoke { lease }),
         };
         Some((pace, op))
@@ -193,36 +193,36 @@ impl squall_scenario::workloads::Source for Source {
         }
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        match (op, &answer.output) {
-            (_, Output::Lease(LeaseOutput::Granted { lease, .. })) => self.mine = Some(*lease),
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        match (op, &response.output) {
+            (_, Output::Lease(LeaseOutput::Granted { lease, .. })) => self.current = Some(*lease),
             (Op::Lease(LeaseOp::Attach { lease, key, .. }), _) => {
                 self.keys.retain(|(_, known)| known != key);
                 self.keys.push((*lease, key.clone()));
-                let surplus = self.keys.len().saturating_sub(REMEMBERED);
+                let surplus = self.keys.len().saturating_sub(MAX_REMEMBERED);
                 self.keys.drain(..surplus);
             }
             (
-                Op::Lease(ask),
+                Op::Lease(request),
                 Output::Lease(
                     LeaseOutput::Renewed { ttl: 0 }
                     | LeaseOutput::Left { ttl: -1, .. }
                     | LeaseOutput::Revoked,
                 ),
-            ) if ask.lease() == self.mine => {
-                self.forget();
+            ) if request.lease() == self.current => {
+                self.abandon();
             }
             _ => {}
         }
     }
 
     fn unanswered(&mut self, op: &Op) {
-        // Refused because the lease is gone, or ended for all that is known.
+        // The lease either no longer exists or may have been revoked, so stop using it.
         if matches!(
             op,
             Op::Lease(LeaseOp::Attach { .. } | LeaseOp::Revoke { .. })
         ) {
-            self.forget();
+            self.abandon();
         }
     }
 }

@@ -1,5 +1,7 @@
-//! `lock` and `election`: clients that wait in line on a lease of their own, work while they are at its
-//! head, give the place up, and stand in line again.
+//! The `lock` and `election` workloads.
+//!
+//! Each client grants a lease, joins a wait queue, writes while it is at the head, releases its
+//! ticket, and joins again.
 
 use crate::ops::{
     Answer, LeaseId, LeaseOp, LeaseOutput, LineKind, LineOp, LineOutput, Op, Output, SeededStream,
@@ -16,43 +18,44 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// What locks and elections have.
+    /// Options shared by the `lock` and `election` workloads.
     pub(crate) struct Line => Lining, "a workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(4),
-        /// how many locks, or elections, there are
+        /// number of locks or elections
         names: Number<1, 20> = Number(1),
-        /// the pause between an answer and the next question
+        /// pause between a response and the next request
         think: Each = Each(Span::millis(10, 60)),
-        /// the time to live of a client's lease, in seconds
+        /// time to live of a client's lease, in seconds
         ttl: Seconds<1, 60> = Seconds(2),
-        /// whether work is done only while the place is still held; unfenced work of a client that was paused is a violation
+        /// whether writes are conditional on still holding the lock; without fencing, a paused
+        /// client can violate mutual exclusion
         fenced: bool = true,
-        /// what every name begins with, in braces, so that a lock and the work under it are in one shard; where the data is in shards
-        /// and none is given, it is `line`
+        /// prefix for every name, put in braces, which keeps a lock and the key that it protects in
+        /// one shard; defaults to `line` in a sharded cluster
         tag: Tag,
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
 
 arguments! {
-    /// Locks: taken on a lease that is kept alive, worked under, released.
+    /// Clients acquire a lock with a lease that they keep alive, write under it, and release it.
     pub(crate) struct Lock => Locking, "the lock workload" {
-        /// all of it
+        /// lock options
         @flat line: Line,
     }
 }
 
 arguments! {
-    /// Elections: clients campaign, do the leader's work, proclaim, resign, look and observe.
+    /// Clients campaign, write as the leader, proclaim, resign, and query or observe the leader.
     pub(crate) struct Election => Campaigning, "the election workload" {
-        /// all of it
+        /// election options
         @flat line: Line,
     }
 }
 
-/// What the names of lines begin with, in braces.
+/// The optional `{tag}` prefix of lock and election names, without its braces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tag(Option<AnyKey>);
 
@@ -83,11 +86,12 @@ impl Value for Tag {
         json!({ "type": ["string", "number", "boolean"], "minLength": 1, "maxLength": 200, "pattern": "^[^{}]*$" })
     }
 
-    /// Fenced work is one transaction on the line and on the key that is worked on: without a tag these are in two shards.
-    fn plan(&self, draws: &Draws) -> Option<AnyKey> {
+    /// Defaults to `line` in a sharded cluster. A fenced write is one transaction on the wait queue
+    /// and the work key, and without a tag these would be in different shards.
+    fn plan(&self, rng: &Draws) -> Option<AnyKey> {
         self.0
             .clone()
-            .or_else(|| draws.size.sharded.then(|| AnyKey("line".to_string())))
+            .or_else(|| rng.size.sharded.then(|| AnyKey("line".to_string())))
     }
 
     fn planned(&self) -> Option<Option<AnyKey>> {
@@ -99,7 +103,7 @@ impl Value for Tag {
     }
 }
 
-/// How long one attempt to be at the head may take.
+/// The shortest and longest timeout for one attempt to acquire, in milliseconds.
 const WAIT_MS: (u64, u64) = (500, 3000);
 
 impl Kind for Lock {
@@ -111,7 +115,7 @@ impl Kind for Lock {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(used(LineKind::Lock, self.line.fenced))
+        asks(sample_ops(LineKind::Lock, self.line.fenced))
     }
 }
 
@@ -124,14 +128,14 @@ impl Kind for Election {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(used(LineKind::Election, self.line.fenced))
+        asks(sample_ops(LineKind::Election, self.line.fenced))
     }
 }
 
-/// An operation of each kind.
-fn used(kind: LineKind, fenced: bool) -> Vec<Op> {
-    let (name, lease) = (line(kind, 1), LeaseId(1));
-    let place = Ticket {
+/// Returns example operations that acquire, write and release.
+fn sample_ops(kind: LineKind, fenced: bool) -> Vec<Op> {
+    let (name, lease) = (base_name(kind, 1), LeaseId(1));
+    let ticket = Ticket {
         key: format!("{name}/1"),
         token: 1,
         lease,
@@ -145,13 +149,21 @@ fn used(kind: LineKind, fenced: bool) -> Vec<Op> {
     };
     let work = LineOp::Work {
         name: name.clone(),
-        place: place.clone(),
+        place: ticket.clone(),
         value: String::new(),
         fenced,
     };
-    [acquire, work, LineOp::Release { kind, name, place }]
-        .map(Op::Line)
-        .into()
+    [
+        acquire,
+        work,
+        LineOp::Release {
+            kind,
+            name,
+            place: ticket,
+        },
+    ]
+    .map(Op::Line)
+    .into()
 }
 
 impl Asks for Locking {
@@ -171,8 +183,8 @@ impl Asks for Campaigning {
     }
 }
 
-/// The name of one of the lines, without a tag.
-fn line(kind: LineKind, i: u64) -> String {
+/// Returns the name of lock or election number `i`, without a tag.
+fn base_name(kind: LineKind, i: u64) -> String {
     match (kind, i) {
         (LineKind::Lock, i) => format!("lock-{i}"),
         (LineKind::Election, 1) => "leader".to_string(),
@@ -180,33 +192,34 @@ fn line(kind: LineKind, i: u64) -> String {
     }
 }
 
-/// Where a client is.
+/// A client's position in its cycle of grant, acquire, write and release.
 #[derive(Clone, Debug)]
-enum At {
-    /// It has no lease.
-    Outside,
-    /// It has a lease, and may be in this line.
+enum Phase {
+    /// The client has no lease.
+    NoLease,
+    /// The client has a lease, and may already be in the queue `name`.
     Waiting {
         lease: LeaseId,
         name: Option<String>,
         tries: u32,
     },
-    /// It is at the head, as far as it knows.
-    Head { name: String, place: Ticket },
-    /// It is done with this lease.
-    Leaving { lease: LeaseId },
+    /// The client believes that it is at the head of the queue.
+    Holding { name: String, ticket: Ticket },
+    /// The client is about to revoke its lease.
+    Revoking { lease: LeaseId },
 }
 
-/// An agent `Node { ID, Status }`: its id is the client's name, its status where it is.
+/// The operation generator of one client. It models an agent `Node { ID, Status }`, whose id is
+/// `client_name` and whose status is `phase`.
 struct Source {
     kind: LineKind,
     workload: Lining,
-    agent: String,
+    client_name: String,
     client: u32,
     ordinal: u64,
-    at: At,
-    /// How much it did since it came to the head.
-    worked: u32,
+    phase: Phase,
+    /// The number of writes since the client last reached the head of a queue.
+    writes_done: u32,
 }
 
 impl Source {
@@ -214,45 +227,47 @@ impl Source {
         Source {
             kind,
             workload,
-            agent: name.to_string(),
+            client_name: name.to_string(),
             client,
             ordinal: 0,
-            at: At::Outside,
-            worked: 0,
+            phase: Phase::NoLease,
+            writes_done: 0,
         }
     }
 
-    /// What a campaign, a proclamation or work says; nobody else says it.
-    fn word(&self) -> String {
-        format!("{}-{}", self.agent, self.ordinal)
+    /// Returns a value for a campaign, proclamation or write that no other operation uses.
+    fn unique_value(&self) -> String {
+        format!("{}-{}", self.client_name, self.ordinal)
     }
 
-    /// The name of one of the lines.
-    fn line(&self, i: u64) -> String {
+    /// Returns the name of lock or election number `i`, with the tag if there is one.
+    fn queue_name(&self, i: u64) -> String {
         let tag = self
             .workload
             .tag
             .as_ref()
             .map_or(String::new(), |tag| format!("{{{}}}", tag.0));
-        tag + &line(self.kind, i)
+        tag + &base_name(self.kind, i)
     }
 
-    fn at_head(&self, draws: &mut SeededStream, name: String, place: Ticket) -> LineOp {
+    fn holder_op(&self, rng: &mut SeededStream, name: String, ticket: Ticket) -> LineOp {
         let (kind, fenced) = (self.kind, self.workload.fenced);
-        match draws.below(10) {
+        match rng.below(10) {
             0 if kind == LineKind::Election => LineOp::Proclaim {
                 name,
-                place,
-                value: self.word(),
+                place: ticket,
+                value: self.unique_value(),
             },
             1 if kind == LineKind::Election => LineOp::Leader { name },
-            _ if u64::from(self.worked) >= draws.in_range(1..=6) => {
-                LineOp::Release { kind, name, place }
-            }
+            _ if u64::from(self.writes_done) >= rng.in_range(1..=6) => LineOp::Release {
+                kind,
+                name,
+                place: ticket,
+            },
             _ => LineOp::Work {
                 name,
-                place,
-                value: self.word(),
+                place: ticket,
+                value: self.unique_value(),
                 fenced,
             },
         }
@@ -265,37 +280,37 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
+        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
         let kind = self.kind;
-        let some_line = self.line(draws.in_range(1..=self.workload.names.0));
-        let op = match self.at.clone() {
-            At::Outside if kind == LineKind::Election && draws.ratio(1, 4) => {
-                match draws.ratio(1, 2) {
-                    true => Op::Line(LineOp::Leader { name: some_line }),
+        let random_queue = self.queue_name(rng.in_range(1..=self.workload.names.0));
+        let op = match self.phase.clone() {
+            Phase::NoLease if kind == LineKind::Election && rng.ratio(1, 4) => {
+                match rng.ratio(1, 2) {
+                    true => Op::Line(LineOp::Leader { name: random_queue }),
                     false => Op::Line(LineOp::Observe {
-                        name: some_line,
-                        lasts_ms: draws.in_range(200..=2000),
+                        name: random_queue,
+                        lasts_ms: rng.in_range(200..=2000),
                     }),
                 }
             }
-            At::Outside => Op::Lease(LeaseOp::Grant {
+            Phase::NoLease => Op::Lease(LeaseOp::Grant {
                 ttl: self.workload.ttl.0,
                 keep: true,
             }),
-            At::Waiting { lease, name, tries } => {
-                // In a line it stays in that line.
-                let name = name.unwrap_or(some_line);
-                self.at = At::Waiting {
+            Phase::Waiting { lease, name, tries } => {
+                // A retry uses the same queue.
+                let name = name.unwrap_or(random_queue);
+                self.phase = Phase::Waiting {
                     lease,
                     name: Some(name.clone()),
                     tries: tries + 1,
                 };
                 let value = if kind == LineKind::Election {
-                    self.word()
+                    self.unique_value()
                 } else {
                     String::new()
                 };
@@ -304,71 +319,91 @@ impl squall_scenario::workloads::Source for Source {
                     name,
                     lease,
                     value,
-                    wait_ms: draws.in_range(WAIT_MS.0..=WAIT_MS.1),
+                    wait_ms: rng.in_range(WAIT_MS.0..=WAIT_MS.1),
                 })
             }
-            At::Head { name, place } => Op::Line(self.at_head(&mut draws, name, place)),
-            At::Leaving { lease } => Op::Lease(LeaseOp::Revoke { lease }),
+            Phase::Holding { name, ticket } => Op::Line(self.holder_op(&mut rng, name, ticket)),
+            Phase::Revoking { lease } => Op::Lease(LeaseOp::Revoke { lease }),
         };
         Some((pace, op))
     }
 
     fn probe(&self) -> Op {
-        Op::Line(LineOp::Leader { name: self.line(1) })
+        Op::Line(LineOp::Leader {
+            name: self.queue_name(1),
+        })
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        self.at = match (op, &answer.output, self.at.clone()) {
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        self.phase = match (op, &response.output, self.phase.clone()) {
             (
                 Op::Lease(LeaseOp::Grant { .. }),
                 Output::Lease(LeaseOutput::Granted { lease, .. }),
                 _,
-            ) => At::Waiting {
+            ) => Phase::Waiting {
                 lease: *lease,
                 name: None,
                 tries: 0,
             },
-            (Op::Lease(LeaseOp::Revoke { .. }), ..) => At::Outside,
+            (Op::Lease(LeaseOp::Revoke { .. }), ..) => Phase::NoLease,
             (
                 Op::Line(LineOp::Acquire { name, .. }),
-                Output::Line(LineOutput::Held { place }),
+                Output::Line(LineOutput::Held { place: ticket }),
                 _,
             ) => {
-                self.worked = 0;
-                At::Head {
+                self.writes_done = 0;
+                Phase::Holding {
                     name: name.clone(),
-                    place: place.clone(),
+                    ticket: ticket.clone(),
                 }
             }
-            (Op::Line(LineOp::Work { .. }), Output::Line(LineOutput::Worked { yes: true }), at) => {
-                self.worked += 1;
-                at
+            (
+                Op::Line(LineOp::Work { .. }),
+                Output::Line(LineOutput::Worked { yes: true }),
+                phase,
+            ) => {
+                self.writes_done += 1;
+                phase
             }
-            (Op::Line(LineOp::Work { place, .. }), ..) => At::Leaving { lease: place.lease },
-            // Now and then the lease goes with the place.
-            (Op::Line(LineOp::Release { place, .. }), ..) => match self.ordinal.is_multiple_of(3) {
-                true => At::Leaving { lease: place.lease },
-                false => At::Waiting {
-                    lease: place.lease,
-                    name: None,
-                    tries: 0,
-                },
+            (Op::Line(LineOp::Work { place: ticket, .. }), ..) => Phase::Revoking {
+                lease: ticket.lease,
             },
-            (_, _, at) => at,
+            // Sometimes revoke the lease after releasing the ticket.
+            (Op::Line(LineOp::Release { place: ticket, .. }), ..) => {
+                match self.ordinal.is_multiple_of(3) {
+                    true => Phase::Revoking {
+                        lease: ticket.lease,
+                    },
+                    false => Phase::Waiting {
+                        lease: ticket.lease,
+                        name: None,
+                        tries: 0,
+                    },
+                }
+            }
+            (_, _, phase) => phase,
         };
     }
 
     fn unanswered(&mut self, op: &Op) {
-        self.at = match (op, self.at.clone()) {
-            (Op::Lease(LeaseOp::Revoke { .. }), _) => At::Outside,
-            // It may be in line all the same: it asks again, or leaves the line with its lease.
-            (Op::Line(LineOp::Acquire { .. }), At::Waiting { lease, tries, .. }) if tries >= 3 => {
-                At::Leaving { lease }
+        self.phase = match (op, self.phase.clone()) {
+            (Op::Lease(LeaseOp::Revoke { .. }), _) => Phase::NoLease,
+            // The client may have joined the queue anyway. It retries, and after three attempts
+            // leaves the queue by revoking its lease.
+            (Op::Line(LineOp::Acquire { .. }), Phase::Waiting { lease, tries, .. })
+                if tries >= 3 =>
+            {
+                Phase::Revoking { lease }
             }
-            (Op::Line(LineOp::Release { place, .. } | LineOp::Proclaim { place, .. }), _) => {
-                At::Leaving { lease: place.lease }
-            }
-            (_, at) => at,
+            (
+                Op::Line(
+                    LineOp::Release { place: ticket, .. } | LineOp::Proclaim { place: ticket, .. },
+                ),
+                _,
+            ) => Phase::Revoking {
+                lease: ticket.lease,
+            },
+            (_, phase) => phase,
         };
     }
 }
@@ -376,15 +411,15 @@ impl squall_scenario::workloads::Source for Source {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ops::over_several;
+    use crate::ops::spans_shards;
     use squall_scenario::{
         Size,
         language::{Arguments, nothing_given},
         workloads::Source as _,
     };
 
-    /// A server that says yes to everything.
-    fn yes(op: &Op, revision: u64) -> Output {
+    /// Returns a successful response to `op`.
+    fn success(op: &Op, revision: u64) -> Output {
         match op {
             Op::Lease(LeaseOp::Grant { ttl, .. }) => Output::Lease(LeaseOutput::Granted {
                 lease: LeaseId(9),
@@ -392,12 +427,12 @@ mod tests {
             }),
             Op::Lease(_) => Output::Lease(LeaseOutput::Revoked),
             Op::Line(LineOp::Acquire { name, lease, .. }) => {
-                let place = Ticket {
+                let ticket = Ticket {
                     key: format!("{name}/{lease}"),
                     token: revision,
                     lease: *lease,
                 };
-                Output::Line(LineOutput::Held { place })
+                Output::Line(LineOutput::Held { place: ticket })
             }
             Op::Line(LineOp::Work { .. }) => Output::Line(LineOutput::Worked { yes: true }),
             Op::Line(LineOp::Proclaim { .. }) => Output::Line(LineOutput::Proclaimed),
@@ -408,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn agents_go_round_and_use_every_part_of_the_service() {
+    fn clients_cycle_through_every_operation() {
         for kind in [LineKind::Lock, LineKind::Election] {
             let line = Line {
                 clients: Number(1),
@@ -432,7 +467,7 @@ mod tests {
                 source.answered(
                     &op,
                     &Answer {
-                        output: yes(&op, i),
+                        output: success(&op, i),
                         position: Some(i),
                     },
                 );
@@ -454,8 +489,8 @@ mod tests {
     }
 
     #[test]
-    fn in_shards_every_name_has_a_tag_and_fenced_work_is_in_one_of_them() {
-        let line_of = |given: Line, sharded: bool| {
+    fn sharded_names_get_a_tag_that_keeps_fenced_work_in_one_shard() {
+        let name_of = |given: Line, sharded: bool| {
             let planned = given.resolve(&Draws::new(
                 3,
                 "line".to_string(),
@@ -465,7 +500,7 @@ mod tests {
                     sharded,
                 },
             ));
-            Source::new(LineKind::Lock, planned, 1, "c1").line(1)
+            Source::new(LineKind::Lock, planned, 1, "c1").queue_name(1)
         };
         let tagged = Line {
             tag: Tag(Some(AnyKey("a".into()))),
@@ -473,24 +508,24 @@ mod tests {
         };
         assert_eq!(
             [
-                line_of(nothing_given(), false),
-                line_of(nothing_given(), true)
+                name_of(nothing_given(), false),
+                name_of(nothing_given(), true)
             ],
             ["lock-1", "{line}lock-1"]
         );
         assert_eq!(
-            [line_of(tagged.clone(), false), line_of(tagged, true)],
+            [name_of(tagged.clone(), false), name_of(tagged, true)],
             ["{a}lock-1"; 2]
         );
         let work = |name: String| {
-            let place = Ticket {
+            let ticket = Ticket {
                 key: format!("{name}/1"),
                 token: 1,
                 lease: LeaseId(1),
             };
-            over_several(&Op::Line(LineOp::Work {
+            spans_shards(&Op::Line(LineOp::Work {
                 name,
-                place,
+                place: ticket,
                 value: String::new(),
                 fenced: true,
             }))

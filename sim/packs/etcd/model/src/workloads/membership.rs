@@ -1,6 +1,7 @@
-//! `membership`: administrators who do not know of each other. They add learners that never come, try to
-//! promote them, remove them, and look at the list. Voters are the business of the faults `grow`, `shrink`
-//! and `replace`.
+//! The `membership` workload: uncoordinated administrators change and list the members.
+//!
+//! They add learners that never start, try to promote them, and remove them. Voters are changed
+//! only by the faults `grow`, `shrink` and `replace`.
 
 use crate::ops::{Answer, MemberId, MemberOp, MemberOutput, Op, Output, stream};
 use squall_scenario::{
@@ -12,11 +13,11 @@ use squall_scenario::{
 arguments! {
     /// Several administrators add, promote and remove learners, and list the members.
     pub(crate) struct Membership => Administering, "the membership workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(2),
-        /// the pause between an answer and the next question
+        /// pause between a response and the next request
         think: Each = Each(Span::millis(50, 500)),
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
@@ -52,7 +53,7 @@ impl Asks for Administering {
     }
 }
 
-/// An address where nobody is, and nobody else's.
+/// Returns a unique peer URL at which no node listens.
 fn url(client: u32, ordinal: u64) -> String {
     format!(
         "http://10.9.{}.{}:{}",
@@ -66,7 +67,7 @@ struct Source {
     workload: Administering,
     client: u32,
     ordinal: u64,
-    /// The learners that it saw last.
+    /// The learners that this client last observed.
     learners: Vec<MemberId>,
 }
 
@@ -76,21 +77,21 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
-        let op = match draws.below(8) {
+        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        let op = match rng.below(8) {
             0..3 => MemberOp::List,
             _ if self.learners.is_empty() => MemberOp::AddLearner {
                 url: url(self.client, self.ordinal),
             },
             3 => MemberOp::Promote {
-                member: *draws.pick(&self.learners),
+                member: *rng.pick(&self.learners),
             },
             _ => MemberOp::Remove {
-                member: *draws.pick(&self.learners),
+                member: *rng.pick(&self.learners),
             },
         };
         Some((pace, Op::Member(op)))
@@ -100,8 +101,8 @@ impl squall_scenario::workloads::Source for Source {
         Op::Member(MemberOp::List)
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        match (op, &answer.output) {
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        match (op, &response.output) {
             (_, Output::Member(MemberOutput::Members { members })) => {
                 self.learners = members
                     .iter()
@@ -116,7 +117,7 @@ impl squall_scenario::workloads::Source for Source {
     }
 
     fn unanswered(&mut self, op: &Op) {
-        // Perhaps another one has removed it, perhaps this one has.
+        // This request or another client may have removed the member.
         if let Op::Member(MemberOp::Remove { member }) = op {
             self.learners.retain(|m| m != member);
         }

@@ -1,4 +1,4 @@
-//! What is asked at random: workloads, one file each, one line in the registry each.
+//! The workloads that generate operations for an etcd-style service.
 
 mod hello;
 mod kv;
@@ -14,7 +14,7 @@ mod watch;
 
 use squall_scenario::workloads::WorkloadKind;
 
-/// Every kind, in the order of the documentation.
+/// All workloads, in the order in which the documentation lists them.
 pub static ALL: &[WorkloadKind] = &[
     WorkloadKind::of::<register::Register>(),
     WorkloadKind::of::<kv::Kv>(),
@@ -27,5 +27,5 @@ pub static ALL: &[WorkloadKind] = &[
     WorkloadKind::of::<line::Election>(),
     WorkloadKind::of::<membership::Membership>(),
     WorkloadKind::of::<hello::Hello>(),
-    WorkloadKind::script(&script::LINES),
+    WorkloadKind::script(&script::SYNTAX),
 ];

@@ -1,4 +1,4 @@
-//! `register`: gets, puts and compare-and-swaps on a few keys, with values that are all different.
+//! The `register` workload: gets, puts and compare-and-swaps on a few keys, with unique values.
 
 use crate::ops::{Answer, Op, Output, stream};
 use squall_collections::Lookup;
@@ -11,15 +11,15 @@ use squall_scenario::{
 arguments! {
     /// Gets, puts and compare-and-swaps on a few keys; every value written is unique.
     pub(crate) struct Register => Registering, "the register workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(5),
-        /// how many keys
+        /// number of keys
         keys: Keys = Number(5),
-        /// how fast they ask
+        /// request rate or think time
         @flat pace: Loop,
-        /// how often each operation, by weight
+        /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[5, 3, 2]),
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
@@ -74,7 +74,7 @@ struct Source {
     name: String,
     client: u32,
     ordinal: u64,
-    /// What this client last saw in each key: what its compare-and-swaps expect.
+    /// The last value that this client observed for each key. Its compare-and-swaps expect these.
     seen: Lookup<String, Option<String>>,
 }
 
@@ -84,13 +84,13 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let key = format!("k{}", draws.in_range(1..=self.workload.keys.0));
+        let key = format!("k{}", rng.in_range(1..=self.workload.keys.0));
         let value = || format!("{}-{}", self.name, self.ordinal);
-        let op = match self.workload.mix.choose(&mut draws) {
+        let op = match self.workload.mix.choose(&mut rng) {
             0 => Op::Get { key },
             1 => Op::Put {
                 key,
@@ -103,7 +103,7 @@ impl squall_scenario::workloads::Source for Source {
             },
         };
         Some((
-            self.workload.pace.pace(&mut draws, self.workload.clients.0),
+            self.workload.pace.pace(&mut rng, self.workload.clients.0),
             op,
         ))
     }
@@ -114,8 +114,8 @@ impl squall_scenario::workloads::Source for Source {
         }
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        let (key, now) = match (op, &answer.output) {
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        let (key, now) = match (op, &response.output) {
             (Op::Get { key }, Output::Got { value }) => (key, value.clone()),
             (Op::Put { key, value }, Output::Done)
             | (Op::Cas { key, value, .. }, Output::Swapped { yes: true }) => {

@@ -1,4 +1,4 @@
-//! The operations that a script may write down: each is a struct of its arguments.
+//! The YAML syntax of the operations in a `script` workload.
 
 use super::steps::{
     Demand, List, Look, Looks, Past, Revision, Step, Stretch, Swap, Text, Transaction, Write,
@@ -14,7 +14,7 @@ use squall_scenario::{
     yaml::Node,
 };
 
-/// The keys of which an operation has one.
+/// The YAML keys that name an operation. Each script entry has exactly one of them.
 pub(crate) const KEYS: [&str; 11] = [
     "get",
     "put",
@@ -29,14 +29,14 @@ pub(crate) const KEYS: [&str; 11] = [
     "once",
 ];
 
-/// How operations are written down.
-pub(super) static LINES: Lines = Lines {
+/// The functions that parse, write and document script operations.
+pub(super) static SYNTAX: Lines = Lines {
     example: "script: { ops: [ { at: 1s, put: { key: k1, value: a } }, { client: 2, at: 1200ms, get: k1 } ] }",
-    about: "get: KEY; put: { key, value }; cas: { key, expect, value } (without expect: if the key is absent); delete: KEY; range: PREFIX; \
-            past: { prefix, revision }; delete-range: { from, to } (up to `to`, which stays); reads: { of: [{ prefix, revision }, ...], \
-            put: { key, value }, serializable: true } (of each only the first is needed); compact: REVISION; \
+    about: "get: KEY; put: { key, value }; cas: { key, expect, value } (omit expect to require an absent key); delete: KEY; range: PREFIX; \
+            past: { prefix, revision }; delete-range: { from, to } (`to` is excluded); reads: { of: [{ prefix, revision }, ...], \
+            put: { key, value }, serializable: true } (only `of` and `prefix` are required); compact: REVISION; \
             txn: { compare: [{ key, holds }], then: [...], else: [...] }; \
-            once: { op: { put: { key, value } }, answers: 2, anew: true } (in a session: a put, cas, delete or txn)",
+            once: { op: { put: { key, value } }, answers: 2, anew: true } (a put, cas, delete or txn in a session)",
     keys: &KEYS,
     read: |decoder, key, node| read(decoder, key, node).map(squall_history::Op::new),
     write: |op| write(op.get()?),
@@ -54,39 +54,39 @@ pub(super) static LINES: Lines = Lines {
     renamed: |op, rename| {
         op.get().map_or_else(
             || op.clone(),
-            |op| squall_history::Op::new(renamed(op, rename)),
+            |op| squall_history::Op::new(rename_values(op, rename)),
         )
     },
 };
 
 arguments! {
-    /// Asks in a session.
-    pub(crate) struct Insistence, "a request of a session" {
-        /// what is done once
-        op: Insisted,
-        /// it is sent until it was answered so often
+    /// A request in a client session.
+    pub(crate) struct Insistence, "a session request" {
+        /// operation to apply exactly once
+        op: SessionOp,
+        /// number of responses to collect by resending the request
         answers: Number<1, 9> = Number(1),
-        /// whether it is the first one of a new session
+        /// whether to start a new session first
         anew: bool = false,
     }
 }
 
-/// What may be asked in a session.
+/// An operation that is allowed in a session.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Insisted(Op);
+pub(crate) struct SessionOp(Op);
 
-const INSISTED: [&str; 4] = ["put", "cas", "delete", "txn"];
+const SESSION_OP_KEYS: [&str; 4] = ["put", "cas", "delete", "txn"];
 
-impl Value for Insisted {
+impl Value for SessionOp {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let mut fields = decoder.fields(node, "an operation")?;
         let op = fields
-            .one_of(decoder, &INSISTED)
+            .one_of(decoder, &SESSION_OP_KEYS)
             .and_then(|(key, node)| read(decoder, key, node));
         fields.done(decoder);
-        op.map(Insisted)
+        op.map(SessionOp)
     }
 
     fn write(&self) -> Yaml {
@@ -102,16 +102,16 @@ impl Value for Insisted {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        let schemas = INSISTED
+        let schemas = SESSION_OP_KEYS
             .iter()
             .map(|key| (key.to_string(), schema_of(key, vocabulary)));
         let mut op = schema::closed(schemas.collect(), &[]);
-        op["allOf"] = json!([schema::one_of(INSISTED)]);
+        op["allOf"] = json!([schema::one_of(SESSION_OP_KEYS)]);
         op
     }
 }
 
-/// The schema of the operation with this key.
+/// Returns the JSON schema of the operation named `key`.
 fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
     match key {
         "get" | "delete" => Key::schema(vocabulary),
@@ -128,14 +128,14 @@ fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
     }
 }
 
-/// The schema of each operation, by its key.
+/// Returns the JSON schema of every operation, by name.
 pub(crate) fn schemas(vocabulary: &Vocabulary) -> Map<String, Json> {
     KEYS.iter()
         .map(|key| (key.to_string(), schema_of(key, vocabulary)))
         .collect()
 }
 
-/// Reads an operation that stands under this key.
+/// Parses `node` as the arguments of the operation named `key`.
 pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> {
     Some(match key {
         "get" => Op::Get {
@@ -188,9 +188,9 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
             } = Value::read(decoder, node)?;
             let reads =
                 of.0.into_iter()
-                    .map(|look| Read {
-                        prefix: look.prefix.0,
-                        at: look.revision.map(|n| n.0),
+                    .map(|range| Read {
+                        prefix: range.prefix.0,
+                        at: range.revision.map(|n| n.0),
                     })
                     .collect();
             Op::Reads {
@@ -208,9 +208,9 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
                 then,
                 otherwise,
             } = Value::read(decoder, node)?;
-            let compare = compare.0.into_iter().map(|demand| Compare {
-                key: demand.key.0,
-                holds: demand.holds.map(|text| text.0),
+            let compare = compare.0.into_iter().map(|condition| Compare {
+                key: condition.key.0,
+                holds: condition.holds.map(|text| text.0),
             });
             let acts = |steps: List<Step>| steps.0.into_iter().map(|step| step.0).collect();
             Op::Txn {
@@ -231,7 +231,7 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
     })
 }
 
-/// Writes an operation, and the key that it stands under.
+/// Returns the name and the YAML arguments of `op`, or `None` if a script cannot express it.
 pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
     let key = |key: &str| Key(key.to_string());
     let text = |text: &str| Text(text.to_string());
@@ -333,21 +333,22 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
         Op::Once { op, answers, anew } => (
             "once",
             Insistence {
-                op: Insisted((**op).clone()),
+                op: SessionOp((**op).clone()),
                 answers: Number((*answers).into()),
                 anew: *anew,
             }
             .write(),
         ),
-        // A lease's or a place's number is the run's own.
+        // Scripts cover only the KV service. Lease ids and tickets, for example, are only known
+        // during a run.
         Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
             return None;
         }
     })
 }
 
-/// The operation with other values.
-fn renamed(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
+/// Returns a copy of `op` with `rename` applied to every value that it writes or expects.
+fn rename_values(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
     let mut op = op.clone();
     match &mut op {
         Op::Put { value, .. } => rename(value),
@@ -364,13 +365,13 @@ fn renamed(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
                 .iter_mut()
                 .filter_map(|c| c.holds.as_mut())
                 .for_each(&mut rename);
-            for act in then.iter_mut().chain(otherwise) {
-                if let Act::Put { value, .. } = act {
+            for step in then.iter_mut().chain(otherwise) {
+                if let Act::Put { value, .. } = step {
                     rename(value);
                 }
             }
         }
-        Op::Once { op, .. } => **op = renamed(op, rename),
+        Op::Once { op, .. } => **op = rename_values(op, rename),
         Op::Reads { put, .. } => put.iter_mut().for_each(|put| rename(&mut put.value)),
         Op::Get { .. }
         | Op::Delete { .. }

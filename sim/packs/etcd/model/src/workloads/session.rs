@@ -1,5 +1,6 @@
-//! `session`: clients that write in sessions, and send what is not answered again, and now and then what is answered, too. It shares
-//! the keys of `kv`.
+//! The `session` workload: writes in client sessions, on the same keys as `kv`.
+//!
+//! Clients resend a request until they get a response, and sometimes resend it after that too.
 
 use super::kv::PREFIX;
 use crate::ops::{Act, Answer, Compare, Op, Output, SeededStream, stream};
@@ -11,15 +12,15 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// Writes in sessions: sent again until they are answered, and done once all the same.
+    /// Writes in sessions, which are resent until they succeed and must be applied only once.
     pub(crate) struct Session => Insisting, "the session workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(3),
-        /// how many keys; they are those of `kv`
+        /// number of keys, shared with `kv`
         keys: Keys = Number(5),
-        /// the pause between an answer and the next question
+        /// pause between a response and the next request
         think: Each = Each(Span::millis(10, 100)),
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
@@ -52,22 +53,22 @@ impl Asks for Insisting {
     }
 }
 
-fn once(op: Op, answers: u32, anew: bool) -> Op {
+fn once(op: Op, answers: u32, new_session: bool) -> Op {
     Op::Once {
         op: Box::new(op),
         answers,
-        anew,
+        anew: new_session,
     }
 }
 
 pub(super) struct Source {
-    /// Every key begins so.
+    /// The prefix of every key.
     prefix: String,
     workload: Insisting,
     name: String,
     client: u32,
     ordinal: u64,
-    /// What this client last saw in each key: what its compares expect.
+    /// The last value that this client observed for each key. Its comparisons expect these.
     seen: Lookup<String, Option<String>>,
 }
 
@@ -83,21 +84,17 @@ impl Source {
         }
     }
 
-    fn key(&self, draws: &mut SeededStream) -> String {
-        format!(
-            "{}{}",
-            self.prefix,
-            draws.in_range(1..=self.workload.keys.0)
-        )
+    fn key(&self, rng: &mut SeededStream) -> String {
+        format!("{}{}", self.prefix, rng.in_range(1..=self.workload.keys.0))
     }
 
-    fn write(&self, draws: &mut SeededStream) -> Op {
-        let key = self.key(draws);
+    fn write(&self, rng: &mut SeededStream) -> Op {
+        let key = self.key(rng);
         let value = format!("{}-{}", self.name, self.ordinal);
         let expect = self.seen.get(&key).cloned().flatten();
-        match draws.below(8) {
+        match rng.below(8) {
             0..3 => Op::Put { key, value },
-            // Done twice, it would not be what the client was told.
+            // A compare-and-swap that is applied twice returns a different result the second time.
             3..6 => Op::Cas { key, expect, value },
             6 => Op::Delete { key },
             _ => {
@@ -125,21 +122,21 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut draws));
-        if draws.ratio(1, 6) {
+        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        if rng.ratio(1, 6) {
             return Some((
                 pace,
                 Op::Get {
-                    key: self.key(&mut draws),
+                    key: self.key(&mut rng),
                 },
             ));
         }
-        let (answers, anew) = (if draws.ratio(1, 3) { 2 } else { 1 }, draws.ratio(1, 30));
-        Some((pace, once(self.write(&mut draws), answers, anew)))
+        let (answers, new_session) = (if rng.ratio(1, 3) { 2 } else { 1 }, rng.ratio(1, 30));
+        Some((pace, once(self.write(&mut rng), answers, new_session)))
     }
 
     fn probe(&self) -> Op {
@@ -148,8 +145,8 @@ impl squall_scenario::workloads::Source for Source {
         }
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        match (op, &answer.output) {
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        match (op, &response.output) {
             (Op::Get { key }, Output::Got { value }) => {
                 _ = self.seen.insert(key.clone(), value.clone())
             }
@@ -173,7 +170,7 @@ mod tests {
     };
 
     #[test]
-    fn most_is_asked_in_sessions_and_some_of_it_again() {
+    fn most_requests_use_sessions_and_some_are_resent() {
         let workload = nothing_given::<Session>().resolve(&Draws::new(
             3,
             "session".to_string(),
@@ -188,7 +185,7 @@ mod tests {
             .filter_map(|_| source.next())
             .map(|(_, op)| op)
             .collect();
-        let count = |which: fn(&Op) -> bool| ops.iter().filter(|op| which(op)).count();
+        let count = |predicate: fn(&Op) -> bool| ops.iter().filter(|op| predicate(op)).count();
         assert!(count(|op| matches!(op, Op::Once { .. })) > 200);
         assert!(count(|op| matches!(op, Op::Once { answers: 2, .. })) > 50);
         assert!(count(|op| matches!(op, Op::Once { anew: true, .. })) > 2);

@@ -1,5 +1,7 @@
-//! `shard`: what clients do with data that is spread over shards, while these move: they read and write, some in sessions, hang keys on
-//! leases in several shards at once, and watch. Each shard's keys begin with a {tag}.
+//! The `shard` workload: reads, writes, sessions, leases and watches on keys of several shards.
+//!
+//! It runs the generators of the other workloads with a different `{tag}` prefix for each shard. A
+//! single lease can have keys in several shards.
 
 use super::{
     kv::{self, Crowding, Ops, Writing},
@@ -15,17 +17,18 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// Everything at once on keys of several shards: reads, writes, transactions, sessions, leases, watches.
+    /// Reads, writes, transactions, sessions, leases and watches on keys of several shards.
     pub(crate) struct Shard => Sharding, "the shard workload" {
-        /// how many clients; of each five two read and write, and one each has sessions, leases, watches
+        /// number of clients; in every five, two read and write, and one each uses sessions, leases
+        /// and watches
         clients: Clients = Number(10),
-        /// how many different tags the keys begin with; two may fall to one shard
+        /// number of distinct key tags; two tags can map to the same shard
         tags: Number<1, 20> = Number(6),
-        /// how many keys with each tag
+        /// number of keys per tag
         keys: Keys = Number(3),
-        /// the pause between an answer and the next question
+        /// pause between a response and the next request
         think: Each = Each(Span::millis(10, 100)),
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
 }
@@ -59,7 +62,7 @@ impl Kind for Shard {
         };
         let all = [Op::Get { key: key() }, put, once, watch];
         let used = |role: usize| role < self.clients.0 as usize;
-        let of_leases = lease::every().into_iter().filter(|_| used(3));
+        let of_leases = lease::sample_ops().into_iter().filter(|_| used(3));
         asks(
             all.into_iter()
                 .zip([0, 0, 2, 4])
@@ -70,7 +73,7 @@ impl Kind for Shard {
     }
 }
 
-type Asker = Box<dyn squall_scenario::workloads::Source<Ask = Op, Answer = Output>>;
+type BoxedSource = Box<dyn squall_scenario::workloads::Source<Ask = Op, Answer = Output>>;
 
 impl Asks for Sharding {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
@@ -87,13 +90,13 @@ impl Asks for Sharding {
                 .map(|tag| format!("{{t{tag}}}{kind}/"))
                 .collect::<Vec<_>>()
         };
-        let one = |(nth, prefix): (u64, String)| -> Asker {
-            // Whoever asks of several shards does not do the same in each.
+        let source_for_tag = |(nth, prefix): (u64, String)| -> BoxedSource {
+            // Vary the seed and the name, so that the client's operations differ between tags.
             let (seed, name) = (seed ^ nth, format!("{name}t{nth}"));
             match role {
                 0 | 1 => {
                     let pace = Loop::Think(think);
-                    let crowd = Crowding {
+                    let load = Crowding {
                         clients: self.clients,
                         keys,
                         pace,
@@ -106,7 +109,7 @@ impl Asks for Sharding {
                         seed,
                     };
                     Box::new(kv::Source::new(
-                        &crowd,
+                        &load,
                         &Mix::<Ops>::of(&[40, 30, 10, 30, 20, 10, 6, 14, 0]),
                         &writes,
                         (client, &name),
@@ -135,7 +138,7 @@ impl Asks for Sharding {
                 }
             }
         };
-        let askers = match role {
+        let sources = match role {
             3 => {
                 let workload = Leasing {
                     clients: self.clients,
@@ -147,28 +150,28 @@ impl Asks for Sharding {
                     workload,
                     (client, name),
                     tagged("lease"),
-                )) as Asker]
+                )) as BoxedSource]
             }
-            _ => (1..).zip(tagged("kv")).map(one).collect(),
+            _ => (1..).zip(tagged("kv")).map(source_for_tag).collect(),
         };
         source(Source {
-            askers,
+            sources,
             seed,
             client,
             ordinal: 0,
-            now: 0,
+            current: 0,
         })
     }
 }
 
-/// Asks of one shard, then of another.
+/// A generator that takes each operation from a randomly chosen inner generator.
 struct Source {
-    askers: Vec<Asker>,
+    sources: Vec<BoxedSource>,
     seed: u64,
     client: u32,
     ordinal: u64,
-    /// Who asked last.
-    now: usize,
+    /// The index of the generator that produced the last operation.
+    current: usize,
 }
 
 impl squall_scenario::workloads::Source for Source {
@@ -177,21 +180,21 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(self.seed, &format!("{} turn {}", self.client, self.ordinal));
-        self.now = draws.below(self.askers.len() as u64) as usize;
-        self.askers[self.now].next()
+        let mut rng = stream(self.seed, &format!("{} turn {}", self.client, self.ordinal));
+        self.current = rng.below(self.sources.len() as u64) as usize;
+        self.sources[self.current].next()
     }
 
     fn probe(&self) -> Op {
-        self.askers[self.now].probe()
+        self.sources[self.current].probe()
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
-        self.askers[self.now].answered(op, answer);
+    fn answered(&mut self, op: &Op, response: &Answer) {
+        self.sources[self.current].answered(op, response);
     }
 
     fn unanswered(&mut self, op: &Op) {
-        self.askers[self.now].unanswered(op);
+        self.sources[self.current].unanswered(op);
     }
 }
 
@@ -206,7 +209,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn each_client_asks_of_several_shards() {
+    fn each_client_uses_several_shards() {
         let workload = nothing_given::<Shard>().resolve(&Draws::new(
             3,
             "shard".to_string(),

@@ -1,4 +1,4 @@
-//! What the operations of a script are made of.
+//! The argument types of script operations.
 
 use crate::ops::Act;
 use serde_json::{Value as Json, json};
@@ -11,10 +11,10 @@ use squall_scenario::{
     yaml::Node,
 };
 
-/// A revision that is asked for.
+/// A revision number in a script.
 pub(super) type Revision = Number<1, { u64::MAX >> 1 }>;
 
-/// What a key holds, or how keys begin.
+/// A value or a key prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Text(pub(super) String);
 
@@ -40,7 +40,7 @@ impl Value for Text {
     }
 }
 
-/// Several of the same.
+/// A YAML sequence of values of one type.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct List<V>(pub(super) Vec<V>);
 
@@ -72,112 +72,120 @@ impl<V: Value<Planned = V>> Value for List<V> {
 arguments! {
     /// Writes a key.
     pub(crate) struct Write, "a put" {
-        /// which key
+        /// key to write
         key: Key,
-        /// what it holds then
+        /// value to write
         value: Text,
     }
 }
 
 arguments! {
-    /// Writes a key if it holds something.
+    /// Writes a key if it holds an expected value.
     pub(crate) struct Swap, "a compare-and-swap" {
-        /// which key
+        /// key to compare and write
         key: Key,
-        /// what it must hold; without it, it must be absent
+        /// expected value; if omitted, the key must be absent
         expect: Option<Text>,
-        /// what it holds then
+        /// value to write
         value: Text,
     }
 }
 
 arguments! {
-    /// Reads what was there.
-    pub(crate) struct Past, "a read of the past" {
-        /// how the keys begin
+    /// Reads a range at a past revision.
+    pub(crate) struct Past, "a historical read" {
+        /// key prefix
         prefix: Text,
-        /// when
+        /// revision to read
         revision: Revision,
     }
 }
 
 arguments! {
-    /// Deletes keys.
-    pub(crate) struct Stretch, "a deletion of a range" {
-        /// the first key
+    /// Deletes a range of keys.
+    pub(crate) struct Stretch, "a range delete" {
+        /// start of the range, inclusive
         from: Key,
-        /// the key behind the last one: it stays
+        /// end of the range, exclusive
         to: Key,
     }
     check |it, check| {
         if it.from.0 >= it.to.0 {
-            check.wrong("", format!("no key lies between {} and {}", it.from.0, it.to.0));
+            let (from, to) = (&it.from.0, &it.to.0);
+            check.wrong("", format!("`from` ({from}) must sort before `to` ({to})"));
         }
     }
 }
 
 arguments! {
-    /// Reads a range, as it is or as it was.
+    /// Reads a range at the latest or a past revision.
     pub(crate) struct Look, "a read" {
-        /// how the keys begin
+        /// key prefix
         prefix: Text,
-        /// when; without it, now
+        /// revision to read; defaults to the latest
         revision: Option<Revision>,
     }
 }
 
 arguments! {
-    /// Reads several ranges at once, and may write behind that.
+    /// Reads several ranges atomically, and then optionally writes a key.
     pub(crate) struct Looks, "reads" {
-        /// what is read
+        /// ranges to read
         of: List<Look>,
-        /// what is written behind
+        /// write to apply after the reads
         put: Option<Write>,
-        /// whether any node may answer from what it has
+        /// whether a node may respond from its local state, which can be stale
         serializable: bool = false,
     }
     check |it, check| {
         if it.of.0.is_empty() {
-            check.wrong("", "reads of nothing: give `of` a range, as in [{ prefix: kv/ }]");
+            check.wrong("", "`of` must list at least one range, such as [{ prefix: kv/ }]");
         }
         if it.put.is_some() && it.serializable {
-            check.wrong("", "what writes is not serializable: leave out `put` or `serializable`");
+            check.wrong("", "`put` cannot be combined with `serializable`; remove one of them");
         }
     }
 }
 
 arguments! {
-    /// What a key must hold.
-    pub(crate) struct Demand, "a compare" {
-        /// which key
+    /// A transaction's condition on the value of one key.
+    pub(crate) struct Demand, "a comparison" {
+        /// key to compare
         key: Key,
-        /// what it must hold; without it, it must be absent
+        /// expected value; if omitted, the key must be absent
         holds: Option<Text>,
     }
 }
 
 arguments! {
-    /// One branch or the other.
+    /// Runs one of two branches atomically, depending on a list of comparisons.
     pub(crate) struct Transaction, "a transaction" {
-        /// what decides
+        /// conditions to evaluate
         compare: List<Demand> = List(vec![]),
-        /// what is done if all of that holds
+        /// steps to run if all conditions hold
         then: List<Step> = List(vec![]),
-        /// what is done otherwise
+        /// steps to run if a condition does not hold
         otherwise ["else"]: List<Step> = List(vec![]),
     }
     check |it, check| {
         for branch in [&it.then.0, &it.otherwise.0] {
             let mut written = LookupSet::default();
-            let twice = branch.iter().map(|step| &step.0).find(|act| act.leaves().is_some() && !written.insert(act.key().to_string()));
-            if let Some(act) = twice {
-                check.wrong("", format!("{} is written twice in one branch", act.key()));
+            let twice = branch
+                .iter()
+                .map(|step| &step.0)
+                .find(|step| is_write(step) && !written.insert(step.key().to_string()));
+            if let Some(step) = twice {
+                check.wrong("", format!("{} is written twice in one branch", step.key()));
             }
         }
         if it.then.0.is_empty() && it.otherwise.0.is_empty() {
-            check.wrong("", "a transaction that does nothing: give `then` or `else` a step");
+            check.wrong("", "a transaction must have at least one step in `then` or `else`");
         }
     }
+}
+
+fn is_write(step: &Act) -> bool {
+    !matches!(step, Act::Get { .. })
 }
 
 /// A step of a transaction.
@@ -191,7 +199,7 @@ impl Value for Step {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let mut fields = decoder.fields(node, "a step")?;
-        let act = fields
+        let step = fields
             .one_of(decoder, &STEPS)
             .and_then(|(kind, node)| match kind {
                 "get" => Key::read(decoder, node).map(|key| Act::Get { key: key.0 }),
@@ -202,7 +210,7 @@ impl Value for Step {
                 _ => Key::read(decoder, node).map(|key| Act::Delete { key: key.0 }),
             });
         fields.done(decoder);
-        act.map(Step)
+        step.map(Step)
     }
 
     fn write(&self) -> Yaml {

@@ -1,5 +1,8 @@
-//! `watch`: clients that follow a prefix, break off, and take it up again: where they were, from now on, or
-//! from a revision of the past. Some follow one key, some leave out puts or deletions. Somebody else has to write: put it beside `kv`.
+//! The `watch` workload: clients repeatedly open and close watches on a prefix.
+//!
+//! Each watch resumes where the last one ended, starts at the current revision, or starts at an
+//! older one. Some follow a single key, and some filter out puts or deletes. This workload does not
+//! write, so combine it with one that does, such as `kv`.
 
 use crate::ops::{Answer, Kind as EventKind, Op, Output, stream};
 use squall_scenario::{
@@ -10,36 +13,37 @@ use squall_scenario::{
 use std::time::Duration;
 
 arguments! {
-    /// Watches, broken off and taken up again, also from the past. It writes nothing: put it beside `kv`.
+    /// Opens, closes and resumes watches. It does not write, so combine it with `kv`.
     pub(crate) struct Watch => Watching, "the watch workload" {
-        /// how many clients
+        /// number of clients
         clients: Clients = Number(2),
-        /// whose keys are followed; of kv/ one watch in four follows one key only
+        /// key prefix to watch; with kv/, one watch in four follows a single key
         prefix: Prefix = Prefix(PREFIX.to_string()),
-        /// how long one watch is kept; at most 4s
+        /// duration of each watch; at most 4s
         lasts: Each = Each(Span::millis(500, 3_000)),
-        /// whether clients ask how far their watch has come
+        /// whether clients request progress notifications
         progress: bool = true,
-        /// the seed of the operations; a plan has it
+        /// seed for generating operations; set in plans
         seed: Seed,
     }
     check |it, check| {
-        if it.lasts.0.max > LASTS_MAX {
-            check.wrong("lasts", format!("at most {} here", format_duration(LASTS_MAX)));
+        if it.lasts.0.max > MAX_DURATION {
+            check.wrong("lasts", format!("at most {} here", format_duration(MAX_DURATION)));
         }
     }
 }
 
-/// How far a watch of the past looks back, in revisions.
-const PAST: u64 = 400;
+/// The maximum number of revisions by which a watch starts in the past.
+const MAX_LOOKBACK: u64 = 400;
 
-/// No watch lasts longer: after the heal every client must be served in time.
-const LASTS_MAX: Duration = Duration::from_secs(4);
+/// The maximum duration of a watch. It is limited because every client must complete an operation
+/// soon after the heal.
+const MAX_DURATION: Duration = Duration::from_secs(4);
 
 const PREFIX: &str = "kv/";
 
-/// How many keys there are for watches of one key.
-const ONE_OF: u64 = 4;
+/// The number of keys from which a single-key watch chooses.
+const SINGLE_KEYS: u64 = 4;
 
 impl Kind for Watch {
     const NAME: &'static str = "watch";
@@ -72,8 +76,8 @@ pub(super) struct Source {
     workload: Watching,
     client: u32,
     ordinal: u64,
-    /// Where the last watch ended.
-    next: Option<u64>,
+    /// The revision from which the last watch can be resumed.
+    next_revision: Option<u64>,
 }
 
 impl Source {
@@ -82,7 +86,7 @@ impl Source {
             workload,
             client,
             ordinal: 0,
-            next: None,
+            next_revision: None,
         }
     }
 }
@@ -93,29 +97,29 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let from = match draws.below(10) {
+        let from = match rng.below(10) {
             0 => None,
             1 | 2 => self
-                .next
-                .map(|next| next.saturating_sub(draws.in_range(1..=PAST)).max(1)),
-            _ => self.next,
+                .next_revision
+                .map(|next| next.saturating_sub(rng.in_range(1..=MAX_LOOKBACK)).max(1)),
+            _ => self.next_revision,
         };
-        let lasts_ms = self.workload.lasts.0.draw(&mut draws).as_millis() as u64;
-        let pause = Duration::from_millis(draws.in_range(0..=100));
+        let lasts_ms = self.workload.lasts.0.draw(&mut rng).as_millis() as u64;
+        let pause = Duration::from_millis(rng.in_range(0..=100));
         let Watching {
             prefix: Prefix(mut prefix),
             progress,
             ..
         } = self.workload.clone();
-        let single = prefix == PREFIX && draws.ratio(1, 4);
+        let single = prefix == PREFIX && rng.ratio(1, 4);
         if single {
-            prefix.push_str(&draws.in_range(1..=ONE_OF).to_string());
+            prefix.push_str(&rng.in_range(1..=SINGLE_KEYS).to_string());
         }
-        let without = match draws.below(8) {
+        let without = match rng.below(8) {
             0 => Some(EventKind::Puts),
             1 => Some(EventKind::Deletes),
             _ => None,
@@ -137,7 +141,7 @@ impl squall_scenario::workloads::Source for Source {
         let prefix = self.workload.prefix.0.clone();
         Op::Watch {
             prefix,
-            from: self.next,
+            from: self.next_revision,
             lasts_ms: 50,
             progress: true,
             single: false,
@@ -145,10 +149,10 @@ impl squall_scenario::workloads::Source for Source {
         }
     }
 
-    fn answered(&mut self, _op: &Op, answer: &Answer) {
-        if let Output::Watched { next } = answer.output {
-            // A watch that never came about tells nothing.
-            self.next = Some(next).filter(|next| *next > 0);
+    fn answered(&mut self, _op: &Op, response: &Answer) {
+        if let Output::Watched { next } = response.output {
+            // A watch that was never created reports 0, which is not a revision to resume from.
+            self.next_revision = Some(next).filter(|next| *next > 0);
         }
     }
 }

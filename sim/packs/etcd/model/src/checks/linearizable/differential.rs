@@ -1,11 +1,11 @@
-//! Random histories of a store, honest and spoilt, each judged by everything that can judge it.
+//! Differential testing of the linearizability engines on random valid and corrupted histories.
 
 use super::{
     Store,
     log::Log,
-    minimal::{Effort, MinimalCore, minimal},
-    quick::{ReplayFailure, witness},
-    revision::{Refused, judge, order, search},
+    minimal::{Effort, MinimalCore, minimize},
+    quick::{ReplayFailure, find_linearization},
+    revision::{CheckFailure, check_history, order, search},
     store::{State, modified},
     store_calls,
 };
@@ -15,14 +15,14 @@ use crate::ops::{
 };
 use squall_linear::{CallId, Case, replay, unlimited};
 
-/// What a history was found to be.
+/// The result of checking one random history with every engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Round {
-    /// Whether it is linearizable.
+    /// Whether the history is linearizable.
     pub legal: bool,
-    /// Whether the one pass found that out.
+    /// Whether the single-pass replay reached a verdict.
     pub quickly: bool,
-    /// How many revisions nobody claims.
+    /// The number of revisions that no response claims.
     pub gaps: u64,
 }
 
@@ -30,25 +30,25 @@ pub(super) fn value(id: usize, part: usize) -> String {
     format!("v{id}.{part}")
 }
 
-fn random_op(draws: &mut SeededStream, id: usize, values: &[String]) -> Op {
-    let key = |draws: &mut SeededStream| format!("k{}", draws.in_range(1..=3));
-    let some_value = |draws: &mut SeededStream| {
-        if values.is_empty() || draws.ratio(1, 3) {
+fn random_op(rng: &mut SeededStream, id: usize, values: &[String]) -> Op {
+    let key = |rng: &mut SeededStream| format!("k{}", rng.in_range(1..=3));
+    let some_value = |rng: &mut SeededStream| {
+        if values.is_empty() || rng.ratio(1, 3) {
             None
         } else {
-            Some(draws.pick(values).clone())
+            Some(rng.pick(values).clone())
         }
     };
-    match draws.below(7) {
-        0 => Op::Get { key: key(draws) },
+    match rng.below(7) {
+        0 => Op::Get { key: key(rng) },
         1 => Op::Put {
-            key: key(draws),
+            key: key(rng),
             value: value(id, 0),
         },
-        2 => Op::Delete { key: key(draws) },
+        2 => Op::Delete { key: key(rng) },
         3 => Op::Cas {
-            key: key(draws),
-            expect: some_value(draws),
+            key: key(rng),
+            expect: some_value(rng),
             value: value(id, 0),
         },
         4 | 5 => Op::Range {
@@ -57,8 +57,8 @@ fn random_op(draws: &mut SeededStream, id: usize, values: &[String]) -> Op {
         },
         _ => {
             let compare = vec![Compare {
-                key: key(draws),
-                holds: some_value(draws),
+                key: key(rng),
+                holds: some_value(rng),
             }];
             let then = vec![
                 Act::Put {
@@ -68,7 +68,7 @@ fn random_op(draws: &mut SeededStream, id: usize, values: &[String]) -> Op {
                 Act::Delete { key: "k2".into() },
                 Act::Get { key: "k1".into() },
             ];
-            let otherwise = if draws.ratio(1, 2) {
+            let otherwise = if rng.ratio(1, 2) {
                 vec![Act::Put {
                     key: "k3".into(),
                     value: value(id, 2),
@@ -85,44 +85,44 @@ fn random_op(draws: &mut SeededStream, id: usize, values: &[String]) -> Op {
     }
 }
 
-/// A client's open operation, and its answer once the store has done it.
-type Busy = (usize, Option<(Output, u64)>);
+/// The index of a client's pending operation and, once it is applied, its response and revision.
+type PendingOp = (usize, Option<(Output, u64)>);
 
-/// Some clients, a real store; some answers are lost, some of those operations never happen; and now
-/// and then an answer is spoilt, or moved to another revision.
-fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
-    let clients = draws.in_range(1..=4) as usize;
+/// Generates a history of a few clients and a correct store. Some responses are lost, and some of
+/// those operations never take effect. A few responses get a corrupted result or revision.
+fn random_history(rng: &mut SeededStream) -> Vec<CompletedOp> {
+    let clients = rng.in_range(1..=4) as usize;
     let mut state = State::default();
     let (mut ops, mut values): (Vec<CompletedOp>, Vec<String>) = (Vec::new(), Vec::new());
-    // For each client: its open operation, and its answer once the store has done it.
-    let mut busy: Vec<Option<Busy>> = vec![None; clients];
-    for place in 0..draws.in_range(4..=30) as usize {
-        let client = draws.below(clients as u64) as usize;
+    let mut busy: Vec<Option<PendingOp>> = vec![None; clients];
+    for index in 0..rng.in_range(4..=30) as usize {
+        let client = rng.below(clients as u64) as usize;
         match busy[client].take() {
             None => {
-                let ask = random_op(draws, ops.len(), &values);
+                let request = random_op(rng, ops.len(), &values);
                 values.extend(
-                    ask.changes(None)
+                    request
+                        .changes(None)
                         .into_iter()
                         .filter_map(|c| c.value.map(str::to_string)),
                 );
                 let id = OpId(ops.len() as u64 + 1);
                 busy[client] = Some((ops.len(), None));
-                let (client, t) = (ClientId(client as u32 + 1), SimTime(place as u64));
+                let (client, t) = (ClientId(client as u32 + 1), SimTime(index as u64));
                 ops.push(CompletedOp {
                     id,
                     client,
-                    ask,
+                    ask: request,
                     invoked: t,
-                    invoked_at: place,
+                    invoked_at: index,
                     ended_at: usize::MAX,
                     end: OpEnd::Open,
                     position: None,
                 });
             }
-            // Never answered: it happens now, or never.
-            Some((i, None)) if draws.ratio(1, 6) => {
-                if draws.ratio(1, 2) {
+            // The response is lost. The operation takes effect now or never.
+            Some((i, None)) if rng.ratio(1, 6) => {
+                if rng.ratio(1, 2) {
                     state.apply(&ops[i].ask);
                 }
             }
@@ -131,10 +131,10 @@ fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
                 busy[client] = Some((i, Some((output, state.revision))));
             }
             Some((i, Some((mut output, mut revision)))) => {
-                if draws.ratio(1, 25) {
-                    revision = (revision + draws.below(3)).saturating_sub(1).max(1);
+                if rng.ratio(1, 25) {
+                    revision = (revision + rng.below(3)).saturating_sub(1).max(1);
                 }
-                if draws.ratio(1, 25) {
+                if rng.ratio(1, 25) {
                     match &mut output {
                         Output::Got { value } => *value = values.first().cloned(),
                         Output::Ranged { kvs } => _ = kvs.pop(),
@@ -142,11 +142,11 @@ fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
                         Output::Deleted { count } => *count = 1 - (*count).min(1),
                         Output::Txn { succeeded, .. } => *succeeded = !*succeeded,
                         Output::Done => {}
-                        other => unreachable!("a store does not answer {other}"),
+                        other => unreachable!("the store never returns `{other}`"),
                     }
                 }
-                ops[i].end = OpEnd::Ok(SimTime(place as u64), output);
-                ops[i].ended_at = place;
+                ops[i].end = OpEnd::Ok(SimTime(index as u64), output);
+                ops[i].ended_at = index;
                 ops[i].position = Some(revision);
             }
         }
@@ -154,16 +154,17 @@ fn random_history(draws: &mut SeededStream) -> Vec<CompletedOp> {
     ops
 }
 
-/// Whether the generic search finds an order.
+/// Returns whether the generic search finds a linearization.
 pub(super) fn has_generic_order(ops: &[CompletedOp]) -> bool {
     Case::new(&Store, store_calls(ops))
         .decide(false, &mut unlimited)
         .is_linearizable()
 }
 
-/// The proof either way is one: an order that replays, or a part that has none either and nothing of which can be spared.
-fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
-    match judge(ops, none, &mut unlimited) {
+/// Verifies the evidence for the revision engine's verdict. A linearization must replay correctly,
+/// and a counterexample must be non-linearizable and 1-minimal.
+fn verify_proof(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
+    match check_history(ops, none, &mut unlimited) {
         Ok(fills) => replay(
             &Store,
             &store_calls(ops),
@@ -173,13 +174,19 @@ fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
                 .collect::<Vec<_>>(),
         )
         .map_err(|why| format!("the order does not replay: {why}")),
-        Err(Refused::Invalid(clash)) => {
+        Err(CheckFailure::Invalid(conflict)) => {
             let MinimalCore {
                 calls: part,
                 relaxed,
                 one_minimal,
                 ..
-            } = minimal(ops, none, &clash.witness.ops, Effort::MUCH, &mut unlimited);
+            } = minimize(
+                ops,
+                none,
+                &conflict.witness.ops,
+                Effort::HIGH,
+                &mut unlimited,
+            );
             let relax = |op: &CompletedOp, kept: &[OpId]| match op.end {
                 OpEnd::Ok(..) if kept.contains(&op.id) => Some(op.clone()),
                 OpEnd::Ok(..) if !op.ask.may_write() => None,
@@ -194,20 +201,20 @@ fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
                 let some: Vec<CompletedOp> = ops.iter().filter_map(|op| relax(op, kept)).collect();
                 has_generic_order(&some)
             };
-            let spared = |id: &OpId| {
+            let without = |id: &OpId| {
                 part.iter()
                     .copied()
                     .filter(|other| other != id)
                     .collect::<Vec<_>>()
             };
-            match part.iter().find(|id| !has_order(&spared(id))) {
+            match part.iter().find(|id| !has_order(&without(id))) {
                 _ if part.is_empty() || !one_minimal => {
-                    Err("no minimal part was found".to_string())
+                    Err("no minimal counterexample was found".to_string())
                 }
                 _ if has_order(&part) => Err(format!(
-                    "the part {part:?} has an order (with {relaxed} others)"
+                    "the counterexample {part:?} is linearizable (with {relaxed} relaxed writes)"
                 )),
-                Some(id) => Err(format!("{id} can be spared in {part:?}")),
+                Some(id) => Err(format!("the counterexample {part:?} does not need {id}")),
                 None => Ok(()),
             }
         }
@@ -215,29 +222,30 @@ fn proved(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
     }
 }
 
-/// One random history: by the generic search, by the exact search among the revisions, and in one pass.
+/// Generates a random history and checks it with the generic search, the exact revision search and
+/// the single-pass replay.
 ///
 /// # Errors
-/// Where two differ: the history, and what each said.
-pub fn differential(draws: &mut SeededStream) -> Result<Round, String> {
-    let ops = random_history(draws);
+/// If the engines disagree. The message contains their results and the history.
+pub fn differential(rng: &mut SeededStream) -> Result<Round, String> {
+    let ops = random_history(rng);
     let none = OutOfModel::default();
     let found = search(&ops, &none, false, &mut unlimited);
     let quickly = Log::of(&ops).map_or(Err(ReplayFailure::Unsure), |log| {
-        witness(&log, &none, 0, &mut unlimited)
+        find_linearization(&log, &none, 0, &mut unlimited)
     });
     let legal = has_generic_order(&ops);
     let fits = match (&found, &quickly) {
         (Ok(_), Ok(_) | Err(ReplayFailure::Unsure)) => legal,
-        (Err(Refused::Invalid(_)), Err(_)) => !legal,
+        (Err(CheckFailure::Invalid(_)), Err(_)) => !legal,
         _ => false,
     };
-    let proved = proved(&ops, &none);
+    let proved = verify_proof(&ops, &none);
     if !fits || proved.is_err() {
         let line = |op: &CompletedOp| format!("{op:?}\n");
         let history: String = ops.iter().map(line).collect();
         return Err(format!(
-            "the generic search finds an order: {legal}; the exact one says {found:?}, the pass {quickly:?}; {proved:?}:\n{history}"
+            "linearizable by the generic search: {legal}; exact search: {found:?}; single pass: {quickly:?}; proof: {proved:?}\n{history}"
         ));
     }
     let claimed = ops

@@ -1,51 +1,57 @@
-//! A store by itself: what `squall check --model kv` says of a history.
+//! The entry point for `squall check --model kv`, which checks a history as one key-value store.
 
 use super::{
     Store,
-    minimal::{Effort, MinimalCore, minimal},
-    revision::{self, Contradiction, Refused},
+    minimal::{Effort, MinimalCore, minimize},
+    revision::{self, CheckFailure, Contradiction},
     store_calls,
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{CompletedOp, OpId};
 use squall_linear::{CallId, Case, Counterexample, Decision, Found, Judged, Options};
 
-/// Judges operations on keys and values as one store, with its revisions where its answers carry them.
+/// Checks key-value operations for linearizability as one store, using revisions if every response
+/// has one.
 pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
     let out_of_model = OutOfModel::of(ops);
-    let own = out_of_model.without(ops);
-    let judged = |verdict| Judged {
-        calls: own.len(),
+    let modelled = out_of_model.modelled_ops(ops);
+    let result = |verdict| Judged {
+        calls: modelled.len(),
         keys: 1,
         verdict,
         remarks: vec![],
     };
-    let with_revisions = own
+    let with_revisions = modelled
         .iter()
         .all(|op| op.output().is_none() || op.position.is_some());
     if with_revisions {
-        let found = match revision::judge(&own, &out_of_model, &mut *options.watchdog) {
+        let found = match revision::check_history(&modelled, &out_of_model, &mut *options.watchdog)
+        {
             Ok(fills) if options.order => {
-                (options.found)(&judged(Found::Linearizable(vec![])));
-                let order = revision::order(&own, &fills)
+                (options.found)(&result(Found::Linearizable(vec![])));
+                let order = revision::order(&modelled, &fills)
                     .iter()
                     .map(|id| CallId(id.0))
                     .collect();
                 Found::Linearizable(vec![(None, order)])
             }
             Ok(_) => Found::Linearizable(vec![]),
-            Err(Refused::Unknown(why)) => Found::Unknown(why),
-            Err(Refused::Invalid(clash)) => {
-                Found::Not(explained(&own, &out_of_model, *clash, options, &judged))
-            }
+            Err(CheckFailure::Unknown(why)) => Found::Unknown(why),
+            Err(CheckFailure::Invalid(conflict)) => Found::Not(explain(
+                &modelled,
+                &out_of_model,
+                *conflict,
+                options,
+                &result,
+            )),
         };
-        return judged(found);
+        return result(found);
     }
-    let case = Case::new(&Store, store_calls(&own));
-    judged(match case.decide(options.order, &mut *options.watchdog) {
+    let case = Case::new(&Store, store_calls(&modelled));
+    result(match case.decide(options.order, &mut *options.watchdog) {
         Decision::Linearizable(order) => Found::Linearizable(vec![(None, order)]),
         Decision::Stuck(stuck) => {
-            (options.found)(&judged(Found::Not(Box::new(case.ended(&stuck)))));
+            (options.found)(&result(Found::Not(Box::new(case.ended(&stuck)))));
             Found::Not(Box::new(case.explain(
                 &stuck,
                 options.explain,
@@ -58,23 +64,23 @@ pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
     })
 }
 
-fn explained(
+fn explain(
     ops: &[CompletedOp],
     out_of_model: &OutOfModel,
-    clash: Contradiction,
+    conflict: Contradiction,
     options: &mut Options<'_>,
-    judged: &dyn Fn(Found) -> Judged,
+    result: &dyn Fn(Found) -> Judged,
 ) -> Box<Counterexample> {
     let call_id = |id: &OpId| CallId(id.0);
     let mut why = Box::new(Counterexample {
         key: None,
-        call: call_id(&ops[clash.culprit].id),
+        call: call_id(&ops[conflict.culprit].id),
         states: vec![],
         states_in_all: 0,
         open: vec![],
-        why: [clash.witness.summary.clone()]
+        why: [conflict.witness.summary.clone()]
             .into_iter()
-            .chain(clash.witness.details.iter().cloned())
+            .chain(conflict.witness.details.iter().cloned())
             .collect(),
         minimal: vec![],
         one_minimal: false,
@@ -85,22 +91,22 @@ fn explained(
         surviving: vec![],
     });
     if options.explain != squall_linear::Effort::Nothing {
-        (options.found)(&judged(Found::Not(why.clone())));
-        let explanation = revision::explanation(ops, out_of_model, &clash);
+        (options.found)(&result(Found::Not(why.clone())));
+        let explanation = revision::explanation(ops, out_of_model, &conflict);
         (why.states, why.states_in_all) = (explanation.states, explanation.states_in_all);
         why.open = explanation.open.iter().map(call_id).collect();
         why.why.extend(explanation.why);
-        (options.found)(&judged(Found::Not(why.clone())));
+        (options.found)(&result(Found::Not(why.clone())));
         let MinimalCore {
             calls,
             relaxed,
             one_minimal,
             surviving,
-        } = minimal(
+        } = minimize(
             ops,
             out_of_model,
-            &clash.witness.ops,
-            Effort::MUCH,
+            &conflict.witness.ops,
+            Effort::HIGH,
             &mut *options.may_explain,
         );
         (why.minimal, why.relaxed, why.one_minimal) =
@@ -117,13 +123,13 @@ mod tests {
     use crate::ops::{Entry, OpEnd, Output, View};
 
     #[test]
-    fn wherever_it_is_stopped_what_is_known_by_then_is_told() {
+    fn reports_partial_results_when_stopped() {
         stop_at_each_poll(12_000, 8);
     }
 
     #[test]
     #[ignore = "exhaustive; CI runs it"]
-    fn full_wherever_it_is_stopped_what_is_known_by_then_is_told() {
+    fn full_reports_partial_results_when_stopped() {
         stop_at_each_poll(40_000, 40);
     }
 
@@ -139,53 +145,54 @@ mod tests {
         let history: Vec<Entry> = generate(spec).collect();
         let good = View::new(&history).ops().to_vec();
         let mut bad = good.clone();
-        let spoilt = bad.iter_mut().rev().find_map(|op| match &mut op.end {
+        let corrupted = bad.iter_mut().rev().find_map(|op| match &mut op.end {
             OpEnd::Ok(_, Output::Got { value: Some(value) }) => Some(value),
             _ => None,
         });
-        spoilt.unwrap().push_str("-nobody");
-        // Told to stop when it is asked for the nth time.
-        let judge = |ops: &[CompletedOp], n: u32| {
-            let (asked, mut told) = (std::cell::Cell::new(0), None);
-            let ask = |_| {
-                asked.set(asked.get() + 1);
-                asked.get() < n
+        corrupted.unwrap().push_str("-unwritten");
+        // Runs the check with a watchdog that stops it at the `n`th poll.
+        let check = |ops: &[CompletedOp], n: u32| {
+            let (polled, mut reported) = (std::cell::Cell::new(0), None);
+            let request = |_| {
+                polled.set(polled.get() + 1);
+                polled.get() < n
             };
-            let found = |judged: &Judged| told = Some(matches!(judged.verdict, Found::Not(_)));
+            let found = |result: &Judged| reported = Some(matches!(result.verdict, Found::Not(_)));
             let verdict = judge_kv(
                 ops,
                 &mut Options {
                     order: true,
-                    ..Options::with(ask, ask, found)
+                    ..Options::with(request, request, found)
                 },
             )
             .verdict;
-            (verdict, told, asked.get())
+            (verdict, reported, polled.get())
         };
         assert!(
-            matches!(judge(&good, u32::MAX).0, Found::Linearizable(orders) if !orders[0].1.is_empty())
+            matches!(check(&good, u32::MAX).0, Found::Linearizable(orders) if !orders[0].1.is_empty())
         );
         let (mut unknown, mut early) = (0, 0);
         for n in 1..polls {
-            let (verdict, told, asked) = judge(&good, n);
+            let (verdict, reported, polled) = check(&good, n);
             match verdict {
                 Found::Unknown(why) => {
                     assert!(
-                        told.is_none() && why.contains("every earlier response is linearizable"),
+                        reported.is_none()
+                            && why.contains("every earlier response is linearizable"),
                         "{n}: {why}"
                     );
                     unknown += 1;
                 }
                 other => assert!(
-                    matches!(other, Found::Linearizable(_)) && told == Some(false),
-                    "{n}, {asked}: {other:?}"
+                    matches!(other, Found::Linearizable(_)) && reported == Some(false),
+                    "{n}, {polled}: {other:?}"
                 ),
             }
-            match judge(&bad, n) {
-                (Found::Unknown(_), told, _) => assert_eq!(told, None, "{n}"),
-                (Found::Not(why), told, _) => {
+            match check(&bad, n) {
+                (Found::Unknown(_), reported, _) => assert_eq!(reported, None, "{n}"),
+                (Found::Not(why), reported, _) => {
                     assert!(
-                        told == Some(true) && !why.why.is_empty() && !why.states.is_empty(),
+                        reported == Some(true) && !why.why.is_empty() && !why.states.is_empty(),
                         "{n}: {why:?}"
                     );
                     early += u32::from(!why.one_minimal);
@@ -195,18 +202,18 @@ mod tests {
         }
         assert!(
             unknown > 1 && early > 0,
-            "{unknown} were stopped, {early} were not made small"
+            "{unknown} checks were stopped before the verdict, and {early} during minimization"
         );
     }
 
     #[test]
-    fn a_long_history_is_made_small_by_the_keys_in_question() {
+    fn minimizes_long_history_by_affected_keys() {
         minimize_an_unwritten_value(&valid_history(1_000));
     }
 
     #[test]
     #[ignore = "exhaustive; CI runs it"]
-    fn full_a_long_history_is_made_small_by_the_keys_in_question() {
+    fn full_minimizes_long_history_by_affected_keys() {
         let good = valid_history(30_000);
         minimize_an_unwritten_value(&good);
         minimize_an_unwritten_key(&good);
@@ -234,7 +241,7 @@ mod tests {
         let OpEnd::Ok(_, Output::Got { value }) = &mut bad[at].end else {
             panic!()
         };
-        *value = Some("nobody".into());
+        *value = Some("unwritten".into());
         let Found::Not(why) = judge_kv(&bad, &mut Options::default()).verdict else {
             panic!("the violation was not found")
         };

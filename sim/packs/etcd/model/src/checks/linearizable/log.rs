@@ -1,8 +1,9 @@
-//! A history of keys and values with revisions, in columns: small, and quick to walk.
+//! A compact columnar form of a key-value history with revisions, for fast replay.
 //!
-//! Keys and values are numbers, each text once. Of the order in time only one thing is kept: for each operation the highest
-//! revision that anybody had been told before it was invoked, its *floor*. What is to be in order of revision respects real
-//! time if, and only if, no operation lies below its floor, and none that changed something lies on it.
+//! Keys and values are interned as numbers. The only timing information is each operation's
+//! *floor*: the highest revision that any client had observed before its invocation. Revision order
+//! respects real time exactly if no operation's revision is below its floor, and no write's
+//! revision equals its floor.
 
 use crate::ops::{Act, CompletedOp, Op, OpEnd, Output};
 use hashbrown::{HashTable, hash_table::Entry};
@@ -11,10 +12,10 @@ use std::hash::Hasher;
 
 use super::store::modified;
 
-/// "Nothing": an absent key.
+/// The id that stands for no value, such as the value of an absent key.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// Texts by number.
+/// A string interner.
 #[derive(Default)]
 pub struct Strings {
     bytes: Vec<u8>,
@@ -40,7 +41,8 @@ impl Strings {
         self.ends.len()
     }
 
-    /// The number of a text; `None` when there is more text than numbers have room for.
+    /// Interns `text` and returns its id, or `None` if the total size would exceed `u32::MAX`
+    /// bytes.
     pub(super) fn id(&mut self, text: &[u8]) -> Option<u32> {
         let hash = |text: &[u8]| {
             let mut hasher = FxHasher::default();
@@ -67,61 +69,63 @@ impl Strings {
     }
 }
 
-/// What an operation is.
+/// The type of an operation, which determines the meaning of the fields of its [`Row`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// `value`: what was seen.
+    /// A get. `value` is the value that it returned.
     Get,
-    /// `value`: what is written.
+    /// A put. `value` is the value to write.
     Put,
-    /// `extra`: what is expected; `value`: what is written then.
+    /// A compare-and-swap. `extra` is the expected value, and `value` the new one.
     Swap,
     Delete,
-    /// `key`: the number of its prefix; `extra`: its place in `ranges`.
+    /// A range read. `key` is the id of its prefix, and `extra` is an index into `Log::ranges`.
     Range,
-    /// `extra`: its place in `txns`.
+    /// A transaction. `extra` is an index into `Log::txns`.
     Txn,
 }
 
-/// One operation. Of those without an answer only writes are kept.
+/// One operation. Reads without a response are omitted from the log.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Row {
-    /// The revision that its answer carries; 0: it has none.
+    /// The revision in the response, or 0 if there was no response.
     pub(super) revision: u64,
     pub(super) floor: u64,
     pub(super) key: u32,
     pub(super) value: u32,
     pub(super) extra: u32,
     pub(super) kind: Kind,
-    /// Of a swap, a delete or a txn: whether it says that it did what it was to do.
-    pub(super) yes: bool,
-    /// Whether it says that it changed something.
+    /// Whether a swap or a transaction reported that its condition held, or a delete that its key
+    /// existed.
+    pub(super) succeeded: bool,
+    /// Whether the response reports a change to the store.
     pub(super) changed: bool,
 }
 
-/// What a range showed.
+/// A key that a range read returned.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Shown {
+pub(super) struct RangeItem {
     pub(super) key: u32,
     pub(super) value: u32,
-    /// 0 where it is not told.
+    /// The revision that wrote the value, or 0 if it was not reported.
     pub(super) written: u64,
 }
 
-/// A range: what it showed, and of which revision.
+/// A range read: its requested revision, and the indices of its results in `Log::range_items`.
 #[derive(Clone, Debug)]
-pub(super) struct Ranged {
+pub(super) struct RangeRead {
     pub(super) at: Option<u64>,
-    pub(super) shown: std::ops::Range<u32>,
+    pub(super) items: std::ops::Range<u32>,
 }
 
-/// A step of a transaction, and what it answered: for a get what it saw, for a delete 1 or 0.
+/// A step of a transaction. `result` is the value that a get returned, or the count that a delete
+/// returned.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Step {
     pub(super) kind: Kind,
     pub(super) key: u32,
     pub(super) value: u32,
-    pub(super) answer: u32,
+    pub(super) result: u32,
 }
 
 /// A transaction.
@@ -132,23 +136,24 @@ pub(super) struct Txn {
     pub(super) otherwise: Vec<Step>,
 }
 
-/// The whole history.
+/// A whole history in columnar form.
 #[derive(Default)]
 pub struct Log {
     pub(super) keys: Strings,
     pub(super) values: Strings,
     pub(super) prefixes: Strings,
     pub(super) rows: Vec<Row>,
-    /// For each row, the place of its operation in the list that it was made of; empty when it was made of none.
-    pub(super) places: Vec<u32>,
-    pub(super) ranges: Vec<Ranged>,
-    pub(super) shown: Vec<Shown>,
+    /// For each row, the index of its operation in the input of [`Log::of`]. Empty if the log was
+    /// read from a file.
+    pub(super) op_indices: Vec<u32>,
+    pub(super) ranges: Vec<RangeRead>,
+    pub(super) range_items: Vec<RangeItem>,
     pub(super) txns: Vec<Txn>,
-    /// The highest revision that an answer told.
+    /// The highest revision in any response.
     pub(super) last: u64,
 }
 
-/// It does not fit into columns.
+/// The error for a history that the columnar form cannot represent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DoesNotFit;
 
@@ -163,7 +168,8 @@ impl Log {
         self.keys.id(key.as_bytes()).ok_or(DoesNotFit)
     }
 
-    /// The log of operations on keys and values of which every answered one carries a revision, in order of invocation.
+    /// Builds the log of key-value operations, given in order of invocation. Every response must
+    /// have a revision.
     pub(super) fn of(ops: &[CompletedOp]) -> Result<Log, DoesNotFit> {
         let mut log = Log::default();
         let mut ends: Vec<(usize, u64)> = ops
@@ -172,7 +178,7 @@ impl Log {
             .collect();
         ends.sort_unstable();
         let (mut next, mut floor) = (0, 0);
-        for (place, op) in ops.iter().enumerate() {
+        for (index, op) in ops.iter().enumerate() {
             while let Some((_, revision)) = ends.get(next).filter(|(end, _)| *end < op.invoked_at) {
                 floor = floor.max(*revision);
                 next += 1;
@@ -180,30 +186,30 @@ impl Log {
             let rows = log.rows.len();
             log.push(&op.ask, &op.end, op.position, floor)?;
             if log.rows.len() > rows {
-                log.places.push(place as u32);
+                log.op_indices.push(index as u32);
             }
         }
         Ok(log)
     }
 
-    /// One operation on keys and values, and how it ended.
+    /// Appends an operation, unless it failed or is a read without a response.
     pub(super) fn push(
         &mut self,
-        ask: &Op,
+        request: &Op,
         end: &OpEnd,
         revision: Option<u64>,
         floor: u64,
     ) -> Result<(), DoesNotFit> {
         let output = match (end, revision) {
             (OpEnd::Fail(_), _) => return Ok(()),
-            (OpEnd::Open, _) if !ask.may_write() => return Ok(()),
+            (OpEnd::Open, _) if !request.may_write() => return Ok(()),
             (OpEnd::Open, _) => None,
             (OpEnd::Ok(_, output), Some(revision)) if revision > 0 => Some((output, revision)),
             (OpEnd::Ok(..), _) => return Err(DoesNotFit),
         };
         let revision = output.map_or(0, |(_, revision)| revision);
-        let answer = output.map(|(output, _)| output);
-        let changed = answer.is_some_and(|answer| modified(ask, answer));
+        let response = output.map(|(output, _)| output);
+        let changed = response.is_some_and(|response| modified(request, response));
         let mut row = Row {
             revision,
             floor,
@@ -211,10 +217,10 @@ impl Log {
             value: NONE,
             extra: NONE,
             kind: Kind::Get,
-            yes: true,
+            succeeded: true,
             changed,
         };
-        match (ask, answer) {
+        match (request, response) {
             (Op::Get { key }, Some(Output::Got { value })) => {
                 (row.key, row.value) = (self.key(key)?, self.value(value.as_deref())?)
             }
@@ -226,17 +232,17 @@ impl Log {
                 (row.kind, row.key, row.value) =
                     (Kind::Swap, self.key(key)?, self.value(Some(value))?);
                 row.extra = self.value(expect.as_deref())?;
-                row.yes = matches!(answer, Some(Output::Swapped { yes: true }));
+                row.succeeded = matches!(response, Some(Output::Swapped { yes: true }));
             }
             (Op::Delete { key }, Some(Output::Deleted { count: 0 | 1 }) | None) => {
                 (row.kind, row.key) = (Kind::Delete, self.key(key)?);
-                row.yes = matches!(answer, Some(Output::Deleted { count: 1 }));
+                row.succeeded = matches!(response, Some(Output::Deleted { count: 1 }));
             }
             (Op::Range { prefix, at }, Some(Output::Ranged { kvs })) => {
-                let from = self.shown.len() as u32;
+                let from = self.range_items.len() as u32;
                 for kv in kvs {
                     let (key, value) = (self.key(&kv.key)?, self.value(Some(&kv.value))?);
-                    self.shown.push(Shown {
+                    self.range_items.push(RangeItem {
                         key,
                         value,
                         written: kv.revision.unwrap_or(0),
@@ -245,9 +251,9 @@ impl Log {
                 row.kind = Kind::Range;
                 row.key = self.prefixes.id(prefix.as_bytes()).ok_or(DoesNotFit)?;
                 row.extra = self.ranges.len() as u32;
-                self.ranges.push(Ranged {
+                self.ranges.push(RangeRead {
                     at: *at,
-                    shown: from..u32::try_from(self.shown.len()).map_err(|_| DoesNotFit)?,
+                    items: from..u32::try_from(self.range_items.len()).map_err(|_| DoesNotFit)?,
                 });
             }
             (
@@ -256,9 +262,9 @@ impl Log {
                     then,
                     otherwise,
                 },
-                answer,
+                response,
             ) => {
-                let (yes, results) = match answer {
+                let (yes, results) = match response {
                     None => (true, &[][..]),
                     Some(Output::Txn { succeeded, results }) => (*succeeded, &results[..]),
                     Some(_) => return Err(DoesNotFit),
@@ -270,14 +276,14 @@ impl Log {
                 let then = self.steps(
                     then,
                     if yes { results } else { &[] },
-                    answer.is_some() && yes,
+                    response.is_some() && yes,
                 )?;
                 let otherwise = self.steps(
                     otherwise,
                     if yes { &[] } else { results },
-                    answer.is_some() && !yes,
+                    response.is_some() && !yes,
                 )?;
-                (row.kind, row.yes, row.extra) = (Kind::Txn, yes, self.txns.len() as u32);
+                (row.kind, row.succeeded, row.extra) = (Kind::Txn, yes, self.txns.len() as u32);
                 self.txns.push(Txn {
                     compare,
                     then,
@@ -295,9 +301,9 @@ impl Log {
         &mut self,
         acts: &[Act],
         results: &[Output],
-        answered: bool,
+        has_results: bool,
     ) -> Result<Vec<Step>, DoesNotFit> {
-        if answered && results.len() != acts.len() {
+        if has_results && results.len() != acts.len() {
             return Err(DoesNotFit);
         }
         let mut steps = Vec::with_capacity(acts.len());
@@ -308,31 +314,31 @@ impl Log {
                     kind: Kind::Get,
                     key,
                     value: NONE,
-                    answer: self.value(value.as_deref())?,
+                    result: self.value(value.as_deref())?,
                 },
                 (Act::Get { .. }, None) => Step {
                     kind: Kind::Get,
                     key,
                     value: NONE,
-                    answer: NONE,
+                    result: NONE,
                 },
                 (Act::Put { value, .. }, Some(Output::Done) | None) => Step {
                     kind: Kind::Put,
                     key,
                     value: self.value(Some(value))?,
-                    answer: NONE,
+                    result: NONE,
                 },
                 (Act::Delete { .. }, Some(Output::Deleted { count })) => Step {
                     kind: Kind::Delete,
                     key,
                     value: NONE,
-                    answer: u32::try_from(*count).map_err(|_| DoesNotFit)?,
+                    result: u32::try_from(*count).map_err(|_| DoesNotFit)?,
                 },
                 (Act::Delete { .. }, None) => Step {
                     kind: Kind::Delete,
                     key,
                     value: NONE,
-                    answer: NONE,
+                    result: NONE,
                 },
                 _ => return Err(DoesNotFit),
             };

@@ -1,12 +1,13 @@
-//! What later answers tell of each key, so that a choice which they exclude is not followed to its end.
+//! Indexes what later responses show of each key, so that the search can prune choices early.
 //!
 //! ```text
 //!   revision       5        6        7        8        9
-//!   wrote a        c1       ?        ?        c2
-//!   saw of a                         holds x
+//!   write of a     c1       ?        ?        c2
+//!   read of a                        x
 //! ```
 //!
-//! Behind revision 5, `a` must hold `x` already, or somebody of unknown outcome puts `x` at 6 or 7.
+//! After revision 5, either `a` already holds `x`, or an indeterminate write must put `x` at
+//! revision 6 or 7.
 
 use super::store::{State, modified};
 use crate::ops::{Act, Changes as _, CompletedOp, Op, Output};
@@ -16,7 +17,7 @@ use std::{
     ops::Bound,
 };
 
-/// What an answer tells of one key.
+/// The state of one key, as a response shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Seen<'o> {
     Absent,
@@ -27,21 +28,21 @@ enum Seen<'o> {
     },
 }
 
-/// What the answered operations tell, key by key.
+/// The reads and writes of all successful operations, by key.
 #[derive(Default)]
 pub(super) struct Lookahead<'o> {
-    /// The store after a revision, as somebody saw it.
+    /// The observed state of each key, by revision.
     seen: BTreeMap<&'o str, BTreeMap<u64, Seen<'o>>>,
-    /// The revisions at which an answered operation may have written the key.
+    /// The revisions at which a successful operation may have written each key.
     written: Lookup<&'o str, BTreeSet<u64>>,
-    /// The revisions that no answered operation claims.
-    pub(super) holes: BTreeSet<u64>,
+    /// The revisions that no response claims.
+    pub(super) gaps: BTreeSet<u64>,
 }
 
 impl<'o> Lookahead<'o> {
     pub(super) fn new(ops: &'o [CompletedOp], claimed: impl Fn(u64) -> bool, last: u64) -> Self {
         let mut lookahead = Lookahead {
-            holes: (2..=last).filter(|r| !claimed(*r)).collect(),
+            gaps: (2..=last).filter(|r| !claimed(*r)).collect(),
             ..Default::default()
         };
         let keys: BTreeSet<&str> = ops
@@ -59,25 +60,35 @@ impl<'o> Lookahead<'o> {
                     .iter()
                     .for_each(|c| _ = lookahead.written.entry(c.key).or_default().insert(revision));
             }
-            // What a change tells, it tells of the store before itself.
+            // The response to a write shows the state before that write.
             let at = if changes { revision - 1 } else { revision };
-            lookahead.file(&op.ask, output, at, &keys);
+            lookahead.add_response(&op.ask, output, at, &keys);
         }
         lookahead
     }
 
-    fn file(&mut self, ask: &'o Op, output: &'o Output, at: u64, keys: &BTreeSet<&'o str>) {
-        match (ask, output) {
-            (Op::Get { key }, Output::Got { value }) => self.holds(key, at, value.as_deref()),
-            (Op::Delete { key }, Output::Deleted { count: 0 }) => self.saw(key, at, Seen::Absent),
-            (Op::Delete { key }, Output::Deleted { .. }) => self.saw(key, at, Seen::Present),
+    fn add_response(
+        &mut self,
+        request: &'o Op,
+        output: &'o Output,
+        at: u64,
+        keys: &BTreeSet<&'o str>,
+    ) {
+        match (request, output) {
+            (Op::Get { key }, Output::Got { value }) => {
+                self.record_value(key, at, value.as_deref())
+            }
+            (Op::Delete { key }, Output::Deleted { count: 0 }) => {
+                self.record(key, at, Seen::Absent)
+            }
+            (Op::Delete { key }, Output::Deleted { .. }) => self.record(key, at, Seen::Present),
             (Op::Cas { key, expect, .. }, Output::Swapped { yes: true }) => {
-                self.holds(key, at, expect.as_deref())
+                self.record_value(key, at, expect.as_deref())
             }
             (Op::Range { prefix, at: past }, Output::Ranged { kvs }) => {
                 let at = past.unwrap_or(at);
                 for kv in kvs {
-                    self.saw(
+                    self.record(
                         &kv.key,
                         at,
                         Seen::Holds {
@@ -89,7 +100,7 @@ impl<'o> Lookahead<'o> {
                 let shown: LookupSet<&str> = kvs.iter().map(|kv| kv.key.as_str()).collect();
                 keys.iter()
                     .filter(|k| k.starts_with(prefix.as_str()) && !shown.contains(*k))
-                    .for_each(|k| self.saw(k, at, Seen::Absent));
+                    .for_each(|k| self.record(k, at, Seen::Absent));
             }
             (
                 Op::Txn {
@@ -102,26 +113,26 @@ impl<'o> Lookahead<'o> {
                 if *succeeded {
                     compare
                         .iter()
-                        .for_each(|c| self.holds(&c.key, at, c.holds.as_deref()));
+                        .for_each(|c| self.record_value(&c.key, at, c.holds.as_deref()));
                 }
                 let mut touched = LookupSet::default();
-                for (act, result) in if *succeeded { then } else { otherwise }
+                for (step, result) in if *succeeded { then } else { otherwise }
                     .iter()
                     .zip(results)
                 {
-                    // Of a key that it touched before, a transaction tells its own doing.
-                    if !touched.insert(act.key()) {
+                    // Later steps on the same key see the transaction's own changes.
+                    if !touched.insert(step.key()) {
                         continue;
                     }
-                    match (act, result) {
+                    match (step, result) {
                         (Act::Get { key }, Output::Got { value }) => {
-                            self.holds(key, at, value.as_deref())
+                            self.record_value(key, at, value.as_deref())
                         }
                         (Act::Delete { key }, Output::Deleted { count: 0 }) => {
-                            self.saw(key, at, Seen::Absent)
+                            self.record(key, at, Seen::Absent)
                         }
                         (Act::Delete { key }, Output::Deleted { .. }) => {
-                            self.saw(key, at, Seen::Present)
+                            self.record(key, at, Seen::Present)
                         }
                         _ => {}
                     }
@@ -131,8 +142,8 @@ impl<'o> Lookahead<'o> {
         }
     }
 
-    fn holds(&mut self, key: &'o str, at: u64, value: Option<&'o str>) {
-        self.saw(
+    fn record_value(&mut self, key: &'o str, at: u64, value: Option<&'o str>) {
+        self.record(
             key,
             at,
             value.map_or(Seen::Absent, |value| Seen::Holds {
@@ -142,10 +153,10 @@ impl<'o> Lookahead<'o> {
         );
     }
 
-    /// Of several that tell of the same, the one that tells most is kept: whether they contradict each
-    /// other is found out when they are held against the store.
-    fn saw(&mut self, key: &'o str, at: u64, seen: Seen<'o>) {
-        let tells = |seen: &Seen<'_>| match seen {
+    /// Records an observation, keeping the most precise one for each key and revision.
+    /// Contradictions between them are found later, during the replay.
+    fn record(&mut self, key: &'o str, at: u64, seen: Seen<'o>) {
+        let precision = |seen: &Seen<'_>| match seen {
             Seen::Present => 0,
             Seen::Absent | Seen::Holds { written: None, .. } => 1,
             Seen::Holds {
@@ -153,42 +164,45 @@ impl<'o> Lookahead<'o> {
             } => 2,
         };
         let known = self.seen.entry(key).or_default().entry(at).or_insert(seen);
-        if tells(&seen) > tells(known) {
+        if precision(&seen) > precision(known) {
             *known = seen;
         }
     }
 
-    /// How many keys do not hold what will be seen of them next, and must be written by somebody of unknown outcome before.
-    pub(super) fn wanting(&self, store: &State) -> usize {
-        self.next(store).filter(|next| !next.fits).count()
+    /// Counts the keys that need an indeterminate write before their next read.
+    pub(super) fn unsatisfied_keys(&self, store: &State) -> usize {
+        self.next_reads(store)
+            .filter(|next| !next.is_satisfied)
+            .count()
     }
 
-    /// What will be seen next of each key, unless somebody known writes it in between: then what it holds now does not matter.
-    pub(super) fn next<'s>(&'s self, store: &'s State) -> impl Iterator<Item = Next<'s>> {
+    /// Returns the next read of each key, except for keys that a successful write overwrites first.
+    pub(super) fn next_reads<'s>(&'s self, store: &'s State) -> impl Iterator<Item = NextRead<'s>> {
         let now = store.revision;
         self.seen.iter().filter_map(move |(key, seen)| {
             let (at, seen) = self.seen_from(key, seen, now)?;
             let holds = store.keys.get(*key);
-            let (fits, leaves, written) = match seen {
-                Seen::Absent => (holds.is_none(), Leaves::Nothing, None),
-                Seen::Present => (holds.is_some(), Leaves::Something, None),
+            let (fits, expected, written) = match seen {
+                Seen::Absent => (holds.is_none(), Expected::Absent, None),
+                Seen::Present => (holds.is_some(), Expected::Present, None),
                 Seen::Holds { value, written } => {
                     let fits = holds
                         .is_some_and(|(v, r)| &**v == *value && written.is_none_or(|w| w == *r));
-                    (fits, Leaves::Value(value), *written)
+                    (fits, Expected::Value(value), *written)
                 }
             };
-            Some(Next {
+            Some(NextRead {
                 key,
                 at,
-                fits,
-                leaves,
+                is_satisfied: fits,
+                expected,
                 written,
             })
         })
     }
 
-    /// What is seen of a key first from a revision on, unless somebody known writes it in between.
+    /// Returns the first observation of a key at or after revision `now`, unless a successful write
+    /// overwrites the key first.
     fn seen_from<'s>(
         &'s self,
         key: &str,
@@ -204,47 +218,57 @@ impl<'o> Lookahead<'o> {
         (!is_written).then_some((at, seen))
     }
 
-    /// What a key must hold at some later revision, unless somebody known writes it in between; and the revision that wrote that, if it was told.
-    pub(super) fn shown(&self, key: &str, from: u64) -> Option<(u64, Leaves<'_>, Option<u64>)> {
+    /// Returns the next read of `key` at or after revision `from`: its revision, its result, and
+    /// the revision that wrote the value, if reported. Returns `None` if a successful write comes
+    /// first.
+    pub(super) fn next_expected(
+        &self,
+        key: &str,
+        from: u64,
+    ) -> Option<(u64, Expected<'_>, Option<u64>)> {
         let (at, seen) = self.seen_from(key, self.seen.get(key)?, from)?;
         Some(match seen {
-            Seen::Absent => (at, Leaves::Nothing, None),
-            Seen::Present => (at, Leaves::Something, None),
-            Seen::Holds { value, written } => (at, Leaves::Value(value), *written),
+            Seen::Absent => (at, Expected::Absent, None),
+            Seen::Present => (at, Expected::Present, None),
+            Seen::Holds { value, written } => (at, Expected::Value(value), *written),
         })
     }
 
-    /// Whether what will be seen can still come about from this store. `may_leave` says whether somebody
-    /// of unknown outcome is left who may write the key at a revision, so that it holds the value, or is
-    /// absent; any value will do where none is asked for. `width`: how many keys may be written by one of those.
+    /// Returns whether the next read of every key can still be satisfied from `store`.
+    ///
+    /// `may_write` returns whether an unused indeterminate write can give a key the expected state
+    /// at a given revision. `width` is the maximum number of keys that one such write changes.
     pub(super) fn allows(
         &self,
         store: &State,
         width: usize,
-        may_leave: impl Fn(&str, u64, Leaves<'_>) -> bool,
+        may_write: impl Fn(&str, u64, Expected<'_>) -> bool,
     ) -> bool {
         let now = store.revision;
-        // Until when somebody must write: each key once.
+        // The deadline of each key that needs a write.
         let mut needed: Vec<u64> = vec![];
-        let each = self.next(store).filter(|next| !next.fits).all(
-            |Next {
-                 key,
-                 at,
-                 leaves,
-                 written,
-                 ..
-             }| {
-                needed.push(at);
-                let later = (Bound::Excluded(now), Bound::Excluded(at.saturating_add(1)));
-                self.holes
-                    .range(later)
-                    .any(|hole| written.is_none_or(|w| w == *hole) && may_leave(key, *hole, leaves))
-            },
-        );
+        let each = self
+            .next_reads(store)
+            .filter(|next| !next.is_satisfied)
+            .all(
+                |NextRead {
+                     key,
+                     at,
+                     expected,
+                     written,
+                     ..
+                 }| {
+                    needed.push(at);
+                    let later = (Bound::Excluded(now), Bound::Excluded(at.saturating_add(1)));
+                    self.gaps.range(later).any(|gap| {
+                        written.is_none_or(|w| w == *gap) && may_write(key, *gap, expected)
+                    })
+                },
+            );
         needed.sort();
-        let (mut holes, mut number) = (self.holes.range(now + 1..).peekable(), 0);
+        let (mut gaps, mut number) = (self.gaps.range(now + 1..).peekable(), 0);
         each && needed.iter().enumerate().all(|(before, until)| {
-            while holes.next_if(|hole| *hole <= until).is_some() {
+            while gaps.next_if(|gap| *gap <= until).is_some() {
                 number += width;
             }
             before < number
@@ -252,31 +276,31 @@ impl<'o> Lookahead<'o> {
     }
 }
 
-/// What will be seen of a key next: when, and whether it is what the key holds.
-pub(super) struct Next<'s> {
+/// The next read of a key: its revision, its result, and whether the store already satisfies it.
+pub(super) struct NextRead<'s> {
     pub(super) key: &'s str,
     pub(super) at: u64,
-    pub(super) fits: bool,
-    pub(super) leaves: Leaves<'s>,
-    /// The revision that wrote it, if that was told.
+    pub(super) is_satisfied: bool,
+    pub(super) expected: Expected<'s>,
+    /// The revision that wrote the value, if the read reported it.
     pub(super) written: Option<u64>,
 }
 
-/// What a write leaves in a key.
+/// The state in which a read found a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Leaves<'v> {
-    Nothing,
-    Something,
+pub(super) enum Expected<'v> {
+    Absent,
+    Present,
     Value(&'v str),
 }
 
-impl Leaves<'_> {
-    /// Whether a key that holds this is as it is seen.
-    pub(super) fn is(self, held: Option<&str>) -> bool {
+impl Expected<'_> {
+    /// Returns whether a key with the value `held` is in this state.
+    pub(super) fn matches(self, held: Option<&str>) -> bool {
         match self {
-            Leaves::Nothing => held.is_none(),
-            Leaves::Something => held.is_some(),
-            Leaves::Value(value) => held == Some(value),
+            Expected::Absent => held.is_none(),
+            Expected::Present => held.is_some(),
+            Expected::Value(value) => held == Some(value),
         }
     }
 }

@@ -1,14 +1,16 @@
-//! A small part of a history with revisions that has no order either.
+//! Reduces a non-linearizable history with revisions to a small counterexample.
 //!
-//! A call goes in one of two ways, both of which leave an order where there was one: what changed nothing is *dropped*; what
-//! changed something, or may have, is *relaxed*: it may have happened at any time after its invocation, or not at all, so
-//! that it may fill any revision that nobody claims. What is left is 1-minimal: without any one of its calls there is an order
-//! (or none is known not to exist, within the bounds of the search).
+//! A call is removed in one of two ways, and neither can make a linearizable history invalid. A
+//! read is *dropped*. A call that may write is *relaxed* to an indeterminate write, so that it may
+//! fill any gap after its invocation, or none.
+//!
+//! The result is 1-minimal: without any one of its calls, the history is linearizable or the
+//! bounded search is inconclusive.
 
 use super::{
     log::Log,
-    quick::{ReplayFailure, witness},
-    revision::{ASKED_EVERY, Refused, foreign_floor, judge, order, search},
+    quick::{ReplayFailure, find_linearization},
+    revision::{CheckFailure, WATCHDOG_INTERVAL, check_history, external_floor, order, search},
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
@@ -16,93 +18,97 @@ use squall_collections::LookupSet;
 use squall_linear::{CallId, Progress, Surviving, frontier::Watchdog};
 use std::collections::BTreeSet;
 
-/// How much may be done for it.
+/// The work limits for a minimization.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Effort {
-    /// How many operations are looked at, over all the parts that are tried.
+    /// The total number of operations to scan, over all subsets tried.
     operations: usize,
-    /// How many revisions the search replays, over all the parts that are tried.
+    /// The total number of revisions that searches may replay, over all subsets tried.
     visits: u64,
-    /// Whether all operations may be begun with, and each search may take several ways.
+    /// Whether to fall back to the whole history as the starting point, and to run full searches
+    /// instead of brief ones.
     thorough: bool,
 }
 
 impl Effort {
-    /// Milliseconds: for each of many histories.
-    pub(super) const LITTLE: Effort = Effort {
+    /// Limits of a few milliseconds, for checking many histories.
+    pub(super) const LOW: Effort = Effort {
         operations: 200_000,
         visits: 10_000,
         thorough: false,
     };
-    /// About a second: for one history that somebody asks about.
-    pub(super) const MUCH: Effort = Effort {
+    /// Limits of about a second, for checking a single history on request.
+    pub(super) const HIGH: Effort = Effort {
         operations: 2_000_000,
         visits: 400_000,
         thorough: true,
     };
 }
 
-/// In one part no more revisions are replayed.
-const VISITS_A_PART: u64 = 20_000;
+/// The maximum number of revisions replayed for one subset.
+const MAX_VISITS_PER_SUBSET: u64 = 20_000;
 
-/// A part of a history that has no order either.
+/// A subset of a history that is not linearizable by itself.
 #[derive(Default)]
 pub(super) struct MinimalCore {
-    /// Its calls, in order of invocation. Empty when none was found within bounds.
+    /// The calls, in order of invocation. Empty if no subset was found within the limits.
     pub(super) calls: Vec<OpId>,
-    /// How many others may have happened or not.
+    /// The number of other writes that are treated as indeterminate.
     pub(super) relaxed: usize,
-    /// Whether each call was tried in vain to be spared.
+    /// Whether the minimization finished, so that no single call can be removed.
     pub(super) one_minimal: bool,
-    /// The order of the others that explains all of their answers, where there is one without the last call.
+    /// A linearization of all calls except the last, if there is one.
     pub(super) surviving: Option<Surviving>,
 }
 
-/// Looks for a small part, within bounds and as long as it may. `clash`: those that are known to clash.
-pub(super) fn minimal(
+/// Finds a small non-linearizable subset of `ops`, starting from the `conflicting` operations.
+/// Stops early if `effort` is exhausted or `watchdog` returns false.
+pub(super) fn minimize(
     ops: &[CompletedOp],
     out_of_model: &OutOfModel,
-    clash: &[OpId],
+    conflict: &[OpId],
     effort: Effort,
-    go_on: Watchdog<'_>,
+    watchdog: Watchdog<'_>,
 ) -> MinimalCore {
-    if ops.len() > PROJECTED_FROM
-        && let Some(projected) = Projected::of(ops, out_of_model, clash)
+    if ops.len() > PROJECTION_THRESHOLD
+        && let Some(projected) = Projected::of(ops, out_of_model, conflict)
     {
-        let mut small = minimal(
+        let mut small = minimize(
             &projected.ops,
             &projected.out_of_model,
-            clash,
+            conflict,
             effort,
-            go_on,
+            watchdog,
         );
         small.relaxed += projected.left_out;
-        // It may take the other keys, too, that there is none.
+        // The violation may depend on other keys, so a thorough run continues with the whole
+        // history.
         if !small.calls.is_empty() || !effort.thorough {
             return small;
         }
     }
-    let mut parts = Parts {
+    let mut checker = SubsetChecker {
         ops,
         out_of_model,
-        left: effort,
-        go_on,
+        budget: effort,
+        watchdog,
     };
-    let clash: LookupSet<OpId> = clash.iter().copied().collect();
-    let answered = |i: &usize| matches!(ops[*i].end, OpEnd::Ok(..));
-    let all: Vec<usize> = (0..ops.len()).filter(answered).collect();
+    let conflict: LookupSet<OpId> = conflict.iter().copied().collect();
+    let completed = |i: &usize| matches!(ops[*i].end, OpEnd::Ok(..));
+    let all: Vec<usize> = (0..ops.len()).filter(completed).collect();
     let mut kept: Vec<usize> = all
         .iter()
         .copied()
-        .filter(|i| clash.contains(&ops[*i].id))
+        .filter(|i| conflict.contains(&ops[*i].id))
         .collect();
-    if !parts.has_no_order(&kept) {
-        if !effort.thorough || !parts.has_no_order(&all) {
+    if !checker.is_not_linearizable(&kept) {
+        if !effort.thorough || !checker.is_not_linearizable(&all) {
             return MinimalCore::default();
         }
         kept = all;
     }
-    // Half of them, a quarter, ... and one by one until nothing more goes.
+    // Try removing chunks of half the calls, then a quarter, and so on, until no single call can be
+    // removed.
     let mut chunk = kept.len().div_ceil(2);
     loop {
         let (before, mut at) = (kept.len(), 0);
@@ -112,7 +118,7 @@ pub(super) fn minimal(
                 .chain(&kept[(at + chunk).min(kept.len())..])
                 .copied()
                 .collect();
-            match parts.has_no_order(&rest) {
+            match checker.is_not_linearizable(&rest) {
                 true => kept = rest,
                 false => at += chunk,
             }
@@ -123,30 +129,31 @@ pub(super) fn minimal(
             _ => chunk /= 2,
         }
     }
-    let relaxed = parts.relaxed(&kept).len() - kept.len();
-    let surviving = parts.surviving(&kept);
+    let relaxed = checker.relaxed(&kept).len() - kept.len();
+    let surviving = checker.surviving(&kept);
     MinimalCore {
         surviving,
         calls: kept.iter().map(|i| ops[*i].id).collect(),
         relaxed,
-        one_minimal: parts.left.operations > 0 && parts.left.visits > 0,
+        one_minimal: checker.budget.operations > 0 && checker.budget.visits > 0,
     }
 }
 
-/// Of a history of more operations than this only those that are about the keys in question are looked at.
-const PROJECTED_FROM: usize = 20_000;
+/// The number of operations above which a history is first projected onto the affected keys.
+const PROJECTION_THRESHOLD: usize = 20_000;
 
-/// What a history tells of some keys. Whatever changed others may have taken any revision that none of these claims, at any
-/// time: that leaves an order where there was one.
+/// A history restricted to some keys. Each omitted write may consume any gap, so the projection of
+/// a linearizable history is linearizable.
 struct Projected {
     ops: Vec<CompletedOp>,
     out_of_model: OutOfModel,
-    /// How many operations that may have changed something are not in it.
+    /// The number of omitted operations that may have written.
     left_out: usize,
 }
 
 impl Projected {
-    /// `None` where these operations are about too much of it.
+    /// Projects `ops` onto the keys of the operations in `about`. Returns `None` if that omits
+    /// nothing.
     fn of(ops: &[CompletedOp], out_of_model: &OutOfModel, about: &[OpId]) -> Option<Projected> {
         let about: LookupSet<OpId> = about.iter().copied().collect();
         let mut keys: BTreeSet<&str> = BTreeSet::new();
@@ -159,10 +166,10 @@ impl Projected {
                         keys.extend(kvs.iter().map(|kv| kv.key.as_str()));
                     }
                 }
-                ask => keys.extend(ask.keys()),
+                request => keys.extend(request.keys()),
             }
         }
-        // A transaction is about all of its keys, or none.
+        // Include either all of a transaction's keys or none.
         loop {
             let before = keys.len();
             for op in ops.iter().filter(|op| matches!(op.ask, Op::Txn { .. })) {
@@ -188,11 +195,12 @@ impl Projected {
                     op.clone()
                 }
                 Op::Range { .. } => continue,
-                ask if ask.keys().iter().any(|key| keys.contains(key)) => op.clone(),
-                ask if ask.may_write() => {
+                request if request.keys().iter().any(|key| keys.contains(key)) => op.clone(),
+                request if request.may_write() => {
                     projected.left_out += 1;
-                    projected.out_of_model.unclaimed += 1;
-                    projected.out_of_model.from = projected.out_of_model.from.min(op.invoked_at);
+                    projected.out_of_model.max_unclaimed += 1;
+                    projected.out_of_model.first_invoked_at =
+                        projected.out_of_model.first_invoked_at.min(op.invoked_at);
                     continue;
                 }
                 _ => continue,
@@ -206,17 +214,17 @@ impl Projected {
     }
 }
 
-struct Parts<'o, 'w> {
+struct SubsetChecker<'o, 'w> {
     ops: &'o [CompletedOp],
     out_of_model: &'o OutOfModel,
-    /// Nothing, once something would have gone beyond it.
-    left: Effort,
-    go_on: Watchdog<'w>,
+    /// The remaining work. `operations` drops to 0 as soon as a limit is exceeded.
+    budget: Effort,
+    watchdog: Watchdog<'w>,
 }
 
-impl Parts<'_, '_> {
-    /// These operations, and what may have happened beside them. What was invoked after all of them had returned makes no
-    /// difference.
+impl SubsetChecker<'_, '_> {
+    /// Returns the operations in `kept`, and every other write relaxed to an indeterminate one.
+    /// Writes invoked after all of `kept` returned are irrelevant and omitted.
     fn relaxed(&self, kept: &[usize]) -> Vec<CompletedOp> {
         let end = kept
             .iter()
@@ -239,22 +247,23 @@ impl Parts<'_, '_> {
         self.ops.iter().enumerate().filter_map(relaxed).collect()
     }
 
-    /// Revisions tell the order of what is left without the call that returned last.
+    /// Returns the revision order of `kept` without the call that returned last, if those calls are
+    /// linearizable.
     fn surviving(&mut self, kept: &[usize]) -> Option<Surviving> {
         let last = kept.iter().copied().max_by_key(|i| self.ops[*i].ended_at)?;
         let others: Vec<usize> = kept.iter().copied().filter(|i| *i != last).collect();
-        if others.is_empty() || self.left.operations == 0 {
+        if others.is_empty() || self.budget.operations == 0 {
             return None;
         }
         let (ops, mut spent) = (self.relaxed(&others), 0);
         let mut bounded = |progress: Progress| {
-            spent += ASKED_EVERY;
-            spent < VISITS_A_PART && (self.go_on)(progress)
+            spent += WATCHDOG_INTERVAL;
+            spent < MAX_VISITS_PER_SUBSET && (self.watchdog)(progress)
         };
-        judge(&ops, self.out_of_model, &mut bounded).ok()?;
-        let answered: Vec<CompletedOp> = others.iter().map(|i| self.ops[*i].clone()).collect();
-        let revision = answered.iter().filter_map(|op| op.position).max()?;
-        let order = order(&answered, &vec![])
+        check_history(&ops, self.out_of_model, &mut bounded).ok()?;
+        let completed: Vec<CompletedOp> = others.iter().map(|i| self.ops[*i].clone()).collect();
+        let revision = completed.iter().filter_map(|op| op.position).max()?;
+        let order = order(&completed, &vec![])
             .into_iter()
             .map(|id| CallId(id.0))
             .collect();
@@ -264,46 +273,46 @@ impl Parts<'_, '_> {
         })
     }
 
-    fn has_no_order(&mut self, kept: &[usize]) -> bool {
+    fn is_not_linearizable(&mut self, kept: &[usize]) -> bool {
         if kept.is_empty() {
             return false;
         }
-        let may = self.left.visits > 0
-            && (self.go_on)(Progress {
+        let may_continue = self.budget.visits > 0
+            && (self.watchdog)(Progress {
                 visits: 0,
                 bytes: 0,
                 events: 0,
             });
-        self.left.operations =
-            self.left.operations.saturating_sub(self.ops.len()) * usize::from(may);
-        if self.left.operations == 0 {
+        self.budget.operations =
+            self.budget.operations.saturating_sub(self.ops.len()) * usize::from(may_continue);
+        if self.budget.operations == 0 {
             return false;
         }
         let ops = self.relaxed(kept);
         let log = Log::of(&ops);
         match log.map_or(Err(ReplayFailure::Unsure), |log| {
-            witness(
+            find_linearization(
                 &log,
                 self.out_of_model,
-                foreign_floor(&ops, self.out_of_model),
-                self.go_on,
+                external_floor(&ops, self.out_of_model),
+                self.watchdog,
             )
         }) {
             Ok(_) => false,
             Err(ReplayFailure::Impossible(_)) => true,
             Err(ReplayFailure::Stopped(_)) => {
-                self.left.operations = 0;
+                self.budget.operations = 0;
                 false
             }
             Err(ReplayFailure::Unsure) => {
-                let (allowed, mut spent) = (self.left.visits.min(VISITS_A_PART), 0);
+                let (allowed, mut spent) = (self.budget.visits.min(MAX_VISITS_PER_SUBSET), 0);
                 let mut bounded = |progress: Progress| {
-                    spent += ASKED_EVERY;
-                    spent < allowed && (self.go_on)(progress)
+                    spent += WATCHDOG_INTERVAL;
+                    spent < allowed && (self.watchdog)(progress)
                 };
-                let found = search(&ops, self.out_of_model, !self.left.thorough, &mut bounded);
-                self.left.visits = self.left.visits.saturating_sub(spent);
-                matches!(found, Err(Refused::Invalid(_)))
+                let found = search(&ops, self.out_of_model, !self.budget.thorough, &mut bounded);
+                self.budget.visits = self.budget.visits.saturating_sub(spent);
+                matches!(found, Err(CheckFailure::Invalid(_)))
             }
         }
     }

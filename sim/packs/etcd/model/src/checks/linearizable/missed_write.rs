@@ -1,6 +1,7 @@
-//! Adds to the witness of a stale read the write that the read missed.
+//! Extends the witness of a stale read with the write that the read missed.
 //!
-//! Two reads can prove a stale read by their revisions alone, and the write that they show may be to another key.
+//! Two reads can prove a stale read by their revisions alone, and any write in the witness may then
+//! be to an unrelated key.
 
 use crate::checks::Witness;
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, Output};
@@ -133,13 +134,13 @@ mod tests {
             (get("a", None), 1),
         ];
         let mut history = Vec::new();
-        for (id, ((ask, output), revision)) in (1..).zip(steps) {
+        for (id, ((request, output), revision)) in (1..).zip(steps) {
             history.push(Entry {
                 t: SimTime(2 * id),
                 what: EntryKind::Invoke {
                     client: ClientId(1),
                     op: OpId(id),
-                    ask,
+                    ask: request,
                 },
             });
             history.push(Entry {

@@ -1,11 +1,26 @@
-//! `linearizable`: there is one order of all operations, each between its invocation and its answer,
-//! in which every answer is right (Herlihy and Wing 1990).
+//! The `linearizable` checker: some total order of the operations explains every response, and
+//! places each operation between its invocation and its response (Herlihy and Wing 1990).
 //!
-//! Gets, puts and swaps are about one key each, so each key is decided by itself: linearizability is
-//! local. With deletes, ranges and transactions the whole store is one object: decided by the revisions
-//! that its answers carry (`quick`, and `revision` where that finds no witness), or, without them, by the generic search. What this cannot see:
-//! anything about keys that nobody read, nor what
-//! hangs on leases and lines (`crate::checks::out_of_model`).
+//! The algorithm depends on the history:
+//!
+//! * If it has only gets, puts and compare-and-swaps, each key is checked separately as a register,
+//!   because linearizability is a local property.
+//! * With deletes, ranges or transactions, the whole store is one object. If responses report
+//!   revisions, these determine the order: `quick` replays the history in one pass, and `revision`
+//!   runs an exact search if that is inconclusive.
+//! * Without revisions, the generic search of [`squall_linear`] checks the whole store.
+//!
+//! The checker cannot detect errors in keys that no client reads. It ignores keys that belong to
+//! leases and wait queues.
+//!
+//! # Terms
+//!
+//! * A successful write *claims* the revision that its response reports.
+//! * A *gap* is a revision that no response claims.
+//! * An *indeterminate write* is a write with an unknown outcome. It may *fill* a gap.
+//! * An *external* revision is one that a lease, a wait queue or another shard consumed.
+//! * An operation's *floor* is the highest revision that any client had observed before the
+//!   operation was invoked.
 
 mod differential;
 mod kv;
@@ -24,11 +39,11 @@ pub use read::{Columns, read_columns};
 pub use store::{State as StoreState, Store};
 
 use crate::checks::{
-    Checker, Verdict, Witness, applies, out_of_model::OutOfModel, verdict_of_shards,
+    Checker, Verdict, Witness, applies, check_each_shard, out_of_model::OutOfModel,
 };
 use crate::ops::{Answer, CompletedOp, Op, OpEnd, OpId, Output, View};
-use minimal::{Effort, MinimalCore, minimal};
-use revision::{Contradiction, Refused};
+use minimal::{Effort, MinimalCore, minimize};
+use revision::{CheckFailure, Contradiction};
 use squall_linear::{
     Call, CallId, CallOf, Case, Counterexample, Decision, Opaque, Progress, RawCall, RawEnd,
     RawHistory, Register, RegisterAnswer, RegisterAsk, Stuck, Value, unlimited,
@@ -39,30 +54,30 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "linearizable",
     client_side: true,
     prefix: true,
-    about: "one order of all operations explains every answer, and puts each operation between its invocation and its answer",
-    // Where there is nothing but what hangs on leases and lines, there is nothing to judge.
+    about: "operations appear to take effect one at a time, each between its request and its response",
+    // A history with only lease and lock operations has nothing for this checker to verify.
     applies: &|view| {
         applies(view, |view| {
             let ops = view.ops();
-            OutOfModel::of(ops).leaves_any(ops)
+            OutOfModel::of(ops).has_modelled_ops(ops)
         })
     },
-    check: &|view| verdict_of_shards(view, check),
+    check: &|view| check_each_shard(view, check),
 };
 
-/// How many configurations one key's search may visit before it says `unknown`.
+/// The number of configurations that one search may visit before the verdict is `unknown`.
 const VISITS_MAX: u64 = 20_000_000;
 
-/// And how many bytes, roughly.
+/// The approximate number of bytes that one search may use.
 const BYTES_MAX: usize = 2 << 30;
 
 fn check(view: &View<'_>) -> Verdict {
     let all = view.ops();
     let out_of_model = OutOfModel::in_view(view);
-    let mut ops = out_of_model.without(all);
+    let mut ops = out_of_model.modelled_ops(all);
     if !view.as_of().is_empty() {
         let ops = ops.to_mut();
-        ops.extend(out_of_model.without(view.as_of()).into_owned());
+        ops.extend(out_of_model.modelled_ops(view.as_of()).into_owned());
         ops.sort_by_key(|op| op.invoked_at);
     }
     let spans_keys = |op: &CompletedOp| {
@@ -77,34 +92,34 @@ fn check(view: &View<'_>) -> Verdict {
             .iter()
             .all(|op| op.output().is_none() || op.position.is_some()) =>
         {
-            match revision::judge(&ops, &out_of_model, &mut unlimited) {
+            match revision::check_history(&ops, &out_of_model, &mut unlimited) {
                 Ok(_) => Verdict::Valid,
-                Err(Refused::Unknown(why)) => Verdict::Unknown(why),
-                Err(Refused::Invalid(clash)) => Verdict::Invalid(told(*clash, &ops, &out_of_model)),
+                Err(CheckFailure::Unknown(why)) => Verdict::Unknown(why),
+                Err(CheckFailure::Invalid(conflict)) => {
+                    Verdict::Invalid(minimized_witness(*conflict, &ops, &out_of_model))
+                }
             }
         }
         true => check_store(&ops),
     }
 }
 
-/// What there is where no order is left; and as the operations that show it a part that has no order either, and nothing of
-/// which can be spared.
-fn told(clash: Contradiction, ops: &[CompletedOp], out_of_model: &OutOfModel) -> Box<Witness> {
-    let explanation = revision::explanation(ops, out_of_model, &clash);
-    let mut witness = Box::new(clash.witness);
+/// Builds the witness for a contradiction, with an explanation and, if one is found, a minimal set
+/// of operations that is not linearizable.
+fn minimized_witness(
+    conflict: Contradiction,
+    ops: &[CompletedOp],
+    out_of_model: &OutOfModel,
+) -> Box<Witness> {
+    let explanation = revision::explanation(ops, out_of_model, &conflict);
+    let mut witness = Box::new(conflict.witness);
     witness.details.extend(explanation.why);
     let MinimalCore {
         calls: part,
         relaxed,
         surviving,
         ..
-    } = minimal(
-        ops,
-        out_of_model,
-        &witness.ops,
-        Effort::LITTLE,
-        &mut unlimited,
-    );
+    } = minimize(ops, out_of_model, &witness.ops, Effort::LOW, &mut unlimited);
     if !part.is_empty() {
         let others = match relaxed {
             0 => String::new(),
@@ -119,11 +134,12 @@ fn told(clash: Contradiction, ops: &[CompletedOp], out_of_model: &OutOfModel) ->
         witness.surviving = surviving.into_iter().collect();
         witness.ops.dedup();
     }
-    missed_write::add(&mut witness, ops, clash.culprit);
+    missed_write::add(&mut witness, ops, conflict.culprit);
     witness
 }
 
-/// Operations as other models read them: get, put and cas of a key are read, write and cas of a register.
+/// Converts operations to the input of the generic models. A get, put or cas becomes a register's
+/// read, write or cas.
 pub fn raw(ops: &[CompletedOp]) -> RawHistory {
     let held = |value: &Option<String>| value.as_deref().map_or(Value::Nil, Value::text);
     let call = |op: &CompletedOp| {
@@ -168,12 +184,12 @@ pub fn raw(ops: &[CompletedOp]) -> RawHistory {
     }
 }
 
-/// What the search may take.
+/// Returns whether a search is still within its limits.
 fn in_bounds(progress: Progress) -> bool {
     progress.visits <= VISITS_MAX && progress.bytes <= BYTES_MAX
 }
 
-/// Operations on several keys at once, without revisions: the whole store is one object.
+/// Checks the whole store as one object, for multi-key operations without revisions.
 fn check_store(ops: &[CompletedOp]) -> Verdict {
     let case = Case::new(&Store, store_calls(ops));
     match case.decide(false, &mut in_bounds) {
@@ -187,11 +203,14 @@ fn check_store(ops: &[CompletedOp]) -> Verdict {
     }
 }
 
-/// Every operation is about one key: each key is decided by itself.
+/// Checks each key separately. Every operation must access a single key.
 fn check_keys(ops: &[CompletedOp]) -> Verdict {
     let mut keys: BTreeMap<&str, Vec<&CompletedOp>> = BTreeMap::new();
     for op in ops {
-        let key = op.ask.key().expect("each of these is about one key");
+        let key = op
+            .ask
+            .key()
+            .expect("the caller excluded multi-key operations");
         keys.entry(key).or_default().push(op);
     }
     let mut unknown = None;
@@ -199,8 +218,8 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
     for (key, of_key) in keys {
         let calls = calls(of_key, |op| {
             (
-                asked(&op.ask),
-                op.output().map(|output| answered(&op.ask, output)),
+                register_request(&op.ask),
+                op.output().map(|output| register_response(&op.ask, output)),
             )
         });
         let case = Case::new(&register, calls);
@@ -227,8 +246,8 @@ fn value(held: Option<&str>) -> Value {
     held.map_or(Value::Nil, Value::text)
 }
 
-/// What an operation asks of its one key, as a register.
-fn asked(op: &Op) -> RegisterAsk<Value> {
+/// Converts a single-key operation to a register request.
+fn register_request(op: &Op) -> RegisterAsk<Value> {
     match op {
         Op::Get { .. } => RegisterAsk::Read,
         Op::Put { value, .. } => RegisterAsk::Write(Value::text(value)),
@@ -239,10 +258,10 @@ fn asked(op: &Op) -> RegisterAsk<Value> {
             to: Value::text(to),
         },
         Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. } => {
-            panic!("a register is not asked `{op}`")
+            panic!("`{op}` is not a register operation")
         }
         Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
-            panic!("a register is not asked `{op}`")
+            panic!("`{op}` is not a register operation")
         }
         Op::Once { .. }
         | Op::Watch { .. }
@@ -250,13 +269,14 @@ fn asked(op: &Op) -> RegisterAsk<Value> {
         | Op::Line(_)
         | Op::Member(_)
         | Op::Hello { .. } => {
-            panic!("a register is not asked `{op}`")
+            panic!("`{op}` is not a register operation")
         }
     }
 }
 
-/// What a register answers. What no register ever does is told as an answer that does not fit the question: no order allows that.
-fn answered(ask: &Op, output: &Output) -> RegisterAnswer<Value> {
+/// Converts a response to a register response. One that no register can return becomes a mismatched
+/// response, which the search rejects.
+fn register_response(request: &Op, output: &Output) -> RegisterAnswer<Value> {
     match output {
         Output::Got { value: held } => RegisterAnswer::Holds(value(held.as_deref())),
         Output::Done => RegisterAnswer::Written,
@@ -264,38 +284,40 @@ fn answered(ask: &Op, output: &Output) -> RegisterAnswer<Value> {
         Output::Deleted { .. }
         | Output::Ranged { .. }
         | Output::Txn { .. }
-        | Output::Watched { .. } => misfit(ask),
-        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted => misfit(ask),
+        | Output::Watched { .. } => mismatched_response(request),
+        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted => {
+            mismatched_response(request)
+        }
         Output::Once { .. }
         | Output::Lease(_)
         | Output::Line(_)
         | Output::Member(_)
-        | Output::Greeted { .. } => misfit(ask),
+        | Output::Greeted { .. } => mismatched_response(request),
     }
 }
 
-/// An answer to another question.
-fn misfit(ask: &Op) -> RegisterAnswer<Value> {
-    if matches!(ask, Op::Get { .. }) {
+/// Returns a register response that is never valid for `request`.
+fn mismatched_response(request: &Op) -> RegisterAnswer<Value> {
+    if matches!(request, Op::Get { .. }) {
         RegisterAnswer::Written
     } else {
         RegisterAnswer::Holds(Value::Nil)
     }
 }
 
-/// What the engine needs to know of each operation that may have happened.
+/// Converts the operations that may have taken effect to calls for the generic search.
 fn calls<'o, I, O>(
     ops: impl IntoIterator<Item = &'o CompletedOp>,
-    asked: impl Fn(&CompletedOp) -> (I, Option<O>),
+    convert: impl Fn(&CompletedOp) -> (I, Option<O>),
 ) -> Vec<Call<I, O>> {
     let may_matter = |op: &&CompletedOp| match op.end {
         OpEnd::Ok(..) => true,
         OpEnd::Fail(_) => false,
-        // A read that nobody got the answer of says nothing.
+        // A read without a response constrains nothing.
         OpEnd::Open => op.ask.may_write(),
     };
     let call = |op: &CompletedOp| {
-        let (input, output) = asked(op);
+        let (input, output) = convert(op);
         Call {
             id: CallId(op.id.0),
             input,
@@ -307,7 +329,7 @@ fn calls<'o, I, O>(
     ops.into_iter().filter(may_matter).map(call).collect()
 }
 
-/// The same, where the whole store is one object.
+/// Like [`calls`], for the model of the whole store.
 fn store_calls(ops: &[CompletedOp]) -> Vec<CallOf<Store>> {
     calls(ops, |op| {
         (
@@ -328,7 +350,7 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
     let culprit = ops
         .iter()
         .find(|op| op.id.0 == why.call.0)
-        .expect("a call is an operation");
+        .expect("every call id is an operation id");
     let on = if key.is_empty() {
         String::new()
     } else {
@@ -358,7 +380,7 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
             "whether or not the {n} other operations took effect"
         )),
     }
-    let answer = if let OpEnd::Ok(_, output) = &culprit.end {
+    let response = if let OpEnd::Ok(_, output) = &culprit.end {
         output.to_string()
     } else {
         String::new()
@@ -371,7 +393,7 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
     Witness {
         kind: "no-order",
         summary: format!(
-            "{} by {} returned `{answer}`, which no order of the operations{on} allows",
+            "{} by {} returned `{response}`, which no order of the operations{on} allows",
             culprit.ask, culprit.client
         ),
         details,
@@ -387,8 +409,8 @@ mod tests {
     use crate::ops::{ClientId, Entry, EntryKind, KeyValue, Read, SimTime};
 
     #[test]
-    fn failed_operations_and_unanswered_reads_are_left_out() {
-        let ask = |op| EntryKind::Invoke {
+    fn failed_operations_are_left_out() {
+        let request = |op| EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
             ask: Op::Put {
@@ -397,13 +419,13 @@ mod tests {
             },
         };
         let lines = [
-            ask(1),
+            request(1),
             EntryKind::Fail {
                 op: OpId(1),
                 code: "".into(),
                 why: String::new(),
             },
-            ask(2),
+            request(2),
             EntryKind::Info {
                 op: OpId(2),
                 why: String::new(),
@@ -418,19 +440,19 @@ mod tests {
             .collect();
         let calls = calls(View::new(&history).ops(), |op| {
             (
-                asked(&op.ask),
-                op.output().map(|output| answered(&op.ask, output)),
+                register_request(&op.ask),
+                op.output().map(|output| register_response(&op.ask, output)),
             )
         });
         assert_eq!(calls.iter().map(|c| c.id.0).collect::<Vec<_>>(), [2]);
     }
 
     #[test]
-    fn a_stale_read_is_explained_and_many_concurrent_writes_are_decided() {
-        let invoke = |op, ask| EntryKind::Invoke {
+    fn explains_stale_read_and_accepts_concurrent_writes() {
+        let invoke = |op, request| EntryKind::Invoke {
             client: ClientId(op as u32),
             op: OpId(op),
-            ask,
+            ask: request,
         };
         let put = |v: &str| Op::Put {
             key: "k".into(),
@@ -445,7 +467,7 @@ mod tests {
         let got = |v: &str| Output::Got {
             value: Some(v.into()),
         };
-        let judge = |lines: Vec<EntryKind>| {
+        let verdict_of = |lines: Vec<EntryKind>| {
             let history: Vec<Entry> = lines
                 .into_iter()
                 .enumerate()
@@ -466,19 +488,19 @@ mod tests {
             invoke(4, get()),
             ok(4, got("a")),
         ];
-        let Verdict::Invalid(witness) = judge(stale) else {
+        let Verdict::Invalid(witness) = verdict_of(stale) else {
             panic!()
         };
         assert_eq!(witness.ops, [OpId(1), OpId(3), OpId(4)], "{witness:#?}");
-        // Sixty writes at once, none of which anybody reads but one.
+        // Sixty concurrent writes, of which only one is read.
         let mut many: Vec<EntryKind> = (1..=60)
             .map(|op| invoke(op, put(&format!("v{op}"))))
             .collect();
         many.extend((1..=60).map(|op| ok(op, Output::Done)));
         many.extend([invoke(61, get()), ok(61, got("v17"))]);
-        assert_eq!(judge(many), Verdict::Valid);
-        // An answer to another question is no answer.
-        for (ask, output) in [
+        assert_eq!(verdict_of(many), Verdict::Valid);
+        // A response of the wrong type is invalid.
+        for (request, output) in [
             (get(), Output::Ranged { kvs: vec![] }),
             (get(), Output::Done),
             (put("a"), Output::Deleted { count: 1 }),
@@ -502,20 +524,20 @@ mod tests {
                 },
             ),
         ] {
-            let verdict = judge(vec![invoke(1, ask.clone()), ok(1, output.clone())]);
+            let verdict = verdict_of(vec![invoke(1, request.clone()), ok(1, output.clone())]);
             assert!(
                 matches!(verdict, Verdict::Invalid(_)),
-                "{ask}: {output}: {verdict:?}"
+                "{request}: {output}: {verdict:?}"
             );
         }
     }
 
     #[test]
-    fn deletions_of_ranges_and_reads_of_any_revision_are_judged() {
-        let invoke = |op, ask| EntryKind::Invoke {
+    fn checks_range_deletes_and_reads_of_any_revision() {
+        let invoke = |op, request| EntryKind::Invoke {
             client: ClientId(op as u32),
             op: OpId(op),
-            ask,
+            ask: request,
         };
         let put = |key: &str, v: &str| Op::Put {
             key: key.into(),
@@ -532,8 +554,8 @@ mod tests {
             revision: None,
             made: None,
         };
-        let judge = |last: Vec<EntryKind>| {
-            // k1 at revision 2, k2 at 3, k1 again at 4.
+        let verdict_of = |last: Vec<EntryKind>| {
+            // Write k1 at revision 2, k2 at revision 3, and k1 again at revision 4.
             let mut lines = vec![];
             for (op, key, v) in [(1, "k1", "a"), (2, "k2", "b"), (3, "k1", "c")] {
                 lines.extend([invoke(op, put(key, v)), ok(op, Output::Done, op + 1)]);
@@ -594,16 +616,16 @@ mod tests {
         };
         let seen = |kvs, revision| ok(4, Output::ReadAll { ranges: vec![kvs] }, revision);
         assert_eq!(
-            judge(vec![remove(), removed(vec![kv("k1", "c")], 5)]),
+            verdict_of(vec![remove(), removed(vec![kv("k1", "c")], 5)]),
             "valid"
         );
-        // What was before it is told, and its end stays.
+        // A range delete must return the latest values, and must not delete its end key.
         assert_eq!(
-            judge(vec![remove(), removed(vec![kv("k1", "a")], 5)]),
+            verdict_of(vec![remove(), removed(vec![kv("k1", "a")], 5)]),
             "wrong-answer"
         );
         assert_eq!(
-            judge(vec![
+            verdict_of(vec![
                 remove(),
                 removed(vec![kv("k1", "c")], 5),
                 get(5)[0].clone(),
@@ -611,53 +633,56 @@ mod tests {
             ]),
             "wrong-answer"
         );
-        assert_eq!(judge(vec![remove(), removed(vec![], 4)]), "wrong-answer");
-        // A serializable read may be old, but is of the revision that it tells.
         assert_eq!(
-            judge(vec![reads(true, None), seen(vec![kv("k1", "a")], 2)]),
+            verdict_of(vec![remove(), removed(vec![], 4)]),
+            "wrong-answer"
+        );
+        // A serializable read may be stale, but must match the revision that it reports.
+        assert_eq!(
+            verdict_of(vec![reads(true, None), seen(vec![kv("k1", "a")], 2)]),
             "valid"
         );
         assert_eq!(
-            judge(vec![
+            verdict_of(vec![
                 reads(true, None),
                 seen(vec![kv("k1", "a"), kv("k2", "b")], 3)
             ]),
             "valid"
         );
         assert_eq!(
-            judge(vec![reads(true, None), seen(vec![kv("k1", "a")], 3)]),
+            verdict_of(vec![reads(true, None), seen(vec![kv("k1", "a")], 3)]),
             "wrong-past"
         );
         assert_eq!(
-            judge(vec![reads(false, None), seen(vec![kv("k1", "a")], 2)]),
+            verdict_of(vec![reads(false, None), seen(vec![kv("k1", "a")], 2)]),
             "stale-read"
         );
         assert_eq!(
-            judge(vec![
+            verdict_of(vec![
                 reads(false, None),
                 seen(vec![kv("k1", "c"), kv("k2", "b")], 4)
             ]),
             "valid"
         );
-        // No answer to the question: a key that was not asked for, or no range at all.
+        // Malformed responses: a key outside the range, and a missing range.
         assert_eq!(
-            judge(vec![reads(false, None), seen(vec![kv("x", "v")], 4)]),
+            verdict_of(vec![reads(false, None), seen(vec![kv("x", "v")], 4)]),
             "wrong-answer"
         );
         assert_eq!(
-            judge(vec![
+            verdict_of(vec![
                 reads(false, None),
                 ok(4, Output::ReadAll { ranges: vec![] }, 4)
             ]),
             "wrong-answer"
         );
-        // The past, inside a transaction.
+        // Historical reads within a transaction.
         assert_eq!(
-            judge(vec![reads(false, Some(2)), seen(vec![kv("k1", "a")], 4)]),
+            verdict_of(vec![reads(false, Some(2)), seen(vec![kv("k1", "a")], 4)]),
             "valid"
         );
         assert_eq!(
-            judge(vec![
+            verdict_of(vec![
                 reads(false, Some(2)),
                 seen(vec![kv("k1", "c"), kv("k2", "b")], 4)
             ]),

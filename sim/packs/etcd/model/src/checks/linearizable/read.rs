@@ -1,11 +1,11 @@
-//! A history file straight into columns: for histories that are too long to be kept whole.
+//! Reads a history file directly into columnar form, for histories too long to load whole.
 //!
-//! The lines that long histories are made of (gets, puts, swaps, deletes, and their answers) are read as the codec writes
-//! them, byte by byte; every other line by the codec itself.
+//! A hand-written parser handles the most common lines (gets, puts, swaps, deletes and their
+//! responses) in the exact form that the codec writes. All other lines go through serde.
 
 use super::{
     log::{DoesNotFit, Kind, Log, NONE, Row},
-    quick::{ReplayFailure, witness},
+    quick::{ReplayFailure, find_linearization},
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Entry, EntryKind, Op, OpEnd};
@@ -14,21 +14,22 @@ use rustc_hash::FxBuildHasher;
 use squall_linear::{StreamingVerdict, frontier::Watchdog};
 use std::io::{self, Read};
 
-/// A history, as far as it was read.
+/// A history in compact columnar form, as returned by [`read_columns`].
 pub struct Columns {
     log: Log,
-    /// Operations without an end: the places of their rows.
+    /// The row index of each pending single-key operation, by operation id.
     open: HashMap<u64, u32, FxBuildHasher>,
-    /// Ranges and transactions without an end, and their floors.
+    /// The request and the floor of each pending range read or transaction, by operation id.
     open_large: HashMap<u64, (Op, u64), FxBuildHasher>,
     floor: u64,
     ended: bool,
 }
 
-/// Reads a history. `None` when it holds what does not fit into columns, or is no history of a format that this build knows.
+/// Reads a history in JSON Lines format. Returns `None` if the format is unknown or the history
+/// cannot be represented in columnar form.
 ///
 /// # Errors
-/// When the bytes cannot be had.
+/// If reading from `input` fails.
 pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
     let mut columns = Columns {
         log: Log::default(),
@@ -52,12 +53,12 @@ pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
             if std::mem::take(&mut first) {
                 let mut header = Cursor(line);
                 let format = header
-                    .word(b"{\"squall_history\":")
+                    .literal(b"{\"squall_history\":")
                     .and_then(|()| header.number());
                 if format.is_none_or(|format| format > u64::from(squall_history::FORMAT)) {
                     return Ok(None);
                 }
-            } else if columns.line(line).is_err() {
+            } else if columns.parse_line(line).is_err() {
                 return Ok(None);
             }
         }
@@ -67,7 +68,7 @@ pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
             break;
         }
     }
-    // Without a header, or without the end of its last line.
+    // The input has no header, or its last line is incomplete.
     if filled > 0 || first {
         return Ok(None);
     }
@@ -75,9 +76,9 @@ pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
 }
 
 impl Columns {
-    /// Looks for a witness, as long as it may.
-    pub fn decide(&self, go_on: Watchdog<'_>) -> StreamingVerdict {
-        match witness(&self.log, &OutOfModel::default(), 0, go_on) {
+    /// Tries to prove the history linearizable in one pass, until `watchdog` returns false.
+    pub fn decide(&self, watchdog: Watchdog<'_>) -> StreamingVerdict {
+        match find_linearization(&self.log, &OutOfModel::default(), 0, watchdog) {
             Ok(_) => StreamingVerdict::Valid {
                 ops: self.log.rows.len(),
                 ended: self.ended,
@@ -90,30 +91,32 @@ impl Columns {
         }
     }
 
-    fn line(&mut self, line: &[u8]) -> Result<(), DoesNotFit> {
+    fn parse_line(&mut self, line: &[u8]) -> Result<(), DoesNotFit> {
         self.ended = false;
-        match self.quickly(line) {
+        match self.parse_fast(line) {
             Some(done) => done,
-            None => self.slowly(line),
+            None => self.parse_with_serde(line),
         }
     }
 
-    /// `None` when it is not one of the lines that are read here.
-    fn quickly(&mut self, line: &[u8]) -> Option<Result<(), DoesNotFit>> {
-        let mut at = Cursor(line);
-        at.word(b"{\"t\":")?;
-        at.number()?;
-        at.word(b",\"what\":{\"")?;
-        if at.word(b"ok\":{\"op\":").is_some() {
-            let id = at.number()?;
-            at.word(b",\"output\":")?;
+    /// Parses a common line without serde. Returns `None` for any other line.
+    fn parse_fast(&mut self, line: &[u8]) -> Option<Result<(), DoesNotFit>> {
+        let mut cursor = Cursor(line);
+        cursor.literal(b"{\"t\":")?;
+        cursor.number()?;
+        cursor.literal(b",\"what\":{\"")?;
+        if cursor.literal(b"ok\":{\"op\":").is_some() {
+            let id = cursor.number()?;
+            cursor.literal(b",\"output\":")?;
             let row = *self.open.get(&id)?;
             let kind = self.log.rows[row as usize].kind;
-            let (value, yes, changed) = if at.word(b"\"done\"").is_some() && kind == Kind::Put {
+            let (value, yes, changed) = if cursor.literal(b"\"done\"").is_some()
+                && kind == Kind::Put
+            {
                 (None, true, true)
-            } else if at.word(b"{\"got\":{\"value\":").is_some() && kind == Kind::Get {
-                let held = at.text_or_null()?;
-                at.word(b"}}")?;
+            } else if cursor.literal(b"{\"got\":{\"value\":").is_some() && kind == Kind::Get {
+                let held = cursor.text_or_null()?;
+                cursor.literal(b"}}")?;
                 let value = match held {
                     None => NONE,
                     Some(held) => match self.log.values.id(held) {
@@ -122,31 +125,33 @@ impl Columns {
                     },
                 };
                 (Some(value), true, false)
-            } else if at.word(b"{\"swapped\":{\"yes\":").is_some() && kind == Kind::Swap {
-                let yes = at.word(b"true}}").is_some() || at.word(b"false}}").map(|()| false)?;
+            } else if cursor.literal(b"{\"swapped\":{\"yes\":").is_some() && kind == Kind::Swap {
+                let yes = cursor.literal(b"true}}").is_some()
+                    || cursor.literal(b"false}}").map(|()| false)?;
                 (None, yes, yes)
-            } else if at.word(b"{\"deleted\":{\"count\":").is_some() && kind == Kind::Delete {
-                let count = at.number().filter(|count| *count < 2)?;
-                at.word(b"}}")?;
+            } else if cursor.literal(b"{\"deleted\":{\"count\":").is_some() && kind == Kind::Delete
+            {
+                let count = cursor.number().filter(|count| *count < 2)?;
+                cursor.literal(b"}}")?;
                 (None, count == 1, count == 1)
             } else {
                 return None;
             };
-            at.word(b",\"revision\":")?;
-            let revision = at.number().filter(|revision| *revision > 0)?;
-            at.end(b"}}}")?;
+            cursor.literal(b",\"revision\":")?;
+            let revision = cursor.number().filter(|revision| *revision > 0)?;
+            cursor.end(b"}}}")?;
             self.open.remove(&id);
             let row = &mut self.log.rows[row as usize];
             row.value = value.unwrap_or(row.value);
-            (row.yes, row.changed, row.revision) = (yes, changed, revision);
-            self.seen(revision);
+            (row.succeeded, row.changed, row.revision) = (yes, changed, revision);
+            self.observe_revision(revision);
             return Some(Ok(()));
         }
-        at.word(b"invoke\":{\"client\":")?;
-        at.number()?;
-        at.word(b",\"op\":")?;
-        let id = at.number()?;
-        at.word(b",\"ask\":{\"")?;
+        cursor.literal(b"invoke\":{\"client\":")?;
+        cursor.number()?;
+        cursor.literal(b",\"op\":")?;
+        let id = cursor.number()?;
+        cursor.literal(b",\"ask\":{\"")?;
         let kind = [
             (&b"get"[..], Kind::Get),
             (b"put", Kind::Put),
@@ -155,22 +160,22 @@ impl Columns {
         ];
         let kind = kind
             .into_iter()
-            .find_map(|(word, kind)| at.word(word).map(|()| kind))?;
-        at.word(b"\":{\"key\":\"")?;
-        let key = at.text()?;
+            .find_map(|(word, kind)| cursor.literal(word).map(|()| kind))?;
+        cursor.literal(b"\":{\"key\":\"")?;
+        let key = cursor.text()?;
         let expect = if kind == Kind::Swap {
-            at.word(b",\"expect\":")?;
-            at.text_or_null()?
+            cursor.literal(b",\"expect\":")?;
+            cursor.text_or_null()?
         } else {
             None
         };
         let value = if matches!(kind, Kind::Swap | Kind::Put) {
-            at.word(b",\"value\":\"")?;
-            Some(at.text()?)
+            cursor.literal(b",\"value\":\"")?;
+            Some(cursor.text()?)
         } else {
             None
         };
-        at.end(b"}}}}}")?;
+        cursor.end(b"}}}}}")?;
         Some(self.invoke(id, kind, key, expect, value))
     }
 
@@ -199,25 +204,28 @@ impl Columns {
             value,
             extra,
             kind,
-            yes: true,
+            succeeded: true,
             changed: false,
         });
         Ok(())
     }
 
-    fn seen(&mut self, revision: u64) {
+    fn observe_revision(&mut self, revision: u64) {
         self.floor = self.floor.max(revision);
         self.log.last = self.log.last.max(revision);
     }
 
-    /// As the codec reads it.
-    fn slowly(&mut self, line: &[u8]) -> Result<(), DoesNotFit> {
-        // From text, as there: for bytes, the whole reader would be compiled once more.
+    /// Parses any line with serde.
+    fn parse_with_serde(&mut self, line: &[u8]) -> Result<(), DoesNotFit> {
+        // Parse from `&str` as the codec does. Parsing from bytes would compile a second copy of
+        // the deserializer.
         let line = std::str::from_utf8(line).map_err(|_| DoesNotFit)?;
         let entry: Entry = serde_json::from_str(line).map_err(|_| DoesNotFit)?;
         match entry.what {
-            EntryKind::Invoke { op, ask, .. } => {
-                match &ask {
+            EntryKind::Invoke {
+                op, ask: request, ..
+            } => {
+                match &request {
                     Op::Get { key } => self.invoke(op.0, Kind::Get, key.as_bytes(), None, None)?,
                     Op::Put { key, value } => self.invoke(
                         op.0,
@@ -239,13 +247,14 @@ impl Columns {
                         )?;
                     }
                     Op::Range { .. } | Op::Txn { .. } => {
-                        _ = self.open_large.insert(op.0, (ask, self.floor))
+                        _ = self.open_large.insert(op.0, (request, self.floor))
                     }
-                    // These are told key by key, of keys that are known at the end.
+                    // Expanding these needs every key of the history, which is only known at the
+                    // end.
                     Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
                         return Err(DoesNotFit);
                     }
-                    // Leases and lines take revisions of their own.
+                    // Leases and wait queues consume revisions that the columns do not model.
                     Op::Once { .. }
                     | Op::Watch { .. }
                     | Op::Lease(_)
@@ -261,28 +270,28 @@ impl Columns {
                 output,
                 position: revision,
             } => {
-                if let Some((ask, floor)) = self.open_large.remove(&op.0) {
+                if let Some((request, floor)) = self.open_large.remove(&op.0) {
                     self.log
-                        .push(&ask, &OpEnd::Ok(entry.t, output), revision, floor)?;
+                        .push(&request, &OpEnd::Ok(entry.t, output), revision, floor)?;
                 } else {
                     let row = self.open.remove(&op.0).ok_or(DoesNotFit)?;
-                    let row = std::mem::replace(&mut self.log.rows[row as usize], dropped());
-                    // What it was is told again, as an operation, and put at the end.
-                    let ask = self.ask_of(&row);
+                    let row = std::mem::replace(&mut self.log.rows[row as usize], empty_row());
+                    // Rebuild the request from its row, and append it again with its response.
+                    let request = self.request_of(&row);
                     self.log
-                        .push(&ask, &OpEnd::Ok(entry.t, output), revision, row.floor)?;
+                        .push(&request, &OpEnd::Ok(entry.t, output), revision, row.floor)?;
                 }
-                self.seen(revision.ok_or(DoesNotFit)?);
+                self.observe_revision(revision.ok_or(DoesNotFit)?);
             }
             EntryKind::Fail { op, .. } => {
                 if self.open_large.remove(&op.0).is_none() {
                     let row = self.open.remove(&op.0).ok_or(DoesNotFit)?;
-                    self.log.rows[row as usize] = dropped();
+                    self.log.rows[row as usize] = empty_row();
                 }
             }
             EntryKind::Info { op, .. } => {
-                if let Some((ask, floor)) = self.open_large.remove(&op.0) {
-                    self.log.push(&ask, &OpEnd::Open, None, floor)?;
+                if let Some((request, floor)) = self.open_large.remove(&op.0) {
+                    self.log.push(&request, &OpEnd::Open, None, floor)?;
                 } else {
                     self.open.remove(&op.0);
                 }
@@ -298,7 +307,7 @@ impl Columns {
         Ok(())
     }
 
-    fn ask_of(&self, row: &Row) -> Op {
+    fn request_of(&self, row: &Row) -> Op {
         let text = |id: u32| {
             if id == NONE {
                 None
@@ -323,15 +332,15 @@ impl Columns {
     }
 
     fn finish(mut self) -> Result<Columns, DoesNotFit> {
-        for (_, (ask, floor)) in std::mem::take(&mut self.open_large) {
-            self.log.push(&ask, &OpEnd::Open, None, floor)?;
+        for (_, (request, floor)) in std::mem::take(&mut self.open_large) {
+            self.log.push(&request, &OpEnd::Open, None, floor)?;
         }
         Ok(self)
     }
 }
 
-/// What stands for an operation that did not happen: a get that nobody answered.
-fn dropped() -> Row {
+/// Returns a placeholder row with no effect: a get without a response.
+fn empty_row() -> Row {
     Row {
         revision: 0,
         floor: 0,
@@ -339,18 +348,19 @@ fn dropped() -> Row {
         value: NONE,
         extra: NONE,
         kind: Kind::Get,
-        yes: true,
+        succeeded: true,
         changed: false,
     }
 }
 
-/// What is left of a line.
+/// The unparsed remainder of a line.
 struct Cursor<'l>(&'l [u8]);
 
 impl<'l> Cursor<'l> {
-    /// Without `strip_prefix`, which is not always inlined: a call for each word makes reading a fifth slower.
+    /// Consumes `word` if the input starts with it. This avoids `strip_prefix`, which is not always
+    /// inlined and then makes reading 20 % slower.
     #[inline]
-    fn word(&mut self, word: &[u8]) -> Option<()> {
+    fn literal(&mut self, word: &[u8]) -> Option<()> {
         let (first, rest) = self.0.split_at_checked(word.len())?;
         (first == word).then(|| self.0 = rest)
     }
@@ -373,7 +383,7 @@ impl<'l> Cursor<'l> {
         )
     }
 
-    /// Up to the quote; `None` when something is escaped.
+    /// Consumes a string up to its closing quote. Returns `None` if it contains an escape.
     fn text(&mut self) -> Option<&'l [u8]> {
         let end = self.0.iter().position(|b| matches!(b, b'"' | b'\\'))?;
         if self.0[end] == b'\\' {
@@ -385,10 +395,10 @@ impl<'l> Cursor<'l> {
     }
 
     fn text_or_null(&mut self) -> Option<Option<&'l [u8]>> {
-        match self.word(b"null") {
+        match self.literal(b"null") {
             Some(()) => Some(None),
             None => {
-                self.word(b"\"")?;
+                self.literal(b"\"")?;
                 self.text().map(Some)
             }
         }
@@ -417,7 +427,7 @@ mod tests {
         }
     }
 
-    fn go(history: &[Entry]) -> StreamingVerdict {
+    fn check_streaming(history: &[Entry]) -> StreamingVerdict {
         let mut bytes = Vec::new();
         write_jsonl(untyped(history), &mut bytes).unwrap();
         read_columns(&bytes[..])
@@ -428,13 +438,13 @@ mod tests {
     }
 
     #[test]
-    fn columns_say_what_the_checker_says() {
+    fn columns_agree_with_the_checker() {
         compare_with_the_checker((0..60).step_by(11));
     }
 
     #[test]
     #[ignore = "exhaustive; CI runs it"]
-    fn full_columns_say_what_the_checker_says() {
+    fn full_columns_agree_with_the_checker() {
         compare_with_the_checker(0..60);
     }
 
@@ -443,7 +453,7 @@ mod tests {
         for seed in seeds.clone() {
             let mut history: Vec<Entry> = generate::generate(spec(seed, seed * 5)).collect();
             if seed % 3 == 2 {
-                // A stale answer.
+                // Make the last read stale.
                 let gets = history.iter_mut().filter_map(|e| match &mut e.what {
                     EntryKind::Ok {
                         output: Output::Got { value: Some(value) },
@@ -453,22 +463,27 @@ mod tests {
                 });
                 *gets.last().unwrap() = "v1".into();
             }
-            let told = check_all(
+            let expected = check_all(
                 &View::new(&untyped(&history)),
                 &["linearizable".to_string()],
                 ALL,
             )
             .remove(0)
             .1;
-            match go(&history) {
+            match check_streaming(&history) {
                 StreamingVerdict::Valid { ended, .. } => {
-                    assert!(ended && told == Verdict::Valid, "seed {seed}: {told:?}");
+                    assert!(
+                        ended && expected == Verdict::Valid,
+                        "seed {seed}: {expected:?}"
+                    );
                     decided += 1;
                 }
-                StreamingVerdict::Stopped { .. } => panic!("nobody stops it"),
+                StreamingVerdict::Stopped { .. } => {
+                    panic!("an unlimited watchdog cannot stop the check")
+                }
                 StreamingVerdict::Undecided => assert!(
-                    seed % 3 == 2 || told != Verdict::Valid,
-                    "seed {seed}: the columns miss it"
+                    seed % 3 == 2 || expected != Verdict::Valid,
+                    "seed {seed}: the columnar check left a valid history undecided"
                 ),
             }
         }
@@ -487,7 +502,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_left_to_others() {
+    fn unsupported_input_is_undecided() {
         let undecided = |text: &str| {
             let columns = read_columns(text.as_bytes()).unwrap();
             assert!(

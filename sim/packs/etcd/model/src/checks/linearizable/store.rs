@@ -1,29 +1,31 @@
-//! A key-value store with revisions, empty at first: the sequential specification of etcd's KV.
+//! The sequential specification of etcd's KV service: an initially empty store with revisions.
 //!
-//! | call | legal answers | store after |
+//! | call | response | effect |
 //! | --- | --- | --- |
-//! | get k | what k holds | the same |
-//! | put k v | done | k holds v, one revision more |
-//! | cas k: e to v, k holds e | swapped | k holds v, one revision more |
-//! | cas k: e to v, it does not | not swapped | the same |
-//! | delete k, k is there | 1 deleted | k is absent, one revision more |
-//! | delete k, it is not | 0 deleted | the same |
-//! | range p | every key that begins with p, what it holds, the revision that wrote it | the same |
-//! | txn | each compare on the store before; the steps of one branch in order, reads see earlier steps | one revision more if a step changed something |
+//! | get k | the value of k | none |
+//! | put k v | done | k holds v; new revision |
+//! | cas k from e to v, k holds e | swapped | k holds v; new revision |
+//! | cas k from e to v, otherwise | not swapped | none |
+//! | delete k, k exists | 1 deleted | k is absent; new revision |
+//! | delete k, otherwise | 0 deleted | none |
+//! | range p | each key with prefix p, its value and its mod revision | none |
+//! | txn | the results of one branch's steps | new revision if a step changed a key |
 //!
-//! An answer that carries a revision carries the store's, after the call. What a read of the *past*
-//! holds is not decided here: only the revision that it carries is.
+//! A transaction compares against the store before it runs, and its reads see its earlier steps.
+//!
+//! The revision in a response is the store's revision after the call. For a historical read, this
+//! model checks only that revision and not the keys.
 
 use crate::ops::{Act, Answer, KeyValue, Op, Output};
 use squall_linear::{Model, Nature};
 use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 
-/// The store at one revision. Copies share keys and values.
+/// The store at one revision. Clones share their key and value strings.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct State {
-    /// The revision of the last change; 1 before the first.
+    /// The revision of the last change, or 1 for a new store.
     pub revision: u64,
-    /// Every key that is there.
+    /// Each key's value, with the revision that wrote it.
     pub keys: BTreeMap<Arc<str>, (Arc<str>, u64)>,
 }
 
@@ -37,12 +39,12 @@ impl Default for State {
 }
 
 impl State {
-    /// What a read of one key answers.
+    /// Returns the value of `key`.
     pub(super) fn get(&self, key: &str) -> Option<&str> {
         self.keys.get(key).map(|(value, _)| &**value)
     }
 
-    /// What a range answers.
+    /// Returns the keys that start with `prefix`, in order.
     pub(super) fn range(&self, prefix: &str) -> Vec<KeyValue> {
         let from = self
             .keys
@@ -57,8 +59,8 @@ impl State {
         .collect()
     }
 
-    /// What a plain read answers; `None` for what may change something.
-    pub(super) fn look(&self, op: &Op) -> Option<Output> {
+    /// Returns the response to a get or a range read, and `None` for an operation that may write.
+    pub(super) fn read(&self, op: &Op) -> Option<Output> {
         match op {
             Op::Get { key } => Some(Output::Got {
                 value: self.get(key).map(str::to_string),
@@ -68,7 +70,7 @@ impl State {
             }),
             Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Txn { .. } => None,
             Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
-                panic!("`{op}` is told key by key")
+                panic!("`{op}` must be expanded or removed before it reaches the store")
             }
             Op::Once { .. }
             | Op::Watch { .. }
@@ -76,12 +78,12 @@ impl State {
             | Op::Line(_)
             | Op::Member(_)
             | Op::Hello { .. } => {
-                panic!("a store is not asked `{op}`")
+                panic!("`{op}` is not a key-value operation")
             }
         }
     }
 
-    /// Does it, and answers what the specification answers.
+    /// Applies `op` and returns the response that the specification requires.
     pub(crate) fn apply(&mut self, op: &Op) -> Output {
         let next = self.revision + 1;
         let mut changed = false;
@@ -93,7 +95,7 @@ impl State {
                 kvs: self.range(prefix),
             },
             Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
-                panic!("`{op}` is told key by key")
+                panic!("`{op}` must be expanded or removed before it reaches the store")
             }
             Op::Once { .. }
             | Op::Watch { .. }
@@ -101,9 +103,9 @@ impl State {
             | Op::Line(_)
             | Op::Member(_)
             | Op::Hello { .. } => {
-                panic!("a store is not asked `{op}`")
+                panic!("`{op}` is not a key-value operation")
             }
-            Op::Put { key, value } => self.act(
+            Op::Put { key, value } => self.apply_step(
                 &Act::Put {
                     key: key.clone(),
                     value: value.clone(),
@@ -111,11 +113,13 @@ impl State {
                 next,
                 &mut changed,
             ),
-            Op::Delete { key } => self.act(&Act::Delete { key: key.clone() }, next, &mut changed),
+            Op::Delete { key } => {
+                self.apply_step(&Act::Delete { key: key.clone() }, next, &mut changed)
+            }
             Op::Cas { key, expect, value } => {
                 let yes = self.get(key) == expect.as_deref();
                 if yes {
-                    self.act(
+                    self.apply_step(
                         &Act::Put {
                             key: key.clone(),
                             value: value.clone(),
@@ -134,12 +138,12 @@ impl State {
                 let succeeded = compare
                     .iter()
                     .all(|c| self.get(&c.key) == c.holds.as_deref());
-                let acts = if succeeded { then } else { otherwise };
+                let steps = if succeeded { then } else { otherwise };
                 Output::Txn {
                     succeeded,
-                    results: acts
+                    results: steps
                         .iter()
-                        .map(|act| self.act(act, next, &mut changed))
+                        .map(|step| self.apply_step(step, next, &mut changed))
                         .collect(),
                 }
             }
@@ -150,8 +154,8 @@ impl State {
         output
     }
 
-    fn act(&mut self, act: &Act, revision: u64, changed: &mut bool) -> Output {
-        match act {
+    fn apply_step(&mut self, step: &Act, revision: u64, changed: &mut bool) -> Output {
+        match step {
             Act::Get { key } => Output::Got {
                 value: self.get(key).map(str::to_string),
             },
@@ -172,9 +176,9 @@ impl State {
     }
 }
 
-/// Whether an answer is the one that the specification gives. Revisions of keys count where both say them.
-pub(super) fn agrees(expected: &Output, answered: &Output) -> bool {
-    match (expected, answered) {
+/// Returns whether `actual` matches `expected`. A key's revision is compared only if both have one.
+pub(super) fn agrees(expected: &Output, actual: &Output) -> bool {
+    match (expected, actual) {
         (Output::Ranged { kvs: a }, Output::Ranged { kvs: b }) => {
             let same = |(a, b): (&KeyValue, &KeyValue)| {
                 a.key == b.key
@@ -187,7 +191,7 @@ pub(super) fn agrees(expected: &Output, answered: &Output) -> bool {
     }
 }
 
-/// Whether an operation that answered so changed the store.
+/// Returns whether `output` shows that `op` changed the store.
 pub(super) fn modified(op: &Op, output: &Output) -> bool {
     match (op, output) {
         (Op::Get { .. } | Op::Range { .. }, _) => false,
@@ -210,7 +214,8 @@ pub(super) fn modified(op: &Op, output: &Output) -> bool {
     }
 }
 
-/// The model, for the generic engine: exact, and slow when many operations never returned.
+/// The store as a [`Model`] for the generic search. It is exact, but slow if many operations have
+/// unknown outcomes.
 pub struct Store;
 
 impl Model for Store {
@@ -226,20 +231,20 @@ impl Model for Store {
         State::default()
     }
 
-    fn step(&self, state: &State, input: &Op, answer: Option<&Answer>) -> Option<State> {
+    fn step(&self, state: &State, input: &Op, response: Option<&Answer>) -> Option<State> {
         let mut after = state.clone();
         let expected = after.apply(input);
         let past = matches!(input, Op::Range { at: Some(_), .. });
-        let right = answer.is_none_or(|a| {
+        let is_valid = response.is_none_or(|a| {
             (past || agrees(&expected, &a.output)) && a.position.is_none_or(|r| r == after.revision)
         });
-        right.then_some(after)
+        is_valid.then_some(after)
     }
 
-    fn nature(&self, input: &Op, answer: Option<&Answer>) -> Nature {
-        let changes = match answer {
+    fn nature(&self, input: &Op, response: Option<&Answer>) -> Nature {
+        let changes = match response {
             None => input.may_write(),
-            Some(answer) => modified(input, &answer.output),
+            Some(response) => modified(input, &response.output),
         };
         if changes {
             Nature::Changes
@@ -258,15 +263,15 @@ impl Model for Store {
             "revision {}: {}",
             state.revision,
             if keys.is_empty() {
-                "nothing".into()
+                "empty".into()
             } else {
                 keys.join(", ")
             }
         )
     }
 
-    fn show_call(&self, input: &Op, answer: Option<&Answer>) -> String {
-        match answer {
+    fn show_call(&self, input: &Op, response: Option<&Answer>) -> String {
+        match response {
             None => input.to_string(),
             Some(Answer {
                 output,

@@ -1,4 +1,4 @@
-//! One line, for a lock or for leading: who held it, who worked, who gave it up, in the order of the log.
+//! Checks the order of grants, writes and releases in the wait queue of one lock or election.
 
 use crate::{
     checks::Witness,
@@ -7,32 +7,32 @@ use crate::{
 use squall_collections::Lookup;
 use std::collections::BTreeMap;
 
-/// Somebody was shown something of a line, at a place of the history.
-pub(super) struct Shown {
+/// An operation or a stream message that used or reported a fencing token.
+pub(super) struct TokenUse {
     pub(super) op: OpId,
     pub(super) token: u64,
-    pub(super) asked_at: usize,
-    pub(super) told_at: usize,
+    pub(super) invoked_at: usize,
+    pub(super) returned_at: usize,
     pub(super) at: SimTime,
 }
 
-/// What is known of a line.
+/// The successful operations on one lock or election.
 #[derive(Default)]
 pub(super) struct LockQueue {
-    /// Who was told to hold it: the token, the revision of the answer.
-    pub(super) held: Vec<(Shown, Option<u64>, String)>,
-    /// Fenced work that was refused, by token: the place was gone.
-    pub(super) refused: Lookup<u64, Shown>,
-    /// Work that was done, and what was proclaimed, by revision.
-    pub(super) work: BTreeMap<u64, Shown>,
-    /// Places that were given up, by token.
-    pub(super) released: Lookup<u64, Shown>,
-    /// Who was said to lead.
-    pub(super) leaders: Vec<Shown>,
+    /// The grants, each with its response's revision and the key of the queue entry.
+    pub(super) held: Vec<(TokenUse, Option<u64>, String)>,
+    /// The first rejected fenced write of each token, which shows that its ticket was gone.
+    pub(super) rejected: Lookup<u64, TokenUse>,
+    /// The applied writes and proclamations, by revision.
+    pub(super) work: BTreeMap<u64, TokenUse>,
+    /// The first release of each token.
+    pub(super) released: Lookup<u64, TokenUse>,
+    /// The leaders that queries and observers reported.
+    pub(super) leaders: Vec<TokenUse>,
 }
 
-/// A witness of what is not as promised.
-pub(super) fn broken(
+/// Builds a witness without details.
+pub(super) fn violation(
     kind: &'static str,
     at: SimTime,
     ops: &[OpId],
@@ -49,170 +49,172 @@ pub(super) fn broken(
 }
 
 impl LockQueue {
-    /// Whether one at a time held it.
-    pub(super) fn judge(&self, name: &str) -> Option<Witness> {
-        self.one_holder(name)
-            .or_else(|| self.ordered_work(name))
-            .or_else(|| self.nothing_returns(name))
+    /// Returns a witness if this queue violates mutual exclusion.
+    pub(super) fn check(&self, name: &str) -> Option<Witness> {
+        self.check_single_holder(name)
+            .or_else(|| self.check_work_order(name))
+            .or_else(|| self.check_real_time_order(name))
     }
 
-    fn ordered_work(&self, name: &str) -> Option<Witness> {
-        // The highest token up to each revision, of work and of those who were told that they hold.
+    fn check_work_order(&self, name: &str) -> Option<Witness> {
+        // The highest token of any write or grant so far, in revision order.
         let mut highest: Option<(u64, OpId, &str)> = None;
-        let told = self.held.iter().filter_map(|(shown, revision, _)| {
-            Some((((*revision)?, 1), shown, "was told to hold it"))
-        });
-        // At the same revision, whoever was told it may have been so after the work.
+        let grants = self
+            .held
+            .iter()
+            .filter_map(|(usage, revision, _)| Some((((*revision)?, 1), usage, "acquired")));
+        // At the same revision, sort the write first, because the grant may have come after it.
         let worked = self
             .work
             .iter()
-            .map(|(revision, shown)| ((*revision, 0), shown, "worked"));
-        let mut steps: Vec<((u64, u8), &Shown, &str)> = told.chain(worked).collect();
-        steps.sort_by_key(|(place, shown, _)| (*place, shown.token));
-        for ((revision, is_told), shown, how) in steps {
-            if let Some((token, by, earlier)) = highest.filter(|(token, ..)| shown.token < *token) {
+            .map(|(revision, usage)| ((*revision, 0), usage, "wrote under"));
+        let mut steps: Vec<((u64, u8), &TokenUse, &str)> = grants.chain(worked).collect();
+        steps.sort_by_key(|(position, usage, _)| (*position, usage.token));
+        for ((revision, is_grant), usage, action) in steps {
+            if let Some((token, by, earlier)) = highest.filter(|(token, ..)| usage.token < *token) {
                 let text = format!(
-                    "{} {how} ({name}) at revision {revision} with token {}, after {by} {earlier} with token {token}",
-                    shown.op, shown.token
+                    "{} {action} {name} with stale token {} at revision {revision}, after {by} {earlier} it with token {token}",
+                    usage.op, usage.token
                 );
-                return broken(
-                    if is_told == 1 {
+                return violation(
+                    if is_grant == 1 {
                         "held-too-late"
                     } else {
                         "stale-work"
                     },
-                    shown.at,
-                    &[by, shown.op],
+                    usage.at,
+                    &[by, usage.op],
                     text,
                 );
             }
-            if highest.is_none_or(|(token, ..)| shown.token >= token) {
-                highest = Some((shown.token, shown.op, how));
+            if highest.is_none_or(|(token, ..)| usage.token >= token) {
+                highest = Some((usage.token, usage.op, action));
             }
         }
         None
     }
 
-    fn one_holder(&self, name: &str) -> Option<Witness> {
-        if let Some((shown, revision, key)) = self.held.iter().find(|(shown, ..)| shown.token == 0)
+    fn check_single_holder(&self, name: &str) -> Option<Witness> {
+        if let Some((usage, revision, key)) = self.held.iter().find(|(usage, ..)| usage.token == 0)
         {
             let when =
                 revision.map_or(String::new(), |revision| format!(" at revision {revision}"));
             let text = format!(
-                "{} was told to hold {name}{when}, and its place {key} was not there then",
-                shown.op
+                "{} acquired {name}{when}, but its queue entry {key} did not exist",
+                usage.op
             );
-            return broken("held-without-place", shown.at, &[shown.op], text);
+            return violation("held-without-place", usage.at, &[usage.op], text);
         }
         let mut keys: Lookup<u64, (&str, OpId)> = Lookup::default();
-        for (shown, _, key) in &self.held {
-            let (other, by) = *keys.entry(shown.token).or_insert((key, shown.op));
+        for (usage, _, key) in &self.held {
+            let (other, by) = *keys.entry(usage.token).or_insert((key, usage.op));
             if other != key {
                 let text = format!(
-                    "{by} and {} both hold {name} with token {}, as {other} and as {key}",
-                    shown.op, shown.token
+                    "{by} and {} both acquired {name} with token {}, using the different keys {other} and {key}",
+                    usage.op, usage.token
                 );
-                return broken("two-holders", shown.at, &[by, shown.op], text);
+                return violation("two-holders", usage.at, &[by, usage.op], text);
             }
         }
         None
     }
 
-    fn nothing_returns(&self, name: &str) -> Option<Witness> {
-        let work = self.work.values().map(|shown| (shown, "worked"));
+    fn check_real_time_order(&self, name: &str) -> Option<Witness> {
+        let work = self.work.values().map(|usage| (usage, "wrote under"));
         let leaders = self
             .leaders
             .iter()
-            .map(|shown| (shown, "was shown that leader"));
-        let held = self
-            .held
-            .iter()
-            .map(|(shown, ..)| (shown, "was told to hold it"));
-        for (shown, how) in work.chain(leaders).chain(held) {
+            .map(|usage| (usage, "observed the leader of"));
+        let held = self.held.iter().map(|(usage, ..)| (usage, "acquired"));
+        for (usage, action) in work.chain(leaders).chain(held) {
             if let Some(released) = self
                 .released
-                .get(&shown.token)
-                .filter(|released| released.told_at < shown.asked_at)
+                .get(&usage.token)
+                .filter(|released| released.returned_at < usage.invoked_at)
             {
                 let text = format!(
-                    "{} had given {name} up, token {}, and then {} {how}",
-                    released.op, shown.token, shown.op
+                    "{} {action} {name} with token {}, although {} had already released that token",
+                    usage.op, usage.token, released.op
                 );
-                return broken("returns", shown.at, &[released.op, shown.op], text);
+                return violation("returns", usage.at, &[released.op, usage.op], text);
             }
         }
-        let work = self.work.values().map(|shown| (shown, "worked"));
-        let held = self
-            .held
-            .iter()
-            .map(|(shown, ..)| (shown, "was told to hold it"));
+        let work = self.work.values().map(|usage| (usage, "wrote under"));
+        let held = self.held.iter().map(|(usage, ..)| (usage, "acquired"));
         let leaders = self
             .leaders
             .iter()
-            .map(|shown| (shown, "was shown that leader"));
-        for (shown, how) in work.chain(held).chain(leaders) {
-            if let Some(refused) = self
-                .refused
-                .get(&shown.token)
-                .filter(|refused| refused.told_at < shown.asked_at)
+            .map(|usage| (usage, "observed the leader of"));
+        for (usage, action) in work.chain(held).chain(leaders) {
+            if let Some(rejected) = self
+                .rejected
+                .get(&usage.token)
+                .filter(|rejected| rejected.returned_at < usage.invoked_at)
             {
                 let text = format!(
-                    "{} was refused: token {} of {name} was gone; and then {} {how}",
-                    refused.op, shown.token, shown.op
+                    "{} {action} {name} with token {}, although {} had already been rejected because that token was no longer valid",
+                    usage.op, usage.token, rejected.op
                 );
-                return broken("returns", shown.at, &[refused.op, shown.op], text);
+                return violation("returns", usage.at, &[rejected.op, usage.op], text);
             }
         }
-        // Who was told to hold it did so alone, and nobody before them ever again.
-        let mut told: Vec<&Shown> = self
+        // Once a holder has been observed, no later operation may write or acquire with a lower
+        // token.
+        let mut grants: Vec<&TokenUse> = self
             .held
             .iter()
-            .map(|(shown, ..)| shown)
+            .map(|(usage, ..)| usage)
             .chain(&self.leaders)
             .collect();
-        told.sort_by_key(|shown| shown.told_at);
-        let works = self.work.values().map(|shown| (shown, "worked")).chain(
-            self.held
-                .iter()
-                .map(|(shown, ..)| (shown, "was told to hold it")),
-        );
-        let mut works: Vec<(&Shown, &str)> = works.collect();
-        works.sort_by_key(|(shown, _)| shown.asked_at);
-        let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
-        for (work, how) in works {
-            while let Some(end) = told.get(next).filter(|end| end.told_at < work.asked_at) {
+        grants.sort_by_key(|usage| usage.returned_at);
+        let works = self
+            .work
+            .values()
+            .map(|usage| (usage, "wrote under"))
+            .chain(self.held.iter().map(|(usage, ..)| (usage, "acquired")));
+        let mut works: Vec<(&TokenUse, &str)> = works.collect();
+        works.sort_by_key(|(usage, _)| usage.invoked_at);
+        let (mut next, mut latest): (usize, Option<&TokenUse>) = (0, None);
+        for (work, action) in works {
+            while let Some(end) = grants
+                .get(next)
+                .filter(|end| end.returned_at < work.invoked_at)
+            {
                 latest = latest.filter(|l| l.token > end.token).or(Some(end));
                 next += 1;
             }
             if let Some(latest) = latest.filter(|latest| latest.token > work.token) {
                 let text = format!(
-                    "{} {how} ({name}) with token {}, asked after {} was told of token {}",
+                    "{} {action} {name} with stale token {}, although it was invoked after {} had observed token {}",
                     work.op, work.token, latest.op, latest.token
                 );
-                return broken("stale-work", work.at, &[latest.op, work.op], text);
+                return violation("stale-work", work.at, &[latest.op, work.op], text);
             }
         }
-        // Who leads only ever becomes later: both those who are told that they do, and those who ask.
-        let mut ends: Vec<&Shown> = self
+        // A query must not return an older leader than any grant or query that completed before it.
+        let mut ends: Vec<&TokenUse> = self
             .leaders
             .iter()
-            .chain(self.held.iter().map(|(shown, ..)| shown))
+            .chain(self.held.iter().map(|(usage, ..)| usage))
             .collect();
-        ends.sort_by_key(|shown| shown.told_at);
-        let mut asks: Vec<&Shown> = self.leaders.iter().collect();
-        asks.sort_by_key(|shown| shown.asked_at);
-        let (mut next, mut latest): (usize, Option<&Shown>) = (0, None);
-        for ask in asks {
-            while let Some(end) = ends.get(next).filter(|end| end.told_at < ask.asked_at) {
+        ends.sort_by_key(|usage| usage.returned_at);
+        let mut queries: Vec<&TokenUse> = self.leaders.iter().collect();
+        queries.sort_by_key(|usage| usage.invoked_at);
+        let (mut next, mut latest): (usize, Option<&TokenUse>) = (0, None);
+        for request in queries {
+            while let Some(end) = ends
+                .get(next)
+                .filter(|end| end.returned_at < request.invoked_at)
+            {
                 latest = latest.filter(|l| l.token > end.token).or(Some(end));
                 next += 1;
             }
-            if let Some(latest) = latest.filter(|latest| latest.token > ask.token) {
+            if let Some(latest) = latest.filter(|latest| latest.token > request.token) {
                 let text = format!(
-                    "{} was shown the leader of {name} with token {}, after {} had token {}",
-                    ask.op, ask.token, latest.op, latest.token
+                    "{} returned an outdated leader of {name} with token {}, although {} had already observed token {}",
+                    request.op, request.token, latest.op, latest.token
                 );
-                return broken("old-leader", ask.at, &[latest.op, ask.op], text);
+                return violation("old-leader", request.at, &[latest.op, request.op], text);
             }
         }
         None

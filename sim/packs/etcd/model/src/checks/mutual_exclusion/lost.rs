@@ -1,6 +1,6 @@
-//! What somebody had, and lost: work that was done, and a place that nobody gave up.
+//! Detects lost writes under a lock, and tickets that disappear without a release.
 
-use super::line::broken;
+use super::line::violation;
 use crate::{
     checks::Witness,
     ops::{
@@ -10,7 +10,8 @@ use crate::{
 };
 use squall_collections::Lookup;
 
-/// What is read at the end of what somebody worked on.
+/// Finds a final read of a work key that returns neither the last acknowledged write nor a possibly
+/// later one.
 pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness> {
     let (finals_at, _) = view
         .entries()
@@ -46,22 +47,24 @@ pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness>
                 && op.position.is_none_or(|r| Some(r) >= last.position)
         };
         if !works.iter().any(may_be_later) {
-            let holds = value.as_deref().unwrap_or("nothing");
+            let found = value.as_deref().unwrap_or("(absent)");
             let revision = last.position.unwrap_or(0);
             let text = format!(
-                "{} left {what} in {key} at revision {revision}, the last that was acknowledged; at the end there is {holds}",
+                "lost write: the final read of {key} returned {found}, but the last acknowledged write ({}) set it to {what} at revision {revision}",
                 last.id
             );
-            return broken("lost-work", *at, &[last.id, read.id], text);
+            return violation("lost-work", *at, &[last.id, read.id], text);
         }
     }
     None
 }
 
-/// Somebody was refused because their place was gone, whose lease lives on, and who did nothing to give it up.
-pub(super) fn lost_place(ops: &[CompletedOp]) -> Option<Witness> {
+/// Finds a fenced write that was rejected although its client had a live lease and had not released
+/// its ticket.
+pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
     let mut alive: Lookup<LeaseId, &CompletedOp> = Lookup::default();
-    // Places that somebody gave up, or stood for without being told how that ended: then the server may have given them up.
+    // Tickets that may legitimately be gone: those with a release request, and those with an
+    // unsuccessful acquire, after which the server may remove the entry.
     let mut doubtful: Lookup<(&str, LeaseId), usize> = Lookup::default();
     for op in ops {
         match (&op.ask, op.output()) {
@@ -73,8 +76,17 @@ pub(super) fn lost_place(ops: &[CompletedOp]) -> Option<Witness> {
                 Op::Lease(LeaseOp::TimeLeft { lease }),
                 Some(Output::Lease(LeaseOutput::Left { ttl, .. })),
             ) if *ttl >= 0 => _ = alive.insert(*lease, op),
-            (Op::Line(LineOp::Release { name, place, .. }), _) => {
-                _ = doubtful.entry((name, place.lease)).or_insert(op.invoked_at)
+            (
+                Op::Line(LineOp::Release {
+                    name,
+                    place: ticket,
+                    ..
+                }),
+                _,
+            ) => {
+                _ = doubtful
+                    .entry((name, ticket.lease))
+                    .or_insert(op.invoked_at)
             }
             (Op::Line(LineOp::Acquire { name, lease, .. }), None) => {
                 _ = doubtful.entry((name, *lease)).or_insert(op.invoked_at)
@@ -83,19 +95,19 @@ pub(super) fn lost_place(ops: &[CompletedOp]) -> Option<Witness> {
         }
     }
     ops.iter().find_map(|op| {
-        let (Op::Line(LineOp::Work { name, place, fenced: true, .. }), OpEnd::Ok(at, Output::Line(LineOutput::Worked { yes: false }))) =
+        let (Op::Line(LineOp::Work { name, place: ticket, fenced: true, .. }), OpEnd::Ok(at, Output::Line(LineOutput::Worked { yes: false }))) =
             (&op.ask, &op.end)
         else {
             return None;
         };
-        let later = alive.get(&place.lease).filter(|later| later.invoked_at > op.ended_at)?;
-        if place.token == 0 || doubtful.get(&(name.as_str(), place.lease)).is_some_and(|since| *since < op.ended_at) {
+        let later = alive.get(&ticket.lease).filter(|later| later.invoked_at > op.ended_at)?;
+        if ticket.token == 0 || doubtful.get(&(name.as_str(), ticket.lease)).is_some_and(|since| *since < op.ended_at) {
             return None;
         }
         let text = format!(
-            "{} was refused: its place {} of {name} was gone; nobody gave it up, and {} found its lease alive after that",
-            op.id, place.key, later.id
+            "{} was rejected because its queue entry {} for {name} was gone, although it was never released and {} later found its lease alive",
+            op.id, ticket.key, later.id
         );
-        broken("lost-place", *at, &[op.id, later.id], text)
+        violation("lost-place", *at, &[op.id, later.id], text)
     })
 }

@@ -1,46 +1,47 @@
-//! `mutual-exclusion`: of a lock, or of leading, one at a time, in the order of the log.
+//! The `mutual-exclusion` checker: a lock or an election has one holder at a time, in log order.
 //!
 //! ```text
-//!   revision   5       7            12       15         20
-//!   line       c1      c2           c1 goes  (c2 holds)
-//!   work               ^ token 5                ^ token 7     ^ token 5: stale
+//!   revision   5          7          9         12          15        20
+//!   queue      c1 joins   c2 joins             c1 leaves
+//!   writes                           token 5               token 7   token 5: stale
 //! ```
 //!
-//! A place's token is the revision that made its key, so whoever comes later has a higher one. No clock
-//! tells who holds a lock *now* (Kleppmann 2016; Jepsen's etcd 3.4.3): what is promised is that **work is
-//! in order of the tokens**. So:
+//! A client's fencing token is the create revision of its queue entry, so later clients have higher
+//! tokens. No client can know that it holds a lock *now* (Kleppmann 2016; Jepsen's analysis of etcd
+//! 3.4.3). The guarantee is instead that **writes happen in token order**. A proclamation counts as
+//! a fenced write.
 //!
-//! * **ordered work**: work with a lower token never lies behind work with a higher one; and none behind the
-//!   revision at which somebody with a higher token held it (a Lock's answer is of such a revision); nor does
-//!   anybody hold it then, nor when they ask for it after that. Unfenced work of a holder
-//!   who was paused breaks this: that is what fencing is for.
-//! * **one place, one holder**: no two are told that they hold with the same token, and nobody whose place was
-//!   not there at the revision of that answer.
-//! * **nothing is lost or returns**: a place that was given up, or at which fenced work was refused, does no more work, and
-//!   is not seen to lead again; a resignation that was answered is none that is lost; nobody works, or says something, after
-//!   somebody else was seen to lead with a higher token; whoever asks who leads, or observes, is never shown an earlier leader than before.
+//! The checker sorts the grants, writes, releases and leader queries of each queue by revision and
+//! by real time, and verifies:
 //!
-//! * **an observer misses nobody**: between two leaders that it is shown one after another nobody led, and nothing was said by the one
-//!   who led, that it was not shown; unless it had fallen behind by seconds, or a snapshot came in between.
+//! * **Token order**: no write or grant has a lower token than one at an earlier revision, or than
+//!   a holder that was observed before it was invoked. An unfenced write by a paused holder
+//!   violates this, which is the reason for fencing.
+//! * **One holder**: no two clients are granted the same token, and a client's queue entry exists
+//!   at the revision of its grant.
+//! * **No return**: after a ticket is released, or a fenced write with it is rejected, it never
+//!   writes, holds or leads again. Queries and observers never go back to an earlier leader.
+//! * **No skipped leader**: an observer receives every leader and proclamation, unless it lags by
+//!   several seconds or a snapshot is installed in between.
+//! * **No lost write**: the final read of a work key returns the last acknowledged write or a
+//!   possibly later one.
+//! * **No lost ticket**: a fenced write is not rejected while the client's lease is alive and it
+//!   has not released its ticket.
 //!
-//! * **nothing that was done is undone**: what is read at the end of what they worked on is the last work that was acknowledged, or
-//!   one that may have come after it.
-//! * **no place is lost**: fenced work is not refused to somebody whose lease still lives, and who has not given the place up.
+//! In a real etcd, an observer may miss a short-lived leader, and a former Raft leader may report
+//! an expired lease as alive because it does not confirm its leadership.
 //!
-//! (Of a real etcd, an observer may miss who led for a moment, and a member that led before may say that a lease lives which is gone,
-//! without being asked to confirm it.)
-//!
-//! To proclaim is work: it is fenced by its place, too. What it cannot see: two who believe that they hold, of whom one never works.
+//! The checker cannot detect two clients that both believe they hold a lock if one never writes.
 
 mod line;
 mod lost;
 mod observers;
 
-use crate::checks::{Checker, Verdict, applies, verdict_of_shards};
+use crate::checks::{Checker, Verdict, applies, check_each_shard};
 use crate::ops::{Led, LineOp, LineOutput, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View};
-use line::{LockQueue, Shown};
-use lost::{lost_place, lost_work};
-use observers::{in_order, skipped};
+use line::{LockQueue, TokenUse};
+use lost::{lost_ticket, lost_work};
+use observers::{check_no_skipped_leader, check_observed_order};
 use squall_collections::{Lookup, LookupSet};
 use std::collections::BTreeMap;
 
@@ -48,95 +49,98 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "mutual-exclusion",
     client_side: true,
     prefix: true,
-    about: "a lock has one holder at a time and an election one leader, in the order of the log; work is done in the order of the fencing tokens",
+    about: "a lock or an election has one holder at a time, and writes happen in the order of their fencing tokens",
     applies: &|view| applies(view, |view| view.asks().any(|op| matches!(op, Op::Line(_)))),
-    check: &|view| verdict_of_shards(view, check),
+    check: &|view| check_each_shard(view, check),
 };
 
 fn check(view: &View<'_>) -> Verdict {
     let ops = view.ops();
-    let mut lines: BTreeMap<&str, LockQueue> = BTreeMap::new();
+    let mut queues: BTreeMap<&str, LockQueue> = BTreeMap::new();
     let mut observing: BTreeMap<OpId, &str> = BTreeMap::new();
     for op in ops {
-        let Op::Line(ask) = &op.ask else { continue };
-        let line = lines.entry(ask.name()).or_default();
-        if let LineOp::Observe { name, .. } = ask {
+        let Op::Line(request) = &op.ask else { continue };
+        let queue = queues.entry(request.name()).or_default();
+        if let LineOp::Observe { name, .. } = request {
             observing.insert(op.id, name);
         }
-        let (OpEnd::Ok(at, Output::Line(output)), told_at) = (&op.end, op.ended_at) else {
+        let (OpEnd::Ok(at, Output::Line(output)), returned_at) = (&op.end, op.ended_at) else {
             continue;
         };
-        let shown = |token| Shown {
+        let usage = |token| TokenUse {
             op: op.id,
             token,
-            asked_at: op.invoked_at,
-            told_at,
+            invoked_at: op.invoked_at,
+            returned_at,
             at: *at,
         };
-        match (ask, output) {
-            (_, LineOutput::Held { place }) => {
-                line.held
-                    .push((shown(place.token), op.position, place.key.clone()))
+        match (request, output) {
+            (_, LineOutput::Held { place: ticket }) => {
+                queue
+                    .held
+                    .push((usage(ticket.token), op.position, ticket.key.clone()))
             }
-            (LineOp::Work { place, .. }, LineOutput::Worked { yes: true }) => {
-                // Two of one revision are the business of `revisions`.
+            (LineOp::Work { place: ticket, .. }, LineOutput::Worked { yes: true }) => {
+                // The `revisions` checker detects two writes with the same revision.
                 _ = op
                     .position
-                    .map(|revision| line.work.insert(revision, shown(place.token)));
+                    .map(|revision| queue.work.insert(revision, usage(ticket.token)));
             }
-            (LineOp::Proclaim { place, .. }, LineOutput::Proclaimed) => {
+            (LineOp::Proclaim { place: ticket, .. }, LineOutput::Proclaimed) => {
                 _ = op
                     .position
-                    .map(|revision| line.work.insert(revision, shown(place.token)));
+                    .map(|revision| queue.work.insert(revision, usage(ticket.token)));
             }
             (
                 LineOp::Work {
-                    place,
+                    place: ticket,
                     fenced: true,
                     ..
                 },
                 LineOutput::Worked { yes: false },
             ) => {
-                line.refused
-                    .entry(place.token)
-                    .or_insert_with(|| shown(place.token));
+                queue
+                    .rejected
+                    .entry(ticket.token)
+                    .or_insert_with(|| usage(ticket.token));
             }
-            (LineOp::Release { place, .. }, LineOutput::Released) => {
-                line.released
-                    .entry(place.token)
-                    .or_insert_with(|| shown(place.token));
+            (LineOp::Release { place: ticket, .. }, LineOutput::Released) => {
+                queue
+                    .released
+                    .entry(ticket.token)
+                    .or_insert_with(|| usage(ticket.token));
             }
-            (_, LineOutput::Led { leader: Some(led) }) => line.leaders.push(shown(led.token)),
+            (_, LineOutput::Led { leader: Some(led) }) => queue.leaders.push(usage(led.token)),
             _ => {}
         }
     }
     let mut observed: BTreeMap<OpId, Vec<(SimTime, &Led)>> = BTreeMap::new();
-    // Where an observation begins again: who led meanwhile is not told.
-    let mut again: LookupSet<(OpId, usize)> = LookupSet::default();
-    let asked: Lookup<OpId, usize> = ops.iter().map(|op| (op.id, op.invoked_at)).collect();
-    for (told_at, t, op, heard) in view.heard() {
-        if *heard == StreamEvent::Observing {
-            again.insert((op, observed.get(&op).map_or(0, Vec::len)));
+    // The positions at which an observe stream was reopened. It may have missed leaders there.
+    let mut restarts: LookupSet<(OpId, usize)> = LookupSet::default();
+    let invocations: Lookup<OpId, usize> = ops.iter().map(|op| (op.id, op.invoked_at)).collect();
+    for (returned_at, t, op, event) in view.heard() {
+        if *event == StreamEvent::Observing {
+            restarts.insert((op, observed.get(&op).map_or(0, Vec::len)));
         }
-        if let (StreamEvent::Leader { leader }, Some(name)) = (heard, observing.get(&op)) {
+        if let (StreamEvent::Leader { leader }, Some(name)) = (event, observing.get(&op)) {
             observed.entry(op).or_default().push((t, leader));
-            let asked_at = asked[&op];
-            let shown = Shown {
+            let invoked_at = invocations[&op];
+            let usage = TokenUse {
                 op,
                 token: leader.token,
-                asked_at,
-                told_at,
+                invoked_at,
+                returned_at,
                 at: t,
             };
-            lines.entry(name).or_default().leaders.push(shown);
+            queues.entry(name).or_default().leaders.push(usage);
         }
     }
-    let found = lines.iter().find_map(|(name, line)| line.judge(name));
-    let found = found.or_else(|| in_order(ops, &observing, &observed));
+    let found = queues.iter().find_map(|(name, queue)| queue.check(name));
+    let found = found.or_else(|| check_observed_order(ops, &observing, &observed));
     let found = found
-        .or_else(|| skipped(view, ops, &observing, &observed, &again))
+        .or_else(|| check_no_skipped_leader(view, ops, &observing, &observed, &restarts))
         .or_else(|| lost_work(view, ops))
-        .or_else(|| lost_place(ops));
+        .or_else(|| lost_ticket(ops));
     found.map_or(Verdict::Valid, |witness| {
         Verdict::Invalid(Box::new(witness))
     })
@@ -150,11 +154,13 @@ mod tests {
         work_key,
     };
 
-    /// Words: `hold 5@7` (told at revision 7 to hold with token 5), `work 5@9`, `give 5`, `lead 5`, each
-    /// asked and answered at once; `watch 1`, `see 1 5@6`.
+    /// Checks a script. Steps such as `hold 5@7` (token 5 is granted at revision 7), `work 5@9`,
+    /// `give 5` (a release) and `lead 5` (a leader query) are complete operations. `watch 1` starts
+    /// an observer, and `see 1 5@6` delivers a leader to it.
     fn verdict(script: &str) -> &'static str {
         let (mut history, mut next, mut t) = (Vec::new(), 100, 1);
-        // Nodes tell of themselves.
+        // A node observation marks the history as simulated, which enables the check for skipped
+        // leaders.
         history.push(Entry {
             t: SimTime(0),
             what: EntryKind::Node {
@@ -171,20 +177,20 @@ mod tests {
                     revision.parse::<u64>().unwrap(),
                 )
             };
-            let place = |token: u64| Ticket {
+            let ticket = |token: u64| Ticket {
                 key: format!("l/{token}"),
                 token,
                 lease: LeaseId(token as i64),
             };
             let (kind, name) = (LineKind::Election, "l".to_string());
             next += 1;
-            let whole = |ask, output, revision: u64| {
+            let completed = |request, output, revision: u64| {
                 let op = OpId(next);
                 vec![
                     EntryKind::Invoke {
                         client: ClientId(1),
                         op,
-                        ask: Op::Line(ask),
+                        ask: Op::Line(request),
                     },
                     EntryKind::Ok {
                         op,
@@ -193,93 +199,93 @@ mod tests {
                     },
                 ]
             };
-            let whats = match words[..] {
+            let kinds = match words[..] {
                 ["hold", w] => {
                     let (token, revision) = split(w);
-                    let ask = LineOp::Acquire {
+                    let request = LineOp::Acquire {
                         kind,
                         name,
                         lease: LeaseId(1),
                         value: token.to_string(),
                         wait_ms: 1,
                     };
-                    whole(
-                        ask,
+                    completed(
+                        request,
                         LineOutput::Held {
-                            place: place(token),
+                            place: ticket(token),
                         },
                         revision,
                     )
                 }
                 ["work", w] => {
                     let (token, revision) = split(w);
-                    let ask = LineOp::Work {
+                    let request = LineOp::Work {
                         name,
-                        place: place(token),
+                        place: ticket(token),
                         value: "v".into(),
                         fenced: true,
                     };
-                    whole(ask, LineOutput::Worked { yes: true }, revision)
+                    completed(request, LineOutput::Worked { yes: true }, revision)
                 }
                 ["refused", w] => {
                     let (token, revision) = split(w);
-                    let ask = LineOp::Work {
+                    let request = LineOp::Work {
                         name,
-                        place: place(token),
+                        place: ticket(token),
                         value: "v".into(),
                         fenced: true,
                     };
-                    whole(ask, LineOutput::Worked { yes: false }, revision)
+                    completed(request, LineOutput::Worked { yes: false }, revision)
                 }
                 ["say", w] => {
                     let (token, revision) = split(w);
-                    let ask = LineOp::Proclaim {
+                    let request = LineOp::Proclaim {
                         name,
-                        place: place(token),
+                        place: ticket(token),
                         value: "v".into(),
                     };
-                    whole(ask, LineOutput::Proclaimed, revision)
+                    completed(request, LineOutput::Proclaimed, revision)
                 }
                 ["unfenced", w] => {
                     let (token, revision) = split(w);
-                    let ask = LineOp::Work {
+                    let request = LineOp::Work {
                         name,
-                        place: place(token),
+                        place: ticket(token),
                         value: "v".into(),
                         fenced: false,
                     };
-                    whole(ask, LineOutput::Worked { yes: true }, revision)
+                    completed(request, LineOutput::Worked { yes: true }, revision)
                 }
                 ["work", w, value] => {
                     let (token, revision) = split(w);
-                    let ask = LineOp::Work {
+                    let request = LineOp::Work {
                         name,
-                        place: place(token),
+                        place: ticket(token),
                         value: value.into(),
                         fenced: true,
                     };
-                    whole(ask, LineOutput::Worked { yes: true }, revision)
+                    completed(request, LineOutput::Worked { yes: true }, revision)
                 }
                 ["try", w, value] => {
-                    let ask = LineOp::Work {
+                    let request = LineOp::Work {
                         name,
-                        place: place(split(w).0),
+                        place: ticket(split(w).0),
                         value: value.into(),
                         fenced: true,
                     };
-                    whole(ask, LineOutput::Observed, 0)[..1].to_vec()
+                    completed(request, LineOutput::Observed, 0)[..1].to_vec()
                 }
                 ["finals"] => vec![EntryKind::FinalReads],
                 ["read", value] => {
                     let output = Output::Got {
                         value: Some(value.to_string()).filter(|v| v != "-"),
                     };
-                    let ask = Op::Get { key: work_key("l") };
+                    let request = Op::Get { key: work_key("l") };
                     vec![
                         EntryKind::Invoke {
                             client: ClientId(1),
                             op: OpId(next),
-                            ask,
+                            ask: request,
                         },
                         EntryKind::Ok {
                             op: OpId(next),
@@ -288,9 +294,9 @@ mod tests {
                         },
                     ]
                 }
-                // Whether the lease of this token is there.
+                // A query that finds this token's lease alive.
                 ["lease", w] => {
-                    let ask = Op::Lease(LeaseOp::TimeLeft {
+                    let request = Op::Lease(LeaseOp::TimeLeft {
                         lease: LeaseId(split(w).0 as i64),
                     });
                     let output = Output::Lease(LeaseOutput::Left {
@@ -301,7 +307,7 @@ mod tests {
                         EntryKind::Invoke {
                             client: ClientId(1),
                             op: OpId(next),
-                            ask,
+                            ask: request,
                         },
                         EntryKind::Ok {
                             op: OpId(next),
@@ -310,11 +316,11 @@ mod tests {
                         },
                     ]
                 }
-                ["give", w] => whole(
+                ["give", w] => completed(
                     LineOp::Release {
                         kind,
                         name,
-                        place: place(split(w).0),
+                        place: ticket(split(w).0),
                     },
                     LineOutput::Released,
                     0,
@@ -327,7 +333,7 @@ mod tests {
                         value: token.to_string(),
                         revision: token,
                     };
-                    whole(
+                    completed(
                         LineOp::Leader { name },
                         LineOutput::Led { leader: Some(led) },
                         0,
@@ -352,11 +358,11 @@ mod tests {
                     }]
                 }
                 ["watch", op] => {
-                    let ask = Op::Line(LineOp::Observe { name, lasts_ms: 1 });
+                    let request = Op::Line(LineOp::Observe { name, lasts_ms: 1 });
                     vec![EntryKind::Invoke {
                         client: ClientId(2),
                         op: OpId(op.parse().unwrap()),
-                        ask,
+                        ask: request,
                     }]
                 }
                 ["see", op, w] => {
@@ -374,7 +380,7 @@ mod tests {
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(whats.into_iter().map(|what| Entry {
+            history.extend(kinds.into_iter().map(|what| Entry {
                 t: SimTime(t),
                 what,
             }));
@@ -386,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_lines() {
+    fn classifies_lock_and_election_histories() {
         for (script, expect) in [
             (
                 "hold 5@5; work 5@6; give 5; hold 7@8; work 7@9; lead 7",
@@ -503,9 +509,9 @@ mod tests {
     }
 
     #[test]
-    fn two_holders_of_one_token_are_seen() {
+    fn detects_two_holders_of_one_token() {
         let hold = |op, key: &str| {
-            let ask = LineOp::Acquire {
+            let request = LineOp::Acquire {
                 kind: LineKind::Lock,
                 name: "l".into(),
                 lease: LeaseId(1),
@@ -522,7 +528,7 @@ mod tests {
                 EntryKind::Invoke {
                     client: ClientId(1),
                     op: OpId(op),
-                    ask: Op::Line(ask),
+                    ask: Op::Line(request),
                 },
                 EntryKind::Ok {
                     op: OpId(op),
@@ -532,8 +538,8 @@ mod tests {
             ]
         };
         let history = |keys: [&str; 2]| -> Vec<Entry> {
-            let whats = [hold(1, keys[0]), hold(2, keys[1])].concat();
-            whats
+            let kinds = [hold(1, keys[0]), hold(2, keys[1])].concat();
+            kinds
                 .into_iter()
                 .map(|what| Entry {
                     t: SimTime(1),

@@ -1,6 +1,6 @@
-//! What observers are shown: leaders in order, none that nobody was, and none left out.
+//! Checks the leaders that an election's observers receive.
 
-use super::line::broken;
+use super::line::violation;
 use crate::{
     checks::Witness,
     ops::{CompletedOp, Led, LineOp, LineOutput, Observation, Op, OpId, Output, SimTime, View},
@@ -8,28 +8,28 @@ use crate::{
 use squall_collections::{Lookup, LookupSet};
 use std::{collections::BTreeMap, time::Duration};
 
-/// What each observer was shown, one after another.
-pub(super) fn in_order(
+/// Checks that each observer receives leaders in order, and only values that a candidate sent.
+pub(super) fn check_observed_order(
     ops: &[CompletedOp],
     observing: &BTreeMap<OpId, &str>,
     observed: &BTreeMap<OpId, Vec<(SimTime, &Led)>>,
 ) -> Option<Witness> {
-    for (op, shown) in observed {
+    for (op, leaders) in observed {
         let name = observing.get(op)?;
-        for pair in shown.windows(2) {
+        for pair in leaders.windows(2) {
             let ((_, before), (at, now)) = (pair[0], pair[1]);
             if (now.token, now.revision) < (before.token, before.revision) {
                 let text = format!(
-                    "{op}, which observes {name}, was shown {} after {}",
+                    "{op}, an observer of {name}, received leader {} after the newer {}",
                     show(now),
                     show(before)
                 );
-                return broken("observed-backwards", at, &[*op], text);
+                return violation("observed-backwards", at, &[*op], text);
             }
         }
     }
-    // Nobody leads who never stood.
-    let stood: LookupSet<(&str, &str)> = ops
+    // Every observed value must come from a campaign or a proclamation.
+    let announced: LookupSet<(&str, &str)> = ops
         .iter()
         .filter_map(|op| match &op.ask {
             Op::Line(
@@ -38,130 +38,142 @@ pub(super) fn in_order(
             _ => None,
         })
         .collect();
-    observed.iter().find_map(|(op, shown)| {
+    observed.iter().find_map(|(op, leaders)| {
         let name = observing.get(op)?;
-        let (at, led) = shown
+        let (at, led) = leaders
             .iter()
-            .find(|(_, led)| !stood.contains(&(*name, led.value.as_str())))?;
-        broken(
+            .find(|(_, led)| !announced.contains(&(*name, led.value.as_str())))?;
+        violation(
             "invented-leader",
             *at,
             &[*op],
             format!(
-                "{op}, which observes {name}, was shown {}, which nobody said",
+                "{op}, an observer of {name}, received leader {}, but no candidate sent that value",
                 show(led)
             ),
         )
     })
 }
 
-/// A leader as it was shown, in words.
+/// Formats a leader for a witness.
 fn show(led: &Led) -> String {
     format!(
-        "token {} saying \"{}\" at revision {}",
-        led.token, led.value, led.revision
+        "`{}` (token {}, revision {})",
+        led.value, led.token, led.revision
     )
 }
 
-/// An observer that is at most so far behind has everything before it.
-const KEEPS_UP: Duration = Duration::from_secs(3);
+/// The longest lag at which an observer must still receive every leader.
+const MAX_OBSERVER_LAG: Duration = Duration::from_secs(3);
 
-/// Somebody led, or said something while it led, between what an observer was shown, and was not shown. One that had fallen behind, or
-/// whose node was sent a snapshot meanwhile, may begin again with who leads now.
-pub(super) fn skipped(
+/// Checks that no leader or proclamation falls between two consecutive messages of an observer.
+///
+/// An observer may skip to the current leader if it lagged, or if a node installed a snapshot or
+/// compacted its store in between.
+pub(super) fn check_no_skipped_leader(
     view: &View<'_>,
     ops: &[CompletedOp],
     observing: &BTreeMap<OpId, &str>,
     observed: &BTreeMap<OpId, Vec<(SimTime, &Led)>>,
-    again: &LookupSet<(OpId, usize)>,
+    restarts: &LookupSet<(OpId, usize)>,
 ) -> Option<Witness> {
-    struct Said<'o> {
+    struct Announcement<'o> {
         op: &'o CompletedOp,
         token: u64,
-        /// `None`: it was told to lead.
+        /// The revision of a proclamation, or `None` for a won campaign.
         revision: Option<u64>,
         value: &'o str,
     }
-    let mut said: Lookup<&str, Vec<Said<'_>>> = Lookup::default();
-    // When each token was last known to lead: asked then, and acknowledged.
+    let mut announced: Lookup<&str, Vec<Announcement<'_>>> = Lookup::default();
+    // For each token, the invocation time of its last successful fenced write. It was still the
+    // leader then.
     let mut led: Lookup<(&str, u64), SimTime> = Lookup::default();
     for op in ops {
-        let (Op::Line(ask), Some(Output::Line(output))) = (&op.ask, op.output()) else {
+        let (Op::Line(request), Some(Output::Line(output))) = (&op.ask, op.output()) else {
             continue;
         };
-        let (token, revision, value) = match (ask, output) {
-            (LineOp::Proclaim { place, value, .. }, LineOutput::Proclaimed) => {
-                (place.token, op.position, value.as_str())
-            }
-            (LineOp::Acquire { value, .. }, LineOutput::Held { place }) => {
-                (place.token, None, value.as_str())
+        let (token, revision, value) = match (request, output) {
+            (
+                LineOp::Proclaim {
+                    place: ticket,
+                    value,
+                    ..
+                },
+                LineOutput::Proclaimed,
+            ) => (ticket.token, op.position, value.as_str()),
+            (LineOp::Acquire { value, .. }, LineOutput::Held { place: ticket }) => {
+                (ticket.token, None, value.as_str())
             }
             (
                 LineOp::Work {
-                    place,
+                    place: ticket,
                     fenced: true,
                     ..
                 },
                 LineOutput::Worked { yes: true },
             ) => {
-                led.entry((ask.name(), place.token))
+                led.entry((request.name(), ticket.token))
                     .and_modify(|at| *at = op.invoked.max(*at))
                     .or_insert(op.invoked);
                 continue;
             }
             _ => continue,
         };
-        said.entry(ask.name()).or_default().push(Said {
-            op,
-            token,
-            revision,
-            value,
-        });
+        announced
+            .entry(request.name())
+            .or_default()
+            .push(Announcement {
+                op,
+                token,
+                revision,
+                value,
+            });
     }
-    // A real etcd, of whose nodes nothing is told, looks again when a leader goes: it may miss one that led for a moment.
+    // A history without node observations is from a real etcd. Its observers query again when a
+    // leader leaves, so they may miss a short-lived one.
     let in_order = view.observations().next().is_some();
-    let begun_again: Vec<SimTime> = view
+    let snapshot_times: Vec<SimTime> = view
         .observations()
-        .filter(|(_, _, saw)| {
+        .filter(|(_, _, observation)| {
             matches!(
-                saw,
+                observation,
                 Observation::SnapshotInstalled { .. } | Observation::Forgot { .. }
             )
         })
         .map(|(at, ..)| at)
         .collect();
-    observed.iter().find_map(|(op, shown)| {
+    observed.iter().find_map(|(op, leaders)| {
         let name = observing.get(op)?;
-        let said = said.get(name).map_or(&[][..], Vec::as_slice);
-        shown.windows(2).enumerate().filter(|(i, _)| !again.contains(&(*op, i + 1))).find_map(|(_, pair)| {
+        let announced = announced.get(name).map_or(&[][..], Vec::as_slice);
+        leaders.windows(2).enumerate().filter(|(i, _)| !restarts.contains(&(*op, i + 1))).find_map(|(_, pair)| {
             let ((_, before), (at, now)) = (pair[0], pair[1]);
-            said.iter().find_map(|said| {
-                let (missed, since) = match said.revision {
+            announced.iter().find_map(|announced| {
+                let (missed, since) = match announced.revision {
                     Some(revision) => {
-                        let missed = said.token == before.token
+                        let missed = announced.token == before.token
                             && revision > before.revision
                             && (now.token != before.token || revision < now.revision);
-                        (missed, said.op.invoked)
+                        (missed, announced.op.invoked)
                     }
                     None => {
                         let last = led.get(&(*name, before.token)).copied().unwrap_or_default();
-                        (in_order && before.token < said.token && said.token < now.token, said.op.invoked.max(last))
+                        (in_order && before.token < announced.token && announced.token < now.token, announced.op.invoked.max(last))
                     }
                 };
-                if !missed || at > since + KEEPS_UP || begun_again.iter().any(|again| (since..=at).contains(again)) {
+                if !missed || at > since + MAX_OBSERVER_LAG || snapshot_times.iter().any(|restarts| (since..=at).contains(restarts)) {
                     return None;
                 }
-                let what = match said.revision {
-                    Some(revision) => format!("token {} said \"{}\" at revision {revision}", said.token, said.value),
-                    None => format!("token {} led (\"{}\")", said.token, said.value),
+                let what = match announced.revision {
+                    Some(revision) => format!("token {} proclaiming `{}` at revision {revision}", announced.token, announced.value),
+                    None => format!("token {} winning the election with `{}`", announced.token, announced.value),
                 };
                 let text = format!(
-                    "{op}, which observes {name}, was shown {} right after {}: between them {what}, {}",
+                    "{op}, an observer of {name}, received leader {} directly after {}, and missed {what} ({})",
                     show(now),
                     show(before),
-                    said.op.id
+                    announced.op.id
                 );
-                broken("skipped-leader", at, &[said.op.id, *op], text)
+                violation("skipped-leader", at, &[announced.op.id, *op], text)
             })
         })
     })

@@ -1,24 +1,28 @@
-//! `raft`: the invariants of the Raft paper (figure 3), from what each node told at every change.
+//! The `raft` checker: the safety properties of the Raft paper (figure 3).
 //!
-//! * **election safety**: at most one leader a term.
-//! * **log matching**: entries with the same index and term are the same, and so are those before them.
-//!   A log has no gap.
-//! * **leader completeness**: a new leader's log has every entry that was committed.
-//! * **state-machine safety**: what is committed at an index is the same everywhere, for ever.
-//! * **truncated in a conflict**: a node that follows a leader removes no entry that this leader has, too, but to install a snapshot;
-//!   a leader removes none of its own.
-//! * **committed by a quorum**: what is committed for the first time is durable, in the log or in a snapshot, on a majority of
-//!   every set of voters of the membership that counts: the last one in the log of who says so, or of a leader.
-//! * **committed in its own term**: what a leader is the first to say is committed ends with an entry of its own term (Raft 5.4.2).
-//! * **durable is durable**: what a node told as synced is there when it starts again, or in a snapshot, unless its disk was damaged.
-//! * **joint consensus**: a membership shares a whole set of voters with the one before it in the same log.
-//! * **order**: a log is purged up to a snapshot, a snapshot has what is applied, what is applied is committed, what is
-//!   committed is in the log: purged <= snapshot <= applied <= committed <= last.
-//! * **monotonic**: a node's term never goes back, not even over a restart; within a term it votes for
-//!   one; its commit and applied indices never go back while it runs; applied is at most committed.
+//! Nodes report every change to their vote, log and state machine. The checker replays these
+//! observations in one pass, rebuilds each node's state, and verifies:
 //!
-//! What it cannot see: what a node holds and does not tell, and members that are no nodes of the run: these never count as
-//! having anything. Each line of the history is looked at once, as it comes.
+//! * **Election safety**: each term has at most one leader.
+//! * **Log matching**: entries with the same index and term are identical, as are all entries
+//!   before them. A log has no gaps.
+//! * **Leader completeness**: a new leader's log has every committed entry.
+//! * **State machine safety**: all nodes commit the same entry at each index, permanently.
+//! * **Truncation**: a follower removes an entry that its leader also has only to install a
+//!   snapshot. A leader never removes its own entries.
+//! * **Quorum**: a newly committed entry is durable, in a log or a snapshot, on a majority of each
+//!   voter set. The membership is the latest in the log of the committing node or of a leader.
+//! * **Commit term**: a leader advances the commit index only to an entry of its own term (section
+//!   5.4.2).
+//! * **Durability**: synced entries are in the log or a snapshot after a restart, unless the disk
+//!   was damaged.
+//! * **Joint consensus**: consecutive memberships in a log share a complete voter set.
+//! * **Index order**: purged <= snapshot <= applied <= committed <= last.
+//! * **Monotonicity**: a node's term never decreases, even across restarts, and it votes for one
+//!   candidate per term. Its commit and applied indices never decrease while it runs.
+//!
+//! The checker cannot see state that a node does not report. Members that are not nodes of the run
+//! never count towards a quorum.
 
 mod node;
 
@@ -37,9 +41,9 @@ pub(crate) const CHECKER: Checker = Checker {
     prefix: true,
     about: "election safety, log matching, leader completeness, state-machine safety, quorums, joint consensus",
     applies: &|view| {
-        view.observations().any(|(_, _, saw)| {
+        view.observations().any(|(_, _, observation)| {
             matches!(
-                saw,
+                observation,
                 Observation::Vote { .. } | Observation::Append { .. } | Observation::Role { .. }
             )
         })
@@ -63,13 +67,13 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
             format!("group {group}: {summary}")
         }
     };
-    for (at, node, saw) in view.observations_of(group) {
+    for (at, node, observation) in view.observations_of(group) {
         raft.now = at;
-        if let Err((kind, summary)) = raft.observe(node, saw) {
+        if let Err((kind, summary)) = raft.observe(node, observation) {
             return Some(Verdict::invalid(kind, at, named(summary)));
         }
     }
-    let (since, text) = never_made_good(view, &raft)?;
+    let (since, text) = unresolved_truncation(view, &raft)?;
     Some(Verdict::invalid(
         "truncated-without-conflict",
         since,
@@ -77,11 +81,13 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
     ))
 }
 
-/// How long after the faults a snapshot that was to come has come.
-const SETTLED: Duration = Duration::from_secs(5);
+/// The time after the heal within which a node that truncated its log for a snapshot must have
+/// installed one.
+const SNAPSHOT_DEADLINE: Duration = Duration::from_secs(5);
 
-/// A node that is up, and has removed what its leader has, to the end of the run: no snapshot took its place.
-fn never_made_good(view: &View<'_>, raft: &Raft) -> Option<(SimTime, String)> {
+/// Finds a running node that truncated entries matching its leader's log, and had not installed a
+/// snapshot by the end of the run.
+fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<(SimTime, String)> {
     let healed = view
         .entries()
         .find(|(_, e)| matches!(e.what, EntryKind::Healed { .. }))
@@ -94,18 +100,19 @@ fn never_made_good(view: &View<'_>, raft: &Raft) -> Option<(SimTime, String)> {
     let pending = |state: &NodeState| {
         let since = state
             .needless_since
-            .filter(|since| state.is_up && (*since).max(healed) + SETTLED <= end)?;
-        Some((since, state.needless.clone()?))
+            .filter(|since| state.is_up && (*since).max(healed) + SNAPSHOT_DEADLINE <= end)?;
+        Some((since, state.needless_truncation.clone()?))
     };
     raft.nodes.values().find_map(pending)
 }
 
-type Broken = (&'static str, String);
+type Violation = (&'static str, String);
 
-/// An entry as first seen anywhere: its payload, and the term of the one before it (if known).
-struct Known {
+/// A log entry as the first node reported it: its payload hash and, if known, the term of the
+/// previous entry.
+struct FirstSeenEntry {
     hash: u32,
-    before: Option<u64>,
+    prev_term: Option<u64>,
     by: NodeId,
 }
 
@@ -113,30 +120,31 @@ struct Known {
 struct Raft {
     leaders: Lookup<u64, NodeId>,
     nodes: BTreeMap<NodeId, NodeState>,
-    /// By term, then by index.
-    entries: Lookup<u64, ByIndex<Known>>,
-    /// The sets of voters, by (index, term).
+    /// Every log entry that any node reported, by term and then by index.
+    entries: Lookup<u64, ByIndex<FirstSeenEntry>>,
+    /// The voter sets of each membership entry, by index and term.
     memberships: BTreeMap<(u64, u64), Vec<Vec<u64>>>,
-    /// By index: the term and who said so first.
+    /// For each committed index, the entry's term and the first node that committed it.
     committed: ByIndex<(u64, NodeId)>,
-    /// When what is looked at was told.
+    /// The time of the current observation.
     now: SimTime,
 }
 
 impl Raft {
-    fn observe(&mut self, id: NodeId, saw: &Observation) -> Result<(), Broken> {
+    fn observe(&mut self, id: NodeId, observation: &Observation) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
-        match saw {
+        match observation {
             Observation::Booted { data, .. } => {
-                // It begins anew, with nothing: it is no voter any more, or it must not start.
+                // The node restarts on an empty disk. It must either no longer be a voter or fail
+                // to start.
                 if node.damaged && *data == BootData::Empty {
-                    node.replaced();
+                    node.replace_disk();
                 }
                 node.boot();
                 Ok(())
             }
             Observation::Synced { index } => {
-                node.found(id)?;
+                node.check_recovery(id)?;
                 node.synced(*index);
                 Ok(())
             }
@@ -163,15 +171,16 @@ impl Raft {
                 role: Role::Leader,
                 ..
             } => {
-                node.leads = Some(*term);
-                self.leads(id, *term)
+                node.leader_term = Some(*term);
+                self.on_elected(id, *term)
             }
             Observation::Append { entries } => self.append(id, entries),
             Observation::Truncate { after } => {
                 let from = after.map_or(0, |i| i + 1);
-                let (needless, now) = (self.needless(id, from), self.now);
+                let (needless, now) = (self.needless_truncation(id, from), self.now);
                 let node = self.nodes.entry(id).or_default();
-                (node.needless_since, node.needless) = (needless.as_ref().map(|_| now), needless);
+                (node.needless_since, node.needless_truncation) =
+                    (needless.as_ref().map(|_| now), needless);
                 let committed = |LogMark(index, term, _)| {
                     Some((
                         index,
@@ -180,7 +189,8 @@ impl Raft {
                 };
                 let gone = node.log.from(from).find_map(committed);
                 if let Some((index, (term, by))) = gone {
-                    // A leader's snapshot may follow, which has it: openraft makes room for that first.
+                    // This is not yet a violation: openraft truncates before it installs a leader's
+                    // snapshot, which may cover the entry.
                     let text = format!(
                         "{id} truncated its entry of term {term} at index {index}, which {by} had committed"
                     );
@@ -200,20 +210,23 @@ impl Raft {
             Observation::SnapshotBuilt { index, .. } => node.snapshot_built(id, *index),
             Observation::Commit { index, term } => self.commit(id, *index, *term),
             Observation::Apply { first, state } => {
-                node.found(id)?;
+                node.check_recovery(id)?;
                 node.apply(id, *first, state.len() as u64)
             }
             Observation::SnapshotInstalled { index, term, .. }
             | Observation::Restored { index, term, .. } => {
-                if matches!(saw, Observation::SnapshotInstalled { .. })
+                if matches!(observation, Observation::SnapshotInstalled { .. })
                     && let Some(missing) = node.missing.take()
                 {
                     return Err((
                         "committed-lost",
-                        format!("{}; it loaded a snapshot in its place", missing.text),
+                        format!(
+                            "{}; it restarted without the entry and later installed a snapshot",
+                            missing.text
+                        ),
                     ));
                 }
-                node.jump(id, *index)?;
+                node.load_snapshot(id, *index)?;
                 let committed = |at: &(u64, u64)| {
                     self.committed
                         .get(at.0)
@@ -224,20 +237,24 @@ impl Raft {
                     .range(..=(*index, u64::MAX))
                     .rev()
                     .find(|(at, _)| committed(at));
-                node.jump_membership(*index, known.map(|((at, _), voters)| (*at, voters.clone())));
-                self.agree(id, *index, *term)
+                node.load_snapshot_membership(
+                    *index,
+                    known.map(|((at, _), voters)| (*at, voters.clone())),
+                );
+                self.record_committed(id, *index, *term)
             }
             Observation::Role {
                 role: Role::Follower | Role::Candidate | Role::Learner,
                 ..
             } => {
-                node.leads = None;
+                node.leader_term = None;
                 Ok(())
             }
-            // The first thing that a state machine tells, after its log.
-            Observation::Forgot { .. } => node.found(id),
+            // This is the state machine's first observation after startup, so the node has reported
+            // its whole log.
+            Observation::Forgot { .. } => node.check_recovery(id),
             Observation::Stopped => {
-                (node.leads, node.is_up) = (None, false);
+                (node.leader_term, node.is_up) = (None, false);
                 Ok(())
             }
             Observation::Refused { .. } => {
@@ -257,25 +274,25 @@ impl Raft {
         }
     }
 
-    /// What is wrong with removing the log from here on, unless a snapshot follows: the leader that this node follows has the same
-    /// entry there, and keeps it as long as it leads.
-    fn needless(&self, id: NodeId, from: u64) -> Option<String> {
+    /// Returns a violation message if the node's leader has the same entry at index `from`, so that
+    /// there was no conflict. The message applies only if no snapshot follows.
+    fn needless_truncation(&self, id: NodeId, from: u64) -> Option<String> {
         let node = &self.nodes[&id];
-        let (term, leader) = node.follows()?;
-        let theirs = self
+        let (term, leader) = node.known_leader()?;
+        let other = self
             .nodes
             .get(&leader)
-            .filter(|theirs| theirs.leads == Some(term))?;
-        let of = node.log.at(from)?.1;
-        (theirs.log.at(from)?.1 == of).then(|| match leader == id {
+            .filter(|other| other.leader_term == Some(term))?;
+        let entry_term = node.log.at(from)?.1;
+        (other.log.at(from)?.1 == entry_term).then(|| match leader == id {
             true => format!("{id}, the leader of term {term}, truncated its own log from index {from}"),
             false => {
-                format!("{id} truncated its log from index {from}, where its entry of term {of} matched that of {leader}, the leader of term {term}")
+                format!("{id} truncated its log from index {from}, although its entry of term {entry_term} matched that of {leader}, the leader of term {term}")
             }
         })
     }
 
-    fn leads(&mut self, id: NodeId, term: u64) -> Result<(), Broken> {
+    fn on_elected(&mut self, id: NodeId, term: u64) -> Result<(), Violation> {
         let first = *self.leaders.entry(term).or_insert(id);
         if first != id {
             return Err((
@@ -290,7 +307,7 @@ impl Raft {
         {
             let has = log
                 .term_at(index)
-                .map_or("nothing".to_string(), |t| format!("an entry of term {t}"));
+                .map_or("no entry".to_string(), |t| format!("an entry of term {t}"));
             return Err((
                 "leader-completeness",
                 format!(
@@ -301,12 +318,12 @@ impl Raft {
         Ok(())
     }
 
-    fn append(&mut self, id: NodeId, entries: &[LogMark]) -> Result<(), Broken> {
+    fn append(&mut self, id: NodeId, entries: &[LogMark]) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
         if let Some(removed) = node.removed.take() {
             return Err(("committed-truncated", removed.text));
         }
-        if let Some(text) = node.needless.take() {
+        if let Some(text) = node.needless_truncation.take() {
             return Err(("truncated-without-conflict", text));
         }
         if let Some(missing) = node.missing.take_if(|missing| {
@@ -314,7 +331,8 @@ impl Raft {
                 .iter()
                 .any(|mark| (mark.0, mark.1) == (missing.index, missing.term))
         }) {
-            // What it finds at its start is told first, from the beginning.
+            // Recovered entries are reported first, from the start of the log. An append that
+            // extends the log therefore came from the leader.
             if node.log.last().is_some_and(|last| last + 1 == entries[0].0)
                 && node.log.at(entries[0].0 - 1).is_some()
             {
@@ -351,85 +369,91 @@ impl Raft {
             }
             log.put(*mark);
         }
-        // The one behind the last, too: it has a new predecessor if nothing was truncated.
-        let behind = entries
+        // Also check the entry after the appended ones. Without a truncation, it has a new
+        // predecessor.
+        let following = entries
             .last()
             .and_then(|last| log.at(last.0.saturating_add(1)));
-        for LogMark(index, term, hash) in entries.iter().copied().chain(behind) {
+        for LogMark(index, term, hash) in entries.iter().copied().chain(following) {
             let before = index.checked_sub(1).and_then(|i| log.term_at(i));
             let known = self.entries.entry(term).or_default().get_or_insert(
                 index,
-                Known {
+                FirstSeenEntry {
                     hash,
-                    before,
+                    prev_term: before,
                     by: id,
                 },
             );
             if known.hash != hash {
-                let who = both(known.by, id);
-                let text = format!("{who} different entries of term {term} at index {index}");
+                let holders = describe_holders(known.by, id);
+                let text = format!("{holders} different entries of term {term} at index {index}");
                 return Err(("log-matching", text));
             }
-            match (known.before, before) {
-                (Some(theirs), Some(ours)) if theirs != ours => {
+            match (known.prev_term, before) {
+                (Some(other), Some(ours)) if other != ours => {
                     let by = known.by;
-                    let (who, first) = (
-                        both(by, id),
-                        if by == id {
-                            format!("{by} had")
-                        } else {
-                            format!("{by} has")
-                        },
-                    );
+                    let (holders, first, second) = if by == id {
+                        (
+                            describe_holders(by, id),
+                            "before".to_string(),
+                            "now".to_string(),
+                        )
+                    } else {
+                        (
+                            describe_holders(by, id),
+                            format!("on {by}"),
+                            format!("on {id}"),
+                        )
+                    };
                     let text = format!(
-                        "{who} the same entry of term {term} at index {index}, but before it {first} term {theirs} and {id} has term {ours}"
+                        "{holders} the same entry of term {term} at index {index}, but the previous entry has term {other} {first} and term {ours} {second}"
                     );
                     return Err(("log-matching", text));
                 }
-                (None, Some(_)) => known.before = before,
+                (None, Some(_)) => known.prev_term = before,
                 _ => {}
             }
         }
         Ok(())
     }
 
-    fn commit(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
+    fn commit(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
         let newly = self.nodes.entry(id).or_default().commit(id, index)?;
-        // With a later one, it was committed long ago.
+        // If a later index is already committed, this commit is not new and needs no quorum check.
         if self.committed.last().is_none_or(|(last, _)| *last < index) {
-            if let Some(leads) = self.nodes[&id].leads.filter(|leads| *leads != term) {
+            if let Some(leads) = self.nodes[&id].leader_term.filter(|leads| *leads != term) {
                 let text = format!(
-                    "{id} leads term {leads} and committed index {index}, whose entry is of term {term}: a leader's commit moves by entries of \
-                     its own term only"
+                    "{id}, the leader of term {leads}, advanced the commit index to {index}, whose entry is from term {term} instead of its own"
                 );
                 return Err(("commit-of-another-term", text));
             }
-            self.quorum(id, index, term)?;
+            self.check_quorum(id, index, term)?;
         }
-        self.agree(id, index, term)?;
-        // What lies between is committed with it.
+        self.record_committed(id, index, term)?;
+        // Committing an index also commits the entries before it.
         for between in newly {
             if let Some(term) = self.nodes[&id].log.term_at(between) {
-                self.agree(id, between, term)?;
+                self.record_committed(id, between, term)?;
             }
         }
         Ok(())
     }
 
-    /// Somebody says first that an entry is committed: a majority has it, in every set of voters that counts.
-    fn quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
+    /// Checks that a newly committed entry is durable on a majority of each voter set, in the
+    /// latest membership of node `id` or of a leader.
+    fn check_quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
         let has = |member: &u64| {
             let node = u32::try_from(*member)
                 .ok()
                 .and_then(|member| self.nodes.get(&NodeId(member)));
             node.is_some_and(|node| node.has_durable(index, term))
         };
-        let counting = self
+        let deciding_nodes = self
             .nodes
             .iter()
-            .filter(|(other, node)| **other == id || node.leads.is_some());
+            .filter(|(other, node)| **other == id || node.leader_term.is_some());
         let mut lacking = None;
-        for voters in counting.filter_map(|(_, node)| node.voters()) {
+        for voters in deciding_nodes.filter_map(|(_, node)| node.voters()) {
             let short = voters
                 .iter()
                 .find(|set| 2 * set.iter().filter(|member| has(member)).count() <= set.len());
@@ -443,27 +467,27 @@ impl Raft {
             .map(|member| format!("n{member}"))
             .collect();
         let with = if with.is_empty() {
-            "on none".to_string()
+            "on no voter".to_string()
         } else {
-            format!("only on {}", with.join(" "))
+            format!("only on {}", with.join(", "))
         };
         let text = format!(
-            "{id} committed index {index} of term {term}, which is durable {with} of {} voters",
+            "{id} committed index {index} of term {term}, but it is durable {with}, which is not a majority of the {} voters",
             set.len()
         );
         Err(("no-quorum", text))
     }
 
-    fn agree(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Broken> {
+    fn record_committed(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
         let (first, by) = *self.committed.get_or_insert(index, (term, id));
         if first != term {
-            let (then, whose) = if by == id {
-                (" before", "now".to_string())
+            let second = if by == id {
+                "later".to_string()
             } else {
-                ("", id.to_string())
+                id.to_string()
             };
             let text = format!(
-                "at index {index}, {by} committed an entry of term {first}{then} and {whose} one of term {term}"
+                "{by} committed an entry of term {first} at index {index}, but {second} committed one of term {term} there"
             );
             return Err(("state-machine-safety", text));
         }
@@ -471,10 +495,11 @@ impl Raft {
     }
 }
 
-/// Who holds something: two nodes, or one at two times.
-fn both(first: NodeId, second: NodeId) -> String {
+/// Returns the subject and the verb of a log-matching message, for two nodes or for one node at two
+/// times.
+fn describe_holders(first: NodeId, second: NodeId) -> String {
     if first == second {
-        format!("{second} held before, and holds now,")
+        format!("at different times, {second} held")
     } else {
         format!("{first} and {second} hold")
     }

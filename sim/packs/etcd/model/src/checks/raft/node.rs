@@ -1,15 +1,15 @@
-//! What one node told of itself.
+//! The Raft state of one node, rebuilt from its observations.
 
-use super::Broken;
+use super::Violation;
 use squall_history::{LogMark, NodeId, SimTime};
 use squall_judge::ByIndex;
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-/// A node's log, as its own observations make it.
+/// A node's log, rebuilt from its observations.
 #[derive(Default)]
 pub(super) struct Log {
     entries: ByIndex<LogMark>,
-    /// The last index that was dropped from the head, and its term.
+    /// The index and the term of the last entry that was purged from the start of the log.
     purged: Option<(u64, u64)>,
 }
 
@@ -18,7 +18,7 @@ impl Log {
         *self.entries.get_or_insert(mark.0, mark) = mark;
     }
 
-    /// The last index, of an entry or of what was purged.
+    /// Returns the last index, counting purged entries.
     pub(super) fn last(&self) -> Option<u64> {
         self.entries
             .last()
@@ -38,7 +38,8 @@ impl Log {
         self.entries.get(index).map(|mark| mark.1).or(purged)
     }
 
-    /// Whether the committed entry at `index` is in the log, or was compacted into a snapshot.
+    /// Returns whether the committed entry at `index` is in the log or was compacted into a
+    /// snapshot.
     pub(super) fn covers(&self, index: u64, term: u64) -> bool {
         self.purged.is_some_and(|(upto, _)| upto >= index) || self.term_at(index) == Some(term)
     }
@@ -60,16 +61,17 @@ struct TermVote {
     leader: Option<NodeId>,
 }
 
-/// A committed entry that went from a log: where, of which term, whether it was durable there; and what is to be said if no snapshot
-/// follows that covers it.
+/// A committed entry that a node truncated from its log.
 pub(super) struct Removed {
     pub(super) index: u64,
     pub(super) term: u64,
+    /// Whether the entry had been synced on that node.
     pub(super) durable: bool,
+    /// The violation message to report unless a snapshot covers the entry.
     pub(super) text: String,
 }
 
-/// What a power loss leaves.
+/// The state that survives a power loss: the log up to index `upto`, and the snapshot.
 #[derive(Default)]
 struct Durable {
     log: Log,
@@ -90,36 +92,40 @@ impl Durable {
 #[derive(Default)]
 pub(super) struct NodeState {
     pub(super) log: Log,
-    /// What was durable here was damaged, or lost.
+    /// Whether a fault damaged or erased this node's durable state.
     pub(super) damaged: bool,
-    /// The last vote that it used, which must survive restarts: the term, whom it voted for in it, and
-    /// which leader of it the node knew.
+    /// The node's latest term, with its vote and the leader that it knows. This must survive
+    /// restarts.
     vote: Option<TermVote>,
-    /// Since the process started.
+    /// The commit index since the process started.
     committed: Option<u64>,
     applied: Option<u64>,
-    /// Its log is durable up to here.
+    /// The index up to which the log is synced.
     pub(super) durable: Option<u64>,
-    /// The last snapshot that it wrote, was sent, or found at its start.
+    /// The last index of the newest snapshot that the node built, received or loaded at startup.
     snapshot: Option<u64>,
-    /// The term in which it leads, as far as it knows.
-    pub(super) leads: Option<u64>,
-    /// A committed entry went from its log.
+    /// The term in which the node believes that it is leader.
+    pub(super) leader_term: Option<u64>,
+    /// A committed entry that the node truncated, until a snapshot covers it.
     pub(super) removed: Option<Removed>,
-    /// An entry that its leader has, too, went from its log: what is to be said if no snapshot follows.
-    pub(super) needless: Option<String>,
+    /// The violation message for a truncation of entries that the leader also has, until a snapshot
+    /// justifies it.
+    pub(super) needless_truncation: Option<String>,
     pub(super) needless_since: Option<SimTime>,
-    /// Its process runs, and serves.
+    /// Whether the process is running and serving.
     pub(super) is_up: bool,
-    /// One that had gone, and was durable, when the process ended: it is to be found again, or a snapshot that covers it.
+    /// A committed and synced entry that the node had truncated when its process ended. After the
+    /// restart, the log or a snapshot must have it.
     pub(super) missing: Option<Removed>,
-    /// What was durable when its process started, until it tells what it found.
-    earlier: Option<Box<Durable>>,
-    /// It has just started: what it finds is not compared yet with what it had told as durable.
+    /// The durable state at the last restart, until the node reports what it recovered.
+    before_restart: Option<Box<Durable>>,
+    /// Whether the state that the node recovered has yet to be compared with `before_restart`.
     starting: bool,
-    /// Its disk is new, and nothing was told as durable on it: what it had before is nowhere.
-    began_anew: bool,
-    /// The memberships of its log, and the last one before its head.
+    /// Whether the disk was replaced and nothing has been synced to it, so that the old state is
+    /// gone.
+    has_new_disk: bool,
+    /// The voter sets of the memberships in the log, by index, and of the last one before the log's
+    /// start.
     memberships: BTreeMap<u64, Vec<Vec<u64>>>,
 }
 
@@ -127,43 +133,44 @@ impl NodeState {
     pub(super) fn boot(&mut self) {
         let log = std::mem::take(&mut self.log);
         let (upto, snapshot) = (self.durable.take(), self.snapshot.take());
-        // One that starts twice in a row without a word found the same both times.
-        if self.earlier.is_none() || upto.is_some() {
-            self.earlier = Some(Box::new(Durable {
+        // If the node restarts again before it reports a sync, its durable state is unchanged.
+        if self.before_restart.is_none() || upto.is_some() {
+            self.before_restart = Some(Box::new(Durable {
                 log,
                 upto,
                 snapshot,
             }));
         }
-        // What of them is still there is told again.
+        // The node reports the surviving memberships again.
         self.memberships.clear();
         let removed = self
             .removed
             .take()
             .filter(|removed| removed.durable && !self.damaged);
         self.missing = removed.or(self.missing.take());
-        self.needless = None;
+        self.needless_truncation = None;
         self.is_up = true;
         self.committed = None;
         self.applied = None;
-        self.leads = None;
+        self.leader_term = None;
         self.starting = true;
     }
 
-    /// It has told what it found at its start: everything is there that it had told as durable, or a snapshot in its place.
-    pub(super) fn found(&mut self, id: NodeId) -> Result<(), Broken> {
-        if !std::mem::take(&mut self.starting) || self.damaged || self.began_anew {
+    /// Checks that a restarted node recovered every synced entry, or a snapshot that covers it.
+    /// Call this once the node has reported its log.
+    pub(super) fn check_recovery(&mut self, id: NodeId) -> Result<(), Violation> {
+        if !std::mem::take(&mut self.starting) || self.damaged || self.has_new_disk {
             return Ok(());
         }
         let Some(Durable {
             log,
             upto: Some(upto),
             ..
-        }) = self.earlier.as_deref()
+        }) = self.before_restart.as_deref()
         else {
             return Ok(());
         };
-        // A log in which a snapshot's last entry is another one is replaced by the snapshot, whole.
+        // A snapshot whose last entry conflicts with the log replaces the whole log.
         if self
             .log
             .purged
@@ -185,7 +192,7 @@ impl NodeState {
         let now = self
             .log
             .term_at(index)
-            .map_or("nothing".to_string(), |term| {
+            .map_or("no entry".to_string(), |term| {
                 format!("an entry of term {term}")
             });
         let text = format!(
@@ -195,28 +202,28 @@ impl NodeState {
         Err(("durable-lost", text))
     }
 
-    /// The sets of voters of the last membership that it knows; `None`: it told of none.
+    /// Returns the voter sets of the node's latest membership, or `None` if it reported none.
     pub(super) fn voters(&self) -> Option<&[Vec<u64>]> {
         self.memberships
             .last_key_value()
             .map(|(_, voters)| &voters[..])
     }
 
-    /// An entry of its log is a membership.
+    /// Records a membership entry, and checks that it shares a voter set with the previous one.
     pub(super) fn membership(
         &mut self,
         id: NodeId,
         index: u64,
         voters: &[Vec<u64>],
-    ) -> Result<(), Broken> {
+    ) -> Result<(), Violation> {
         drop(self.memberships.split_off(&index));
         if let Some((before, old)) = self.memberships.last_key_value()
             && !voters.iter().any(|set| old.contains(set))
         {
             let text = format!(
                 "{id} changed from {} at index {before} to {} at index {index} without a joint configuration",
-                sets(old),
-                sets(voters)
+                describe_voters(old),
+                describe_voters(voters)
             );
             return Err(("not-joint", text));
         }
@@ -224,17 +231,18 @@ impl NodeState {
         Ok(())
     }
 
-    /// Whether a power loss would leave this entry here, in the log or in a snapshot.
+    /// Returns whether this entry would survive a power loss, in the log or in a snapshot.
     pub(super) fn has_durable(&self, index: u64, term: u64) -> bool {
-        let earlier = self.earlier.as_ref();
+        let earlier = self.before_restart.as_ref();
         Durable::has(&self.log, self.durable, self.snapshot, index, term)
             || earlier.is_some_and(|found| {
                 Durable::has(&found.log, found.upto, found.snapshot, index, term)
             })
     }
 
-    /// Its disk is new. What it had acknowledged may have been counted already.
-    pub(super) fn replaced(&mut self) {
+    /// Resets the node after its disk was replaced. Its old durable state is remembered, because a
+    /// leader may already have counted it towards a quorum.
+    pub(super) fn replace_disk(&mut self) {
         let (log, upto, snapshot) = (std::mem::take(&mut self.log), self.durable, self.snapshot);
         let had = if upto.is_some() {
             Some(Box::new(Durable {
@@ -243,69 +251,75 @@ impl NodeState {
                 snapshot,
             }))
         } else {
-            self.earlier.take()
+            self.before_restart.take()
         };
         *self = NodeState {
-            earlier: had,
-            began_anew: true,
+            before_restart: had,
+            has_new_disk: true,
             ..NodeState::default()
         };
     }
 
-    /// Its log is durable up to here: it told what it found at its start, too.
+    /// Records that the log is synced up to `index`. This also ends the node's startup.
     pub(super) fn synced(&mut self, index: u64) {
-        self.earlier = None;
-        self.began_anew = false;
+        self.before_restart = None;
+        self.has_new_disk = false;
         self.durable = self.durable.max(Some(index));
     }
 
-    /// A snapshot brought another membership with it: the last committed one that is known.
-    pub(super) fn jump_membership(&mut self, upto: u64, last: Option<(u64, Vec<Vec<u64>>)>) {
+    /// Replaces the memberships up to index `upto` with the one that a snapshot contains.
+    pub(super) fn load_snapshot_membership(
+        &mut self,
+        upto: u64,
+        last: Option<(u64, Vec<Vec<u64>>)>,
+    ) {
         self.memberships = self.memberships.split_off(&(upto + 1));
         self.memberships.extend(last);
     }
 
     pub(super) fn purge(&mut self, upto: u64, term: u64) {
-        self.covered(upto);
+        self.cover_with_snapshot(upto);
         self.log.purge(upto, term);
     }
 
-    /// The term of its vote, and who leads it, where it knows that.
-    pub(super) fn follows(&self) -> Option<(u64, NodeId)> {
+    /// Returns the node's current term and the leader of that term, if the node knows one.
+    pub(super) fn known_leader(&self) -> Option<(u64, NodeId)> {
         let vote = self.vote?;
         Some((vote.term, vote.leader?))
     }
 
-    /// A snapshot has everything up to here.
-    fn covered(&mut self, upto: u64) {
-        self.needless = None;
+    /// Clears the pending violations that a snapshot up to index `upto` resolves.
+    fn cover_with_snapshot(&mut self, upto: u64) {
+        self.needless_truncation = None;
         self.removed = self.removed.take().filter(|removed| removed.index > upto);
         self.missing = self.missing.take().filter(|missing| missing.index > upto);
     }
 
-    pub(super) fn snapshot_built(&mut self, id: NodeId, index: u64) -> Result<(), Broken> {
+    pub(super) fn snapshot_built(&mut self, id: NodeId, index: u64) -> Result<(), Violation> {
         if self.applied.is_none_or(|applied| index > applied) {
-            let applied = self
-                .applied
-                .map_or("nothing".to_string(), |i| format!("index {i}"));
+            let applied = self.applied.map_or("no entries".to_string(), |i| {
+                format!("only up to index {i}")
+            });
             return Err((
                 "snapshot-ahead",
-                format!("{id} wrote a snapshot up to index {index}, having applied {applied}"),
+                format!("{id} built a snapshot up to index {index}, but had applied {applied}"),
             ));
         }
         self.snapshot = self.snapshot.max(Some(index));
         Ok(())
     }
 
-    /// `granted`: a quorum voted for it, so it leads. A node that voted for another in that term, or
-    /// stood for election itself, then follows: that is no second vote.
+    /// Records a vote, and checks that the term does not decrease and has only one vote.
+    ///
+    /// `granted` means that the candidate won the election. Following the winner is not a second
+    /// vote, even if the node voted for another candidate in that term.
     pub(super) fn vote(
         &mut self,
         id: NodeId,
         term: u64,
-        whom: Option<NodeId>,
+        candidate: Option<NodeId>,
         granted: bool,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), Violation> {
         let fresh = TermVote {
             term,
             voted_for: None,
@@ -326,27 +340,27 @@ impl NodeState {
         } else {
             vote.voted_for.or(vote.leader)
         };
-        if earlier.is_some() && earlier != whom {
-            let name = |n: Option<NodeId>| n.map_or("nobody".to_string(), |n| n.to_string());
-            let how = if granted { "followed" } else { "voted for" };
+        if earlier.is_some() && earlier != candidate {
+            let name = |n: Option<NodeId>| n.map_or("no node".to_string(), |n| n.to_string());
+            let action = if granted { "followed" } else { "voted for" };
             return Err((
                 "one-vote-a-term",
                 format!(
-                    "{id} {how} {} and then {}, both in term {term}",
+                    "{id} {action} {} and then {}, both in term {term}",
                     name(earlier),
-                    name(whom)
+                    name(candidate)
                 ),
             ));
         }
         match granted {
-            true => vote.leader = whom,
-            false => vote.voted_for = whom,
+            true => vote.leader = candidate,
+            false => vote.voted_for = candidate,
         }
         self.vote = Some(vote);
         Ok(())
     }
 
-    pub(super) fn truncate(&mut self, id: NodeId, after: Option<u64>) -> Result<(), Broken> {
+    pub(super) fn truncate(&mut self, id: NodeId, after: Option<u64>) -> Result<(), Violation> {
         let from = after.map_or(0, |i| i + 1);
         if let Some(committed) = self.committed.filter(|c| from <= *c) {
             return Err((
@@ -362,8 +376,12 @@ impl NodeState {
         Ok(())
     }
 
-    /// The indices that are committed newly.
-    pub(super) fn commit(&mut self, id: NodeId, index: u64) -> Result<RangeInclusive<u64>, Broken> {
+    /// Advances the commit index, and returns the newly committed indices.
+    pub(super) fn commit(
+        &mut self,
+        id: NodeId,
+        index: u64,
+    ) -> Result<RangeInclusive<u64>, Violation> {
         if let Some(last) = self.log.last().max(self.snapshot)
             && index > last
         {
@@ -386,7 +404,7 @@ impl NodeState {
         Ok(from..=index)
     }
 
-    pub(super) fn apply(&mut self, id: NodeId, first: u64, count: u64) -> Result<(), Broken> {
+    pub(super) fn apply(&mut self, id: NodeId, first: u64, count: u64) -> Result<(), Violation> {
         let last = first + count.max(1) - 1;
         if let Some(applied) = self.applied
             && first != applied + 1
@@ -397,45 +415,43 @@ impl NodeState {
             ));
         }
         if self.committed.is_none_or(|committed| last > committed) {
-            let committed = self
-                .committed
-                .map_or("nothing".to_string(), |c| c.to_string());
+            let committed = self.committed.map_or("no entries".to_string(), |c| {
+                format!("only up to index {c}")
+            });
             return Err((
                 "applied-uncommitted",
-                format!("{id} applied index {last}, having committed {committed}"),
+                format!("{id} applied index {last}, but had committed {committed}"),
             ));
         }
-        // A log whose head is gone is covered by a snapshot, before it is used.
+        // Before entries are applied, a snapshot must cover the purged part of the log.
         if let Some((upto, _)) = self
             .log
             .purged
             .filter(|(upto, _)| self.snapshot.is_none_or(|snapshot| *upto > snapshot))
         {
-            let snapshot = self
-                .snapshot
-                .map_or("nothing".to_string(), |i| format!("index {i}"));
+            let snapshot = self.snapshot.map_or("it has no snapshot".to_string(), |i| {
+                format!("its snapshot ends at index {i}")
+            });
             return Err((
                 "purged-ahead",
-                format!(
-                    "{id} purged its log up to index {upto}, but its snapshot ends at {snapshot}"
-                ),
+                format!("{id} purged its log up to index {upto}, but {snapshot}"),
             ));
         }
         self.applied = Some(last);
         Ok(())
     }
 
-    /// A snapshot replaced the state.
-    pub(super) fn jump(&mut self, id: NodeId, index: u64) -> Result<(), Broken> {
+    /// Records that a snapshot up to `index` replaced the state machine.
+    pub(super) fn load_snapshot(&mut self, id: NodeId, index: u64) -> Result<(), Violation> {
         if let Some(applied) = self.applied.filter(|applied| *applied > index) {
             return Err((
                 "monotonic-applied",
                 format!(
-                    "{id} went back from index {applied} to a snapshot that ends at index {index}"
+                    "{id} had applied index {applied}, but then loaded a snapshot that ends at index {index}"
                 ),
             ));
         }
-        self.covered(index);
+        self.cover_with_snapshot(index);
         self.applied = Some(index);
         self.committed = self.committed.max(Some(index));
         self.snapshot = self.snapshot.max(Some(index));
@@ -443,15 +459,15 @@ impl NodeState {
     }
 }
 
-/// Sets of voters in words.
-fn sets(voters: &[Vec<u64>]) -> String {
+/// Formats voter sets for a violation message.
+fn describe_voters(voters: &[Vec<u64>]) -> String {
     let set = |set: &Vec<u64>| {
         format!(
-            "the voters {}",
+            "voters [{}]",
             set.iter()
                 .map(|n| format!("n{n}"))
                 .collect::<Vec<_>>()
-                .join(" ")
+                .join(", ")
         )
     };
     voters.iter().map(set).collect::<Vec<_>>().join(" and ")

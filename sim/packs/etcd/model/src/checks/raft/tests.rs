@@ -1,11 +1,14 @@
-//! Stories, one observation a word.
+//! Tests of the `raft` checker on scripted observations.
 
 use super::*;
 use squall_history::{BootData, Entry, SimTime};
 
-/// `n1 boot`, `n1 vote 3>n2` (with `!`: and n2 won), `n1 lead 3`, `n1 append 5:2 6:2x` (index:term, a letter for other
-/// contents), `n1 cut 4`, `n1 commit 5:2`, `n1 apply 5`, `n1 purge 5:2`, `n1 install 5:2`, `n1 sync 5`, `n1 member 3 1,2,3`.
-fn verdict(story: &str) -> String {
+/// Checks a script with one observation per step.
+///
+/// Examples are `n1 boot`, `n1 vote 3>n2` (a trailing `!` means that n2 won), `n1 lead 3`, `n1
+/// append 5:2 6:2x` (`index:term`, where a letter changes the payload), `n1 cut 4`, `n1 commit
+/// 5:2`, `n1 apply 5`, `n1 purge 5:2`, `n1 install 5:2`, `n1 sync 5` and `n1 member 3 1,2,3`.
+fn verdict(script: &str) -> String {
     let pair = |text: &str| {
         let (index, term) = text.split_once(':').unwrap();
         let digits = term.trim_end_matches(char::is_alphabetic);
@@ -16,7 +19,7 @@ fn verdict(story: &str) -> String {
         )
     };
     let mut history = Vec::new();
-    for (t, line) in story.split("; ").enumerate() {
+    for (t, line) in script.split("; ").enumerate() {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words[..] {
             ["heal"] => {
@@ -29,7 +32,7 @@ fn verdict(story: &str) -> String {
                 });
                 continue;
             }
-            // Ten seconds later.
+            // The run ends ten seconds later.
             ["end"] => {
                 history.push(Entry {
                     t: SimTime(10_000_000_000),
@@ -40,13 +43,13 @@ fn verdict(story: &str) -> String {
             _ => {}
         }
         let node = NodeId(words[0][1..].parse().unwrap());
-        let saw = match words[1..] {
-            // The end of what a node tells at its start.
+        let observation = match words[1..] {
+            // The last observation of a node's startup.
             ["up"] => Observation::Forgot { before: 0 },
             ["damaged"] => Observation::Disk {
                 disk: squall_history::DiskHealth::Damaged,
             },
-            ["anew"] => Observation::Booted {
+            ["boot-empty"] => Observation::Booted {
                 incarnation: 1,
                 data: BootData::Empty,
             },
@@ -56,10 +59,10 @@ fn verdict(story: &str) -> String {
             },
             ["vote", vote] => {
                 let granted = vote.ends_with('!');
-                let (term, whom) = vote.trim_end_matches('!').split_once('>').unwrap();
+                let (term, candidate) = vote.trim_end_matches('!').split_once('>').unwrap();
                 Observation::Vote {
                     term: term.parse().unwrap(),
-                    voted_for: Some(NodeId(whom[1..].parse().unwrap())),
+                    voted_for: Some(NodeId(candidate[1..].parse().unwrap())),
                     granted,
                 }
             }
@@ -89,7 +92,7 @@ fn verdict(story: &str) -> String {
             ["sync", index] => Observation::Synced {
                 index: index.parse().unwrap(),
             },
-            // `member 3 1,2,3+2,3,4`: at index 3, joint.
+            // `member 3 1,2,3+2,3,4` is a joint membership at index 3.
             ["member", index, sets] => {
                 let set = |text: &str| text.split(',').map(|n| n.parse().unwrap()).collect();
                 Observation::Membership {
@@ -126,7 +129,10 @@ fn verdict(story: &str) -> String {
         };
         history.push(Entry {
             t: SimTime(t as u64),
-            what: EntryKind::Node { node, saw },
+            what: EntryKind::Node {
+                node,
+                saw: observation,
+            },
         });
     }
     match check(&View::new(&history)) {
@@ -136,8 +142,8 @@ fn verdict(story: &str) -> String {
 }
 
 #[test]
-fn legal_and_illegal_stories() {
-    for (story, expect) in [
+fn classifies_raft_histories() {
+    for (script, expect) in [
         ("n1 lead 1; n2 lead 2; n1 lead 3", "valid"),
         ("n1 lead 1; n2 lead 1", "election-safety"),
         ("n1 vote 1>n1; n1 vote 2>n2; n1 boot; n1 vote 2>n2", "valid"),
@@ -188,7 +194,7 @@ fn legal_and_illegal_stories() {
             "n1 append 0:1 1:1; n1 commit 1:1; n1 cut 0",
             "committed-truncated",
         ),
-        // What its leader has is removed only before a snapshot takes its place.
+        // An entry that the leader also has may be truncated only to install a snapshot.
         (
             "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; heal; end",
             "truncated-without-conflict",
@@ -313,7 +319,7 @@ fn legal_and_illegal_stories() {
             "n1 append 0:1 1:1; n1 member 0 1,2; n1 member 1 1,2+2,3; n1 cut 0; n1 append 1:2; n1 member 1 1,2",
             "valid",
         ),
-        // A leader's commit moves by an entry of its own term.
+        // A leader advances the commit index only to an entry of its own term.
         (
             "n1 append 0:1 1:1; n2 append 0:1 1:1; n2 lead 2; n2 commit 1:1",
             "commit-of-another-term",
@@ -334,7 +340,7 @@ fn legal_and_illegal_stories() {
             "n1 append 0:1 1:1; n2 append 0:1 1:1; n2 lead 2; n2 boot; n2 append 0:1 1:1; n2 commit 1:1",
             "valid",
         ),
-        // What was told as durable is found again.
+        // Synced entries must survive a restart.
         (
             "n1 append 0:1 1:1 2:1; n1 sync 1; n1 boot; n1 append 0:1 1:1; n1 up",
             "valid",
@@ -384,23 +390,23 @@ fn legal_and_illegal_stories() {
             "durable-lost",
         ),
         (
-            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 anew; n1 up",
+            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 boot-empty; n1 up",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 anew; n1 boot; n1 up",
+            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 boot-empty; n1 boot; n1 up",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 anew; n1 append 0:2; n1 sync 0; n1 boot; n1 up",
+            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 boot-empty; n1 append 0:2; n1 sync 0; n1 boot; n1 up",
             "durable-lost",
         ),
-        // What is committed stays.
+        // Committed entries must not be truncated.
         (
             "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 cut 0; n2 append 1:2",
             "committed-truncated",
         ),
-        // What was cut off and durable must be found again at the start, or be in a snapshot.
+        // A synced entry that was truncated must be in the log or a snapshot after a restart.
         (
             "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; n2 append 0:1; n2 append 1:1",
             "committed-lost",
@@ -469,24 +475,27 @@ fn legal_and_illegal_stories() {
             "purged-ahead",
         ),
     ] {
-        assert_eq!(verdict(story), expect, "{story}");
+        assert_eq!(verdict(script), expect, "{script}");
     }
 }
 
-/// A follower keeps an old tail until its leader puts something else there. Until then that tail says nothing, to nobody: neither is it wrong
-/// to have it, nor does it count. Each story comes with one that differs in a word, and is wrong.
+/// A follower keeps stale entries at the end of its log until the leader overwrites them. They are
+/// valid, but must not count towards a quorum. Each valid script is paired with a similar invalid
+/// one.
 #[test]
-fn an_old_tail_that_no_leader_has_overwritten_yet_is_valid_and_does_not_count() {
-    // n3 led term 1 alone to the end, and has two durable entries that nobody else has. n1 leads term 2, and has told n3 of index 1 so far.
+fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
+    // n3 was the leader of term 1, and has two synced entries that no other node has. n1 is the
+    // leader of term 2, and has matched n3's log only up to index 1.
     let before = "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 sync 1; n2 append 0:1 1:1; n2 member 0 1,2,3; n2 sync 1; \
         n3 append 0:1 1:1 2:1 3:1; n3 member 0 1,2,3; n3 sync 3; n3 vote 1>n3!; n3 lead 1; n3 commit 1:1; \
         n1 vote 2>n1!; n1 lead 2; n1 append 2:2; n1 sync 2; n3 vote 2>n1!; n3 follow 2";
-    for (story, expect) in [
-        // Others make a quorum; n3 has something else at index 2.
+    for (script, expect) in [
+        // n1 and n2 form a quorum, while n3 has a different entry at index 2.
         ("n2 append 2:2; n2 sync 2; n1 commit 2:2", "valid"),
-        // The leader took n3's last index for what n3 has of its own log.
+        // The leader wrongly counted n3's stale entry towards the quorum.
         ("n2 append 2:2; n1 commit 2:2", "no-quorum"),
-        // n3 is told that index 2 is committed, and goes only as far as its log is known to be the leader's.
+        // n3 learns that index 2 is committed, but may apply only entries that match the leader's
+        // log.
         (
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 apply 1",
             "valid",
@@ -495,7 +504,7 @@ fn an_old_tail_that_no_leader_has_overwritten_yet_is_valid_and_does_not_count() 
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 commit 2:1",
             "state-machine-safety",
         ),
-        // It starts again with that tail.
+        // n3 restarts with the stale entries.
         (
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; n3 sync 3; n3 commit 1:1",
             "valid",
@@ -504,7 +513,8 @@ fn an_old_tail_that_no_leader_has_overwritten_yet_is_valid_and_does_not_count() 
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; n3 sync 3; n3 commit 3:1",
             "no-quorum",
         ),
-        // It overwrites the tail when it is sent what belongs there: all of it, or index 3 has another entry before it than it had.
+        // n3 must truncate all stale entries before it appends. Otherwise index 3 gets a different
+        // predecessor.
         (
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 cut 1; n3 append 2:2; n3 commit 2:2",
             "valid",
@@ -513,7 +523,7 @@ fn an_old_tail_that_no_leader_has_overwritten_yet_is_valid_and_does_not_count() 
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 append 2:2; n3 commit 2:2",
             "log-matching",
         ),
-        // It may stand for election with it, and must not win: index 2 is committed.
+        // n3 may campaign with its stale entries, but must not win, because index 2 is committed.
         (
             "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 vote 3>n3",
             "valid",
@@ -523,6 +533,6 @@ fn an_old_tail_that_no_leader_has_overwritten_yet_is_valid_and_does_not_count() 
             "leader-completeness",
         ),
     ] {
-        assert_eq!(verdict(&format!("{before}; {story}")), expect, "{story}");
+        assert_eq!(verdict(&format!("{before}; {script}")), expect, "{script}");
     }
 }

@@ -1,23 +1,25 @@
-//! Who fills a revision that nobody claims.
+//! Chooses the indeterminate write that fills a gap.
 
 use super::{
     super::log::{Kind, NONE},
-    replay::{Cell, Fill, Known, Mark, Replay, Undo},
+    replay::{Cell, Checkpoint, Constraint, Fill, Replay, Undo},
 };
 use std::cmp::Reverse;
 
-/// No more delicate writes are tried for one revision.
-const TRIES: usize = 256;
+/// The maximum number of candidates of one category to try for a gap.
+const MAX_TRIES: usize = 256;
 
 impl Replay<'_> {
-    /// A lost write is done at a revision, if it may be: it was invoked in time, is not used, changes something, and nothing of
-    /// that against what is known.
+    /// Tries to apply the indeterminate write in row `i` at `revision`, and returns whether it did.
+    ///
+    /// The write must be unused, have been invoked in time, change the store, and contradict no
+    /// constraint.
     pub(super) fn take(&mut self, i: u32, revision: u64) -> bool {
         let row = self.log.rows[i as usize];
         if self.used[i as usize] || row.floor >= revision {
             return false;
         }
-        // Simple ones are looked at before they are done.
+        // Single-key writes can be checked before they are applied.
         let permitted = match row.kind {
             Kind::Put | Kind::Swap => self.permits(row.key, row.value, revision),
             Kind::Delete => self.permits(row.key, NONE, revision),
@@ -29,7 +31,7 @@ impl Replay<'_> {
         let before: Vec<(u32, Cell)> = match row.kind {
             Kind::Txn => {
                 let mut keys = Vec::new();
-                self.may_leave(&row, |key, _| keys.push(key));
+                self.for_each_write(&row, |key, _| keys.push(key));
                 keys.into_iter()
                     .map(|key| (key, self.cells[key as usize]))
                     .collect()
@@ -68,7 +70,8 @@ impl Replay<'_> {
         true
     }
 
-    /// A write that leaves this in the key is done; if it cannot be yet, one that makes it possible.
+    /// Applies a write that sets `key` to `value`, and returns its row. If no such write's
+    /// condition holds yet, applies a write that enables one, following at most `depth` conditions.
     pub(super) fn take_for(
         &mut self,
         key: u32,
@@ -77,19 +80,19 @@ impl Replay<'_> {
         depth: usize,
     ) -> Option<u32> {
         let writers = self.writers.get(&(key, value))?;
-        // Those that are used are mostly at the beginning.
-        let some: Vec<u32> = writers
+        // Used writes are mostly at the front of the list.
+        let candidates: Vec<u32> = writers
             .iter()
             .copied()
             .filter(|i| !self.used[*i as usize])
             .take(8)
             .collect();
-        for &i in &some {
+        for &i in &candidates {
             if self.take(i, revision) {
                 return Some(i);
             }
         }
-        some.into_iter().find_map(|i| {
+        candidates.into_iter().find_map(|i| {
             let row = self.log.rows[i as usize];
             let expects: Vec<(u32, u32)> = match row.kind {
                 _ if depth == 0 => vec![],
@@ -110,8 +113,9 @@ impl Replay<'_> {
         })
     }
 
-    /// What must be in a key, and is not, so that the one lost swap that leaves a value there can do it.
-    pub(super) fn expected(&self, key: u32, value: u32) -> Option<u32> {
+    /// If the only unused write of `value` to `key` is a swap whose condition does not hold,
+    /// returns the value that it expects.
+    pub(super) fn unmet_precondition(&self, key: u32, value: u32) -> Option<u32> {
         let writers = self.writers.get(&(key, value))?;
         let mut left = writers
             .iter()
@@ -123,23 +127,23 @@ impl Replay<'_> {
         left.next().is_none().then_some(only.extra)
     }
 
-    /// Any lost write of a key.
+    /// Applies any unseen write of `key`, and returns its row.
     pub(super) fn take_any_of(&mut self, key: u32, revision: u64) -> Option<u32> {
-        let writers = self.of_key.get(&key)?;
-        let some: Vec<u32> = writers
+        let writers = self.unobserved_by_key.get(&key)?;
+        let candidates: Vec<u32> = writers
             .iter()
             .copied()
             .filter(|i| !self.used[*i as usize])
-            .take(TRIES)
+            .take(MAX_TRIES)
             .collect();
-        some.into_iter().find(|i| self.take(*i, revision))
+        candidates.into_iter().find(|i| self.take(*i, revision))
     }
 
-    /// Nobody claims this revision: one of the lost writes is done.
+    /// Fills the gap at `revision`. Returns `None` if nothing fits.
     pub(super) fn fill(
         &mut self,
         revision: u64,
-        foreign_floor: u64,
+        external_floor: u64,
         unseen_first: bool,
     ) -> Option<()> {
         if let Some(given) = &self.given {
@@ -148,17 +152,21 @@ impl Replay<'_> {
                 .ok()?;
             let op = given[at].op;
             if op == NONE {
-                self.foreign_left = self
-                    .foreign_left
+                self.external_budget = self
+                    .external_budget
                     .checked_sub(1)
-                    .filter(|_| foreign_floor < revision)?;
+                    .filter(|_| external_floor < revision)?;
                 return Some(());
             }
             let row = self.log.rows[op as usize];
             let may = !std::mem::replace(&mut self.used[op as usize], true) && row.floor < revision;
             return (may && self.apply(&row, revision, false)).then_some(());
         }
-        let fill = |op, by| Fill { revision, op, by };
+        let fill = |op, by| Fill {
+            revision,
+            op,
+            deadline: by,
+        };
         if let Some(&(key, value)) = self.pinned.get(&revision) {
             let op = self.take_for(key, value, revision, 0)?;
             self.fills.push(fill(op, u64::MAX));
@@ -168,12 +176,13 @@ impl Replay<'_> {
             .required
             .peek()
             .is_some_and(|Reverse((by, _))| *by <= revision.saturating_add(self.slack));
-        // Where what is out of the model may have taken every gap that is left, nothing of the others need have happened but what is required.
+        // If external revisions can account for all remaining gaps, only the required writes need
+        // to be applied.
         let gaps_left = self.gaps.len() - self.gaps.partition_point(|gap| *gap < revision);
-        let out_of_model = foreign_floor < revision && self.foreign_left >= gaps_left;
+        let out_of_model = external_floor < revision && self.external_budget >= gaps_left;
         if (unseen_first || !urgent)
             && let Some(op) = if out_of_model {
-                self.take_foreign()
+                self.take_external()
             } else {
                 self.take_unseen(revision)
             }
@@ -183,16 +192,16 @@ impl Replay<'_> {
             return Some(());
         }
         let journal = self.journal.len();
-        // What is required, the earliest deadline first.
+        // Try the required writes, earliest deadline first.
         let mut later = Vec::new();
         let mut taken = None;
         while let Some(Reverse((by, key))) = self.required.pop() {
-            let done = match self.needed(key, revision) {
+            let done = match self.next_unmet(key, revision) {
                 Some((_, still)) if still != by => continue,
-                // Told when it was written, it is that revision's.
-                Some((Known::Holds(value, written), _)) if written > revision => {
-                    match self.expected(key, value) {
-                        // But what it expects must be there by then.
+                // A read reported a later revision for this write, so it cannot fill this gap.
+                Some((Constraint::Holds(value, written), _)) if written > revision => {
+                    match self.unmet_precondition(key, value) {
+                        // The value that it expects must be written before then, though.
                         Some(holds) => {
                             self.chained = true;
                             let done = self.take_for(key, holds, revision, 3);
@@ -202,29 +211,29 @@ impl Replay<'_> {
                         None => None,
                     }
                 }
-                Some((Known::Holds(value, _), _)) => self.take_for(key, value, revision, 4),
+                Some((Constraint::Holds(value, _), _)) => self.take_for(key, value, revision, 4),
                 Some(_) => self.take_any_of(key, revision),
-                // It is not required any more.
+                // The key no longer needs a write.
                 None => continue,
             };
             if let Some(op) = done {
                 taken = Some(op);
                 if by > revision && !unseen_first {
-                    self.marks.push(Mark {
+                    self.checkpoints.push(Checkpoint {
                         revision,
-                        by,
+                        deadline: by,
                         journal,
                     });
                 }
-                // One that another one needs stays where it is.
+                // A write that another write depends on must not be moved.
                 let simple = matches!(self.log.rows[op as usize].kind, Kind::Put | Kind::Delete);
-                let movable = simple && self.needed(key, revision).is_none();
+                let movable = simple && self.next_unmet(key, revision).is_none();
                 self.fills
                     .push(fill(op, if movable { by } else { u64::MAX }));
                 break;
             }
             later.push(Reverse((by, key)));
-            if later.len() > TRIES {
+            if later.len() > MAX_TRIES {
                 break;
             }
         }
@@ -232,7 +241,7 @@ impl Replay<'_> {
         if taken.is_some() {
             return Some(());
         }
-        if out_of_model && let Some(op) = self.take_foreign() {
+        if out_of_model && let Some(op) = self.take_external() {
             self.fills.push(fill(op, u64::MAX));
             return Some(());
         }
@@ -240,21 +249,21 @@ impl Replay<'_> {
             self.fills.push(fill(op, 0));
             return Some(());
         }
-        let some: Vec<u32> = self
-            .delicate
+        let candidates: Vec<u32> = self
+            .conditional
             .iter()
             .copied()
             .filter(|i| !self.used[*i as usize])
-            .take(TRIES)
+            .take(MAX_TRIES)
             .collect();
-        if let Some(op) = some.into_iter().find(|i| self.take(*i, revision)) {
+        if let Some(op) = candidates.into_iter().find(|i| self.take(*i, revision)) {
             let row = &self.log.rows[op as usize];
             let unseen = row.kind == Kind::Delete && self.may_hold(row.key, NONE, revision);
             self.fills.push(fill(op, if unseen { 0 } else { u64::MAX }));
             return Some(());
         }
-        if foreign_floor < revision
-            && let Some(op) = self.take_foreign()
+        if external_floor < revision
+            && let Some(op) = self.take_external()
         {
             self.fills.push(fill(op, u64::MAX));
             return Some(());
@@ -262,14 +271,14 @@ impl Replay<'_> {
         self.exchange(revision)
     }
 
-    /// Something that is out of the model.
-    fn take_foreign(&mut self) -> Option<u32> {
-        self.foreign_left = self.foreign_left.checked_sub(1)?;
+    /// Fills a gap with an external revision, if any are left.
+    fn take_external(&mut self) -> Option<u32> {
+        self.external_budget = self.external_budget.checked_sub(1)?;
         self.journal.push(Undo::OutOfModel);
         Some(NONE)
     }
 
-    /// One whose value nobody saw, of a key that may be written.
+    /// Applies an unseen put to a key whose constraints permit it, and returns its row.
     pub(super) fn take_unseen(&mut self, revision: u64) -> Option<u32> {
         let keys = self.unseen.len();
         for turn in 0..keys {
@@ -279,7 +288,7 @@ impl Replay<'_> {
                 continue;
             };
             let row = self.log.rows[i as usize];
-            // With a floor too high, those behind it are no better.
+            // The list is sorted by floor, so if the first put is too recent, all of them are.
             if row.floor < revision && self.permits(key, row.value, revision) {
                 self.journal.push(Undo::Head(at as u32, head));
                 self.unseen[at].2 = head + 1;
@@ -289,14 +298,14 @@ impl Replay<'_> {
                 }
             }
         }
-        let some: Vec<u32> = self
-            .returned
+        let candidates: Vec<u32> = self
+            .released
             .iter()
             .rev()
             .copied()
             .filter(|i| !self.used[*i as usize])
-            .take(TRIES)
+            .take(MAX_TRIES)
             .collect();
-        some.into_iter().find(|i| self.take(*i, revision))
+        candidates.into_iter().find(|i| self.take(*i, revision))
     }
 }

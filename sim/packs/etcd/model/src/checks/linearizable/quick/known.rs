@@ -1,15 +1,15 @@
-//! What is known of each key that lost writes may change: what answers tell of it, and what follows from that.
+//! Derives and queries the constraints that responses place on keys with indeterminate writes.
 
 use super::{
     super::log::{Kind, NONE, Row},
-    replay::{FxMap, Impossible, InOrder, Known, Replay, ReplayFailure},
+    replay::{Constraint, FxMap, Impossible, Replay, ReplayFailure, RevisionIndex},
 };
 use crate::checks::out_of_model::OutOfModel;
 use std::cmp::Reverse;
 
 impl Replay<'_> {
-    /// What a lost write may leave, key by key.
-    pub(super) fn may_leave(&self, row: &Row, mut each: impl FnMut(u32, u32)) {
+    /// Calls `each` with every key and value that the write in `row` may produce.
+    pub(super) fn for_each_write(&self, row: &Row, mut each: impl FnMut(u32, u32)) {
         match row.kind {
             Kind::Put | Kind::Swap => each(row.key, row.value),
             Kind::Delete => each(row.key, NONE),
@@ -28,14 +28,14 @@ impl Replay<'_> {
         }
     }
 
-    pub(super) fn file_lost(&mut self, lost: &[u32]) {
-        for &i in lost {
-            let mut leaves = Vec::new();
-            self.may_leave(&self.log.rows[i as usize], |key, value| {
-                leaves.push((key, value))
+    pub(super) fn index_writers(&mut self, indeterminate: &[u32]) {
+        for &i in indeterminate {
+            let mut writes = Vec::new();
+            self.for_each_write(&self.log.rows[i as usize], |key, value| {
+                writes.push((key, value))
             });
-            for (key, value) in leaves {
-                self.known.entry(key).or_default();
+            for (key, value) in writes {
+                self.constraints.entry(key).or_default();
                 let writers = self.writers.entry((key, value)).or_default();
                 if writers.last() != Some(&i) {
                     writers.push(i);
@@ -44,13 +44,13 @@ impl Replay<'_> {
         }
     }
 
-    /// What the answers tell of the keys that lost writes may change.
-    pub(super) fn file_known(&mut self) {
+    /// Collects the constraints on each key that an indeterminate write may change.
+    pub(super) fn collect_constraints(&mut self) {
         let log = self.log;
-        self.changeable = self.known.keys().copied().collect();
+        self.changeable = self.constraints.keys().copied().collect();
         self.changeable.sort_unstable();
-        let known = &mut self.known;
-        let mut tell = |key: u32, revision: u64, what: Known| {
+        let known = &mut self.constraints;
+        let mut add = |key: u32, revision: u64, what: Constraint| {
             if let Some((all, _)) = known.get_mut(&key) {
                 all.push((revision, what));
             }
@@ -59,24 +59,25 @@ impl Replay<'_> {
         for row in log.rows.iter().filter(|row| row.revision > 0) {
             let before = row.revision - u64::from(row.changed);
             match row.kind {
-                Kind::Get => tell(row.key, row.revision, Known::Holds(row.value, 0)),
-                Kind::Put => tell(row.key, row.revision, Known::Written),
-                Kind::Swap if row.yes => {
-                    tell(row.key, before, Known::Holds(row.extra, 0));
-                    tell(row.key, row.revision, Known::Written);
+                Kind::Get => add(row.key, row.revision, Constraint::Holds(row.value, 0)),
+                Kind::Put => add(row.key, row.revision, Constraint::Written),
+                Kind::Swap if row.succeeded => {
+                    add(row.key, before, Constraint::Holds(row.extra, 0));
+                    add(row.key, row.revision, Constraint::Written);
                 }
-                Kind::Swap => tell(row.key, row.revision, Known::HoldsNot(row.extra)),
-                Kind::Delete if row.yes => {
-                    tell(row.key, before, Known::There);
-                    tell(row.key, row.revision, Known::Written);
+                Kind::Swap => add(row.key, row.revision, Constraint::HoldsNot(row.extra)),
+                Kind::Delete if row.succeeded => {
+                    add(row.key, before, Constraint::Present);
+                    add(row.key, row.revision, Constraint::Written);
                 }
-                Kind::Delete => tell(row.key, row.revision, Known::Holds(NONE, 0)),
+                Kind::Delete => add(row.key, row.revision, Constraint::Holds(NONE, 0)),
                 Kind::Range => {
                     let range = &log.ranges[row.extra as usize];
                     let at = range.at.unwrap_or(row.revision);
                     shown.clear();
-                    for kv in &log.shown[range.shown.start as usize..range.shown.end as usize] {
-                        tell(kv.key, at, Known::Holds(kv.value, kv.written));
+                    for kv in &log.range_items[range.items.start as usize..range.items.end as usize]
+                    {
+                        add(kv.key, at, Constraint::Holds(kv.value, kv.written));
                         shown.insert(kv.key, ());
                     }
                     let prefix = row.key;
@@ -84,51 +85,61 @@ impl Replay<'_> {
                         if self.prefixes_of[key as usize].contains(&prefix)
                             && !shown.contains_key(&key)
                         {
-                            tell(key, at, Known::Holds(NONE, 0));
+                            add(key, at, Constraint::Holds(NONE, 0));
                         }
                     }
                 }
                 Kind::Txn => {
                     let txn = &log.txns[row.extra as usize];
-                    if row.yes {
-                        txn.compare
-                            .iter()
-                            .for_each(|(key, holds)| tell(*key, before, Known::Holds(*holds, 0)));
+                    if row.succeeded {
+                        txn.compare.iter().for_each(|(key, holds)| {
+                            add(*key, before, Constraint::Holds(*holds, 0))
+                        });
                     }
-                    for (i, step) in if row.yes { &txn.then } else { &txn.otherwise }
-                        .iter()
-                        .enumerate()
+                    for (i, step) in if row.succeeded {
+                        &txn.then
+                    } else {
+                        &txn.otherwise
+                    }
+                    .iter()
+                    .enumerate()
                     {
-                        let steps = if row.yes { &txn.then } else { &txn.otherwise };
-                        // Of a key that it changed before, it tells its own doing.
+                        let steps = if row.succeeded {
+                            &txn.then
+                        } else {
+                            &txn.otherwise
+                        };
+                        // A step on a key that the transaction already wrote shows only that write.
                         let own = steps[..i]
                             .iter()
                             .any(|s| s.key == step.key && s.kind != Kind::Get);
                         match step.kind {
                             Kind::Get if !own => {
-                                tell(step.key, before, Known::Holds(step.answer, 0))
+                                add(step.key, before, Constraint::Holds(step.result, 0))
                             }
-                            Kind::Put => tell(step.key, row.revision, Known::Written),
-                            Kind::Delete if step.answer == 1 => {
+                            Kind::Put => add(step.key, row.revision, Constraint::Written),
+                            Kind::Delete if step.result == 1 => {
                                 if !own {
-                                    tell(step.key, before, Known::There);
+                                    add(step.key, before, Constraint::Present);
                                 }
-                                tell(step.key, row.revision, Known::Written);
+                                add(step.key, row.revision, Constraint::Written);
                             }
-                            Kind::Delete if !own => tell(step.key, before, Known::Holds(NONE, 0)),
+                            Kind::Delete if !own => {
+                                add(step.key, before, Constraint::Holds(NONE, 0))
+                            }
                             _ => {}
                         }
                     }
                 }
             }
         }
-        // Of a revision: that it was written comes first, what it holds then after that.
-        for (all, _) in self.known.values_mut() {
-            all.sort_by_key(|(revision, known)| (*revision, *known != Known::Written));
-            // When what is held was written, a later answer may tell.
+        // Within a revision, sort the write before the observations of its result.
+        for (all, _) in self.constraints.values_mut() {
+            all.sort_by_key(|(revision, known)| (*revision, *known != Constraint::Written));
+            // A later read of the same value may report the revision that wrote it.
             let mut later = (NONE, 0);
             for (revision, known) in all.iter_mut().rev() {
-                if let Known::Holds(value, written) = known {
+                if let Constraint::Holds(value, written) = known {
                     if *written == 0 && *value == later.0 && later.1 <= *revision {
                         *written = later.1;
                     }
@@ -138,12 +149,13 @@ impl Replay<'_> {
         }
     }
 
-    /// Which lost writes may fill any gap, and which are kept for what was seen of them.
-    pub(super) fn sort_lost(&mut self, lost: &[u32]) {
+    /// Separates the indeterminate writes that reads require from the unseen ones, which may fill
+    /// any gap.
+    pub(super) fn classify_indeterminate(&mut self, indeterminate: &[u32]) {
         let mut seen: FxMap<(u32, u32), ()> = FxMap::default();
-        for (key, (all, _)) in &self.known {
+        for (key, (all, _)) in &self.constraints {
             for (_, known) in all {
-                if let Known::Holds(value, written) = known {
+                if let Constraint::Holds(value, written) = known {
                     seen.insert((*key, *value), ());
                     if *written > 0 {
                         self.pinned.insert(*written, (*key, *value));
@@ -151,13 +163,13 @@ impl Replay<'_> {
                 }
             }
         }
-        // What a lost write expects that was seen was there, too.
+        // If a conditional write's value was seen, the value that it expects must have existed too.
         loop {
             let before = seen.len();
-            for &i in lost.iter().rev() {
+            for &i in indeterminate.iter().rev() {
                 let row = &self.log.rows[i as usize];
                 let mut was_seen = false;
-                self.may_leave(row, |key, value| {
+                self.for_each_write(row, |key, value| {
                     was_seen |= value != NONE && seen.contains_key(&(key, value))
                 });
                 match row.kind {
@@ -175,42 +187,46 @@ impl Replay<'_> {
             }
         }
         let mut unseen: FxMap<u32, Vec<u32>> = FxMap::default();
-        for &i in lost {
+        for &i in indeterminate {
             let row = &self.log.rows[i as usize];
             let mut was_seen = false;
-            // What several may have left is not tied to one of them; that something is absent, neither.
-            self.may_leave(row, |key, value| {
+            // A value with several possible writers requires none in particular, and neither does
+            // an absent key.
+            self.for_each_write(row, |key, value| {
                 was_seen |= value != NONE
                     && seen.contains_key(&(key, value))
                     && self.writers[&(key, value)].len() == 1;
             });
             if !was_seen {
                 let mut keys = Vec::new();
-                self.may_leave(row, |key, _| keys.push(key));
+                self.for_each_write(row, |key, _| keys.push(key));
                 keys.into_iter()
-                    .for_each(|key| self.of_key.entry(key).or_default().push(i));
+                    .for_each(|key| self.unobserved_by_key.entry(key).or_default().push(i));
             }
             match row.kind {
                 _ if was_seen => {}
                 Kind::Put => unseen.entry(row.key).or_default().push(i),
-                _ => self.delicate.push(i),
+                _ => self.conditional.push(i),
             }
         }
         self.unseen = unseen.into_iter().map(|(key, all)| (key, all, 0)).collect();
         self.unseen.sort_unstable_by_key(|(key, ..)| *key);
     }
 
-    /// What a row that does not fit tells: whether that is impossible, whoever filled the gaps.
-    pub(super) fn missed(
+    /// Decides whether the mismatch in row `i` is impossible under every assignment of the gaps, or
+    /// may be due to this attempt's choices.
+    pub(super) fn classify_mismatch(
         &self,
         i: u32,
         revision: u64,
         claims: &[u32],
         out_of_model: &OutOfModel,
     ) -> ReplayFailure {
-        let mut told: Vec<(u32, u32, u64)> = Vec::new();
-        self.tells(i, |key, value, written| told.push((key, value, written)));
-        let impossible = told.into_iter().find_map(|(key, value, written)| {
+        let mut observed: Vec<(u32, u32, u64)> = Vec::new();
+        self.for_each_observed(i, |key, value, written| {
+            observed.push((key, value, written))
+        });
+        let impossible = observed.into_iter().find_map(|(key, value, written)| {
             let since = self.cannot_hold(key, value, written, revision, claims, out_of_model)?;
             Some(ReplayFailure::Impossible(Box::new(Impossible {
                 row: i,
@@ -224,8 +240,8 @@ impl Replay<'_> {
         impossible.unwrap_or(ReplayFailure::Unsure)
     }
 
-    /// The first answer that tells of a key what nobody can have left there, whoever filled the gaps.
-    pub(super) fn nobody_wrote(&self, order: &InOrder<'_>) -> Option<Impossible> {
+    /// Returns the earliest response that shows a value that no assignment of the gaps can produce.
+    pub(super) fn first_impossible_read(&self, order: &RevisionIndex<'_>) -> Option<Impossible> {
         let log = self.log;
         let mut first: Option<Impossible> = None;
         for (i, row) in log
@@ -246,9 +262,9 @@ impl Replay<'_> {
             {
                 continue;
             }
-            self.tells(i as u32, |key, value, written| {
-                // Of other keys it depends on what was there.
-                if self.known.contains_key(&key)
+            self.for_each_observed(i as u32, |key, value, written| {
+                // Other keys can only be checked during a replay, against the current store.
+                if self.constraints.contains_key(&key)
                     && first.as_ref().is_none_or(|first| first.revision > revision)
                     && let Some(since) = self.cannot_hold(
                         key,
@@ -273,17 +289,18 @@ impl Replay<'_> {
         first
     }
 
-    /// What an answer tells for certain: key by key what it holds, and when that was written (0: it does not tell).
-    fn tells(&self, i: u32, mut each: impl FnMut(u32, u32, u64)) {
+    /// Calls `each` with every key that the response in row `i` shows, its value, and the revision
+    /// that wrote it (0 if not reported).
+    fn for_each_observed(&self, i: u32, mut each: impl FnMut(u32, u32, u64)) {
         let log = self.log;
         let row = &log.rows[i as usize];
         match row.kind {
             Kind::Get => each(row.key, row.value, 0),
-            Kind::Swap if row.yes => each(row.key, row.extra, 0),
-            Kind::Delete if !row.yes => each(row.key, NONE, 0),
+            Kind::Swap if row.succeeded => each(row.key, row.extra, 0),
+            Kind::Delete if !row.succeeded => each(row.key, NONE, 0),
             Kind::Range => {
                 let range = &log.ranges[row.extra as usize];
-                let shown = &log.shown[range.shown.start as usize..range.shown.end as usize];
+                let shown = &log.range_items[range.items.start as usize..range.items.end as usize];
                 shown
                     .iter()
                     .for_each(|kv| each(kv.key, kv.value, kv.written));
@@ -293,7 +310,7 @@ impl Replay<'_> {
                 });
                 missing.for_each(|key| each(key, NONE, 0));
             }
-            Kind::Txn if row.yes => log.txns[row.extra as usize]
+            Kind::Txn if row.succeeded => log.txns[row.extra as usize]
                 .compare
                 .iter()
                 .for_each(|(key, holds)| each(*key, *holds, 0)),
@@ -301,7 +318,8 @@ impl Replay<'_> {
         }
     }
 
-    /// Whether nobody can have left this in a key by a revision; since when it was certainly otherwise.
+    /// If no write can have set `key` to `value` by `revision`, returns the last revision at which
+    /// the key certainly held something else.
     pub(super) fn cannot_hold(
         &self,
         key: u32,
@@ -311,8 +329,8 @@ impl Replay<'_> {
         claims: &[u32],
         out_of_model: &OutOfModel,
     ) -> Option<u64> {
-        let Some((all, _)) = self.known.get(&key) else {
-            // Nobody of unknown outcome could change it: it holds what it holds.
+        let Some((all, _)) = self.constraints.get(&key) else {
+            // No indeterminate write touches this key, so the replayed value is exact.
             let cell = self.cells[key as usize];
             return (cell.value != value || (written != 0 && written != cell.written))
                 .then_some(cell.written.max(1));
@@ -321,23 +339,24 @@ impl Replay<'_> {
         let mut since = 1;
         for (at, known) in all[..end].iter().rev() {
             let otherwise = match known {
-                Known::Written => {
-                    let left = self.left_by(claims[*at as usize], key);
+                Constraint::Written => {
+                    let left = self.value_written_by(claims[*at as usize], key);
                     if left == Some(value) && (written == 0 || written == *at) {
                         return None;
                     }
-                    // What it leaves may depend on what it found.
+                    // If the written value is unknown, draw no conclusion.
                     left?;
                     true
                 }
-                Known::Holds(other, told) => {
-                    *other != value || (written != 0 && *told != 0 && *told != written)
+                Constraint::Holds(other, observed_write) => {
+                    *other != value
+                        || (written != 0 && *observed_write != 0 && *observed_write != written)
                 }
-                Known::There => value == NONE,
-                Known::HoldsNot(not) => *not == value,
+                Constraint::Present => value == NONE,
+                Constraint::HoldsNot(not) => *not == value,
             };
-            // What is told of this very revision is what is asked about.
-            if otherwise && (*at < revision || *known == Known::Written) {
+            // Skip observations of `revision` itself, because they include the one being tested.
+            if otherwise && (*at < revision || *known == Constraint::Written) {
                 since = *at;
                 break;
             }
@@ -354,23 +373,27 @@ impl Replay<'_> {
         let latest = (from.max(since + 1).max(2)..=to.min(revision))
             .rev()
             .find(|r| gap(*r));
-        let by_lost = latest.is_some_and(|latest| {
+        let is_writable = latest.is_some_and(|latest| {
             self.writers
                 .get(&(key, value))
                 .is_some_and(|w| w.iter().any(|i| self.log.rows[*i as usize].floor < latest))
         });
-        (!by_lost).then_some(since)
+        (!is_writable).then_some(since)
     }
 
-    /// What an answered write leaves in a key, if that is certain.
-    pub(super) fn left_by(&self, claim: u32, key: u32) -> Option<u32> {
+    /// Returns the value that the successful write in row `claim` gave `key`, if it is known.
+    pub(super) fn value_written_by(&self, claim: u32, key: u32) -> Option<u32> {
         let row = &self.log.rows[claim as usize];
         match row.kind {
             Kind::Put | Kind::Swap => Some(row.value),
             Kind::Delete => Some(NONE),
             Kind::Txn => {
                 let txn = &self.log.txns[row.extra as usize];
-                let steps = if row.yes { &txn.then } else { &txn.otherwise };
+                let steps = if row.succeeded {
+                    &txn.then
+                } else {
+                    &txn.otherwise
+                };
                 steps
                     .iter()
                     .rev()
@@ -381,9 +404,9 @@ impl Replay<'_> {
         }
     }
 
-    /// What is known of a key from a revision on, the next first.
-    pub(super) fn ahead(&mut self, key: u32, from: u64) -> &[(u64, Known)] {
-        let Some((all, past)) = self.known.get_mut(&key) else {
+    /// Returns the constraints on `key` at or after revision `from`, in order.
+    pub(super) fn constraints_from(&mut self, key: u32, from: u64) -> &[(u64, Constraint)] {
+        let Some((all, past)) = self.constraints.get_mut(&key) else {
             return &[];
         };
         while all.get(*past).is_some_and(|(revision, _)| *revision < from) {
@@ -392,108 +415,120 @@ impl Replay<'_> {
         &all[*past..]
     }
 
-    /// The next that is known of a key and that it does not fulfil: by when, what, and by when a lost write must have come.
-    pub(super) fn needed(&mut self, key: u32, from: u64) -> Option<(Known, u64)> {
+    /// Returns the next constraint that `key` does not satisfy, and the deadline for a write that
+    /// satisfies it.
+    pub(super) fn next_unmet(&mut self, key: u32, from: u64) -> Option<(Constraint, u64)> {
         let cell = self.cells[key as usize];
-        let mut open: Option<(Known, u64)> = None;
-        for (by, known) in self.ahead(key, from) {
+        let mut open: Option<(Constraint, u64)> = None;
+        for (by, known) in self.constraints_from(key, from) {
             match *known {
-                Known::Written => break,
-                Known::Holds(value, written)
+                Constraint::Written => break,
+                Constraint::Holds(value, written)
                     if cell.value == value && (written == 0 || written == cell.written) =>
                 {
                     break;
                 }
-                // Told when it was written, it must be then; and what is told before that may be true of it.
-                Known::Holds(_, written) => {
+                // If the read reported the revision of the write, that is the deadline. The same
+                // write may also satisfy earlier constraints.
+                Constraint::Holds(_, written) => {
                     let by = if written >= from { written } else { *by };
                     return Some((*known, open.map_or(by, |(_, first)| first.min(by))));
                 }
-                Known::There if cell.value != NONE => {}
-                Known::HoldsNot(not) if cell.value != not => {}
-                Known::There | Known::HoldsNot(_) => open = open.or(Some((*known, *by))),
+                Constraint::Present if cell.value != NONE => {}
+                Constraint::HoldsNot(not) if cell.value != not => {}
+                Constraint::Present | Constraint::HoldsNot(_) => {
+                    open = open.or(Some((*known, *by)))
+                }
             }
         }
         open
     }
 
-    /// If what is known of a key needs a lost write, that is noted.
+    /// Adds `key` to the required writes if it has an unmet constraint.
     pub(super) fn require(&mut self, key: u32, from: u64) {
-        if let Some((_, by)) = self.needed(key, from) {
+        if let Some((_, by)) = self.next_unmet(key, from) {
             self.required.push(Reverse((by, key)));
         }
     }
 
-    /// Whether a lost put or delete is left that leaves this in a key, and a gap for it behind a revision.
-    pub(super) fn comes_anyhow(&self, key: u32, value: u32, revision: u64, by: u64) -> bool {
+    /// Returns whether an unused put or delete can set `key` to `value` in a gap after `revision`
+    /// and no later than `by`.
+    pub(super) fn can_be_written_by(&self, key: u32, value: u32, revision: u64, by: u64) -> bool {
         let gaps = self.gaps.partition_point(|gap| *gap <= revision)
             ..self.gaps.partition_point(|gap| *gap <= by);
         let Some(last) = self.gaps[gaps.start.min(gaps.end)..gaps.end].last() else {
             return false;
         };
-        // What is put before it can be deleted by it.
+        // Only unconditional writes count, because they work whatever the key holds before.
         let puts = |i: &u32| {
             !self.used[*i as usize]
                 && matches!(self.log.rows[*i as usize].kind, Kind::Put | Kind::Delete)
         };
-        // They are in order of their floors, and those that are used are mostly at the beginning.
+        // The writers are sorted by floor. Search from the end, since used ones are mostly at the
+        // front.
         self.writers.get(&(key, value)).is_some_and(|writers| {
             let in_time = writers.partition_point(|i| self.log.rows[*i as usize].floor < *last);
             writers[..in_time].iter().rev().any(puts)
         })
     }
 
-    /// Whether a key may come to hold this at a revision that nobody claims.
+    /// Returns whether the constraints allow `key` to be set to `value` in the gap at `revision`.
     pub(super) fn permits(&mut self, key: u32, value: u32, revision: u64) -> bool {
         let cell = self.cells[key as usize];
-        for (by, known) in self.ahead(key, revision) {
+        for (by, known) in self.constraints_from(key, revision) {
             match *known {
-                Known::Written => return true,
-                Known::Holds(holds, written) => {
+                Constraint::Written => return true,
+                Constraint::Holds(holds, written) => {
                     if written == revision || (holds == value && written == 0) {
                         return holds == value;
                     }
-                    // Something is to come that leaves what is seen: until then anything may be there, if it does not care.
+                    // Any value is allowed now if a later write must set the observed value anyway.
                     let waits = (cell.value != holds || written > revision) && *by > revision;
                     let (by, key) = (*by, key);
-                    return waits && (self.chained || self.comes_anyhow(key, holds, revision, by));
+                    return waits
+                        && (self.chained || self.can_be_written_by(key, holds, revision, by));
                 }
-                Known::There if value == NONE => return cell.value == NONE && *by > revision,
-                Known::HoldsNot(not) if value == not => return cell.value == not && *by > revision,
-                Known::There | Known::HoldsNot(_) => {}
+                Constraint::Present if value == NONE => {
+                    return cell.value == NONE && *by > revision;
+                }
+                Constraint::HoldsNot(not) if value == not => {
+                    return cell.value == not && *by > revision;
+                }
+                Constraint::Present | Constraint::HoldsNot(_) => {}
             }
         }
         true
     }
 
-    /// Whether a key may hold this from a revision on, until it is written over: nobody tells otherwise before.
+    /// Returns whether `key` can hold `value` from `revision` until its next successful write
+    /// without contradicting a read.
     pub(super) fn may_hold(&self, key: u32, value: u32, revision: u64) -> bool {
-        let Some((all, _)) = self.known.get(&key) else {
+        let Some((all, _)) = self.constraints.get(&key) else {
             return true;
         };
         let next = all.partition_point(|(at, _)| *at < revision);
         for (_, known) in &all[next..] {
             match *known {
-                Known::Written => return true,
-                Known::Holds(..) => return false,
-                Known::There if value == NONE => return false,
-                Known::HoldsNot(not) if value == not => return false,
-                Known::There | Known::HoldsNot(_) => {}
+                Constraint::Written => return true,
+                Constraint::Holds(..) => return false,
+                Constraint::Present if value == NONE => return false,
+                Constraint::HoldsNot(not) if value == not => return false,
+                Constraint::Present | Constraint::HoldsNot(_) => {}
             }
         }
         true
     }
 
-    /// The last revision before one at which somebody told what a key holds.
-    pub(super) fn since(&self, key: u32, revision: u64) -> u64 {
-        let Some((all, _)) = self.known.get(&key) else {
+    /// Returns the last revision before `revision` at which `key` was observed, or 0.
+    pub(super) fn last_observed_before(&self, key: u32, revision: u64) -> u64 {
+        let Some((all, _)) = self.constraints.get(&key) else {
             return 0;
         };
         let before = all.partition_point(|(at, _)| *at < revision);
         all[..before]
             .iter()
             .rev()
-            .find(|(_, known)| *known != Known::Written)
+            .find(|(_, known)| *known != Constraint::Written)
             .map_or(0, |(at, _)| *at)
     }
 }

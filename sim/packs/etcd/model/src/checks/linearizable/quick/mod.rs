@@ -1,20 +1,22 @@
-//! A witness in one pass: the history is replayed in order of revision, and who wrote a revision that nobody claims is decided on
-//! the way, by what comes next.
+//! Finds a linearization in one pass, by replaying the history in revision order.
 //!
 //! ```text
 //!   revision   5    6    7    8    9
-//!   of key a   c1   ?         ?         the next read of a, at 8, shows x: whoever puts x of those of
-//!   of key b             ?         c2   unknown outcome must come by 8 (the earliest deadline first);
-//!                                       of b nobody reads before 9: any lost write of b may fill 7
+//!   key a      c1   ?         ?         a is read as x at 8, so an indeterminate put of x
+//!                                       must fill a gap by then
+//!   key b             ?         c2      b is not read before 9, so any indeterminate write
+//!                                       of b may fill 7
 //! ```
 //!
-//! Whoever was invoked before a revision was told may have written it, and any later one: there is a first possible revision
-//! for each (its floor), and no last one, but for what is read. So required writes are matched by earliest deadline, and the
-//! other gaps are filled by lost writes whose values nobody saw, of keys that are overwritten before they are read again;
-//! those of one key are interchangeable.
+//! A *gap* is a revision that no response claims, and an *indeterminate* write is one with an
+//! unknown outcome. Such a write may fill any gap above its floor, and only later reads give it a
+//! deadline. The replay assigns the writes that reads require by earliest deadline. It fills the
+//! other gaps with *unseen* writes, whose values no read returned, to keys that are overwritten
+//! before their next read. The unseen writes of one key are interchangeable.
 //!
-//! This finds most witnesses, in time linear in the history, and `valid` is said only where every answer was held against the
-//! replayed store. Where it finds none it says so, and nothing else: the exact search ([`super::revision`]) decides.
+//! This succeeds for most valid histories, in linear time. It reports success only after checking
+//! every response against the replayed store. If it is inconclusive, the exact search in
+//! [`super::revision`] decides.
 
 mod fill;
 mod known;
@@ -27,21 +29,21 @@ pub(super) use replay::{Filled, Impossible, ReplayFailure};
 
 use super::log::{Kind, Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
-use replay::{InOrder, Replay};
+use replay::{Replay, RevisionIndex};
 use squall_linear::{Progress, frontier::Watchdog};
 
-/// So few answers are held one by one against what nobody can have written.
-const LITTLE: usize = 256;
+/// The largest number of responses for which each is first tested for an impossible value.
+const SMALL_HISTORY: usize = 256;
 
-/// After this many revisions the watchdog is asked whether to go on.
-const ASKED_EVERY: u64 = 1 << 14;
+/// The number of revisions between two polls of the watchdog.
+const WATCHDOG_INTERVAL: u64 = 1 << 14;
 
-/// Replays the history to a witness, or says where it found none.
-pub(super) fn witness(
+/// Replays the history and returns the write that fills each gap, or the reason for failing.
+pub(super) fn find_linearization(
     log: &Log,
     out_of_model: &OutOfModel,
-    foreign_floor: u64,
-    go_on: Watchdog<'_>,
+    external_floor: u64,
+    watchdog: Watchdog<'_>,
 ) -> Result<Filled, ReplayFailure> {
     let last = log.last as usize;
     if log.last > 4 * log.rows.len() as u64 + 1_000_000
@@ -51,7 +53,7 @@ pub(super) fn witness(
         return Err(ReplayFailure::Unsure);
     }
     let mut ready = || {
-        if go_on(Progress {
+        if watchdog(Progress {
             visits: 0,
             bytes: 0,
             events: 0,
@@ -62,14 +64,14 @@ pub(super) fn witness(
         }
     };
     ready()?;
-    // Who claims each revision; and, in order of revision, who saw it.
+    // Index the writer that claims each revision, and the readers of each revision.
     let mut claims = vec![NONE; last + 2];
     let mut first = vec![0u32; last + 3];
-    let (mut lost, mut past_ranges): (Vec<u32>, Vec<(u64, u32)>) = Default::default();
+    let (mut indeterminate, mut past_ranges): (Vec<u32>, Vec<(u64, u32)>) = Default::default();
     for (i, row) in log.rows.iter().enumerate() {
         let at = row.revision as usize;
         if row.revision == 0 {
-            lost.push(i as u32);
+            indeterminate.push(i as u32);
             continue;
         }
         if row.revision < row.floor.max(1) + u64::from(row.changed) {
@@ -114,34 +116,39 @@ pub(super) fn witness(
         .for_each(|(revision, i)| file(*revision as usize, *i));
     drop(next);
     ready()?;
-    lost.retain(|i| {
+    indeterminate.retain(|i| {
         matches!(
             log.rows[*i as usize].kind,
             Kind::Put | Kind::Swap | Kind::Delete | Kind::Txn
         )
     });
-    lost.sort_by_key(|i| log.rows[*i as usize].floor);
+    indeterminate.sort_by_key(|i| log.rows[*i as usize].floor);
 
-    let order = InOrder {
+    let order = RevisionIndex {
         claims,
         first,
         readers,
         out_of_model,
-        foreign_floor,
-        has_lost: !lost.is_empty(),
+        external_floor,
+        has_indeterminate: !indeterminate.is_empty(),
     };
-    // Where little was answered, what nobody can have written is found sooner than a way.
-    let answered = log.rows.len() - lost.len();
-    if order.has_lost
-        && answered <= LITTLE
-        && let Some(why) = Replay::new(log, &lost, out_of_model.unclaimed).nobody_wrote(&order)
+    // With few responses, finding an impossible value is faster than attempting a replay.
+    let completed = log.rows.len() - indeterminate.len();
+    if order.has_indeterminate
+        && completed <= SMALL_HISTORY
+        && let Some(why) = Replay::new(log, &indeterminate, out_of_model.max_unclaimed)
+            .first_impossible_read(&order)
     {
         return Err(ReplayFailure::Impossible(Box::new(why)));
     }
-    let attempts = if order.has_lost { SLACK } else { &SLACK[..1] };
+    let attempts = if order.has_indeterminate {
+        SLACK
+    } else {
+        &SLACK[..1]
+    };
     let mut missed = ReplayFailure::Unsure;
     for slack in attempts {
-        match attempt(log, &order, &lost, *slack, go_on) {
+        match attempt(log, &order, &indeterminate, *slack, watchdog) {
             Err(ReplayFailure::Unsure) => missed = ReplayFailure::Unsure,
             decided => return decided,
         }
@@ -149,35 +156,36 @@ pub(super) fn witness(
     Err(missed)
 }
 
-/// What is required in no more revisions than this comes before what nobody saw: one attempt each. The first one takes what is
-/// required as soon as it can.
+/// The slack of each attempt, in revisions. A required write takes priority over unseen writes once
+/// its deadline is within the slack. The first attempt places required writes as early as possible.
 const SLACK: &[u64] = &[u64::MAX, 16, 4, 64, 8, 1, 32, 256];
 
-/// One way through the history.
+/// Replays the history once with the given slack, with limited backtracking.
 fn attempt(
     log: &Log,
-    order: &InOrder<'_>,
-    lost: &[u32],
+    order: &RevisionIndex<'_>,
+    indeterminate: &[u32],
     slack: u64,
-    go_on: Watchdog<'_>,
+    watchdog: Watchdog<'_>,
 ) -> Result<Filled, ReplayFailure> {
     let out_of_model = order.out_of_model;
-    let mut replay = Replay::new(log, lost, out_of_model.unclaimed);
+    let mut replay = Replay::new(log, indeterminate, out_of_model.max_unclaimed);
     replay.slack = slack;
-    if order.has_lost {
+    if order.has_indeterminate {
         let gap =
             |r: &u64| order.claims[*r as usize] == NONE && !out_of_model.claims.contains_key(r);
         replay.gaps = (2..=log.last).filter(gap).collect();
     }
-    // Each turn back costs what it undoes. In a short history the exact search finds its way sooner than many turns.
+    // Backtracking costs the number of revisions undone. Short histories get a small budget,
+    // because the exact search is faster for them.
     let mut steps_left = 4 * log.last + (50 * log.last).min(100_000);
     let mut revision = 1;
-    let (mut unseen_first, mut asked) = (false, ASKED_EVERY);
+    let (mut unseen_first, mut until_poll) = (false, WATCHDOG_INTERVAL);
     while revision <= log.last {
-        asked -= 1;
-        if asked == 0 {
-            asked = ASKED_EVERY;
-            if !go_on(Progress {
+        until_poll -= 1;
+        if until_poll == 0 {
+            until_poll = WATCHDOG_INTERVAL;
+            if !watchdog(Progress {
                 visits: 0,
                 bytes: 0,
                 events: revision as usize,
@@ -185,10 +193,10 @@ fn attempt(
                 return Err(ReplayFailure::Stopped(revision));
             }
         }
-        match replay.revision(order, revision, std::mem::take(&mut unseen_first)) {
+        match replay.replay_revision(order, revision, std::mem::take(&mut unseen_first)) {
             Ok(()) => revision += 1,
             Err(ReplayFailure::Impossible(mut why)) => {
-                // What was repaired is a guess.
+                // After a repair, the fills are unverified and cannot be shown as evidence.
                 let filled = || {
                     replay
                         .fills
@@ -201,7 +209,7 @@ fn attempt(
             }
             Err(stopped @ ReplayFailure::Stopped(_)) => return Err(stopped),
             Err(ReplayFailure::Unsure) => {
-                let back = replay.turn_back(revision).ok_or(ReplayFailure::Unsure)?;
+                let back = replay.backtrack(revision).ok_or(ReplayFailure::Unsure)?;
                 steps_left = steps_left
                     .checked_sub(revision - back)
                     .ok_or(ReplayFailure::Unsure)?;
@@ -212,12 +220,12 @@ fn attempt(
     let fills = std::mem::take(&mut replay.fills);
     let filled = fills.iter().map(|fill| (fill.revision, fill.op)).collect();
     if replay.repaired {
-        // What was repaired is a guess until it is replayed.
-        let mut again = Replay::new(log, lost, out_of_model.unclaimed);
+        // Repairs changed earlier gaps, so verify the result with a second replay.
+        let mut again = Replay::new(log, indeterminate, out_of_model.max_unclaimed);
         again.given = Some(fills);
         for revision in 1..=log.last {
-            if revision % ASKED_EVERY == 0
-                && !go_on(Progress {
+            if revision % WATCHDOG_INTERVAL == 0
+                && !watchdog(Progress {
                     visits: 0,
                     bytes: 0,
                     events: revision as usize,
@@ -226,7 +234,7 @@ fn attempt(
                 return Err(ReplayFailure::Stopped(revision));
             }
             again
-                .revision(order, revision, false)
+                .replay_revision(order, revision, false)
                 .map_err(|_| ReplayFailure::Unsure)?;
         }
     }

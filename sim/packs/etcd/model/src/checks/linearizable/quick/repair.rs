@@ -1,18 +1,18 @@
-//! What filled earlier gaps, changed afterwards: a write that should have come goes where another one went, which goes elsewhere.
+//! Repairs a stuck replay by reassigning the writes that fill earlier gaps.
 
 use super::{
     super::log::{Kind, NONE, Row},
-    replay::{Fill, Known, Replay, Undo},
+    replay::{Constraint, Fill, Replay, Undo},
 };
 
-/// No more gaps are looked at for a repair.
+/// The number of recent gaps that a repair examines.
 const LOOK_BACK: usize = 512;
 
-/// No more gaps are looked at for a write that is to come back.
+/// The number of recent gaps searched for a write to move to a later gap.
 const LOOK_FAR_BACK: usize = 1 << 15;
 
 impl Replay<'_> {
-    /// Nothing is left for a gap: one that fills an earlier one comes here, another one there, and so on.
+    /// Fills a gap that has no unused candidate, by moving writes forward from earlier gaps.
     pub(super) fn exchange(&mut self, revision: u64) -> Option<()> {
         let fill = self.augment(revision, None)?;
         self.fills.push(fill);
@@ -20,25 +20,30 @@ impl Replay<'_> {
         Some(())
     }
 
-    /// What may fill a gap, if others move: each into a later gap that it may fill as well, and one whose value nobody saw into
-    /// the last that is left (an augmenting path of a matching, the shortest).
+    /// Finds a write for `gap` along a shortest augmenting path, as in bipartite matching. Each
+    /// write on the path moves to a later gap, and an unseen write fills the gap that is left.
     pub(super) fn augment(&mut self, gap: u64, without: Option<usize>) -> Option<Fill> {
         let from = self.fills.len().saturating_sub(LOOK_BACK);
-        let mut met = vec![false; self.fills.len() - from];
-        // A gap that needs one; what fills it now; and for whom that would go.
+        let mut visited = vec![false; self.fills.len() - from];
+        // Each node has a gap to fill, the index of its current fill, and the index of its parent
+        // node.
         let mut nodes: Vec<(u64, Option<usize>, usize)> = vec![(gap, without, 0)];
         if let Some(at) = without.filter(|at| *at >= from) {
-            met[at - from] = true;
+            visited[at - from] = true;
         }
         let mut turn = 0;
         while let Some(&(gap, ..)) = nodes.get(turn) {
             if let Some(op) = self.unseen_for(gap, NONE) {
-                self.use_it(op, true);
+                self.set_used(op, true);
                 return Some(self.shift(&nodes, turn, op));
             }
             for at in (from..self.fills.len()).rev() {
-                let Fill { revision, op, by } = self.fills[at];
-                if met[at - from] || revision >= gap || op == NONE || by == u64::MAX {
+                let Fill {
+                    revision,
+                    op,
+                    deadline: by,
+                } = self.fills[at];
+                if visited[at - from] || revision >= gap || op == NONE || by == u64::MAX {
                     continue;
                 }
                 if by >= gap
@@ -49,7 +54,7 @@ impl Replay<'_> {
                             gap,
                         ))
                 {
-                    met[at - from] = true;
+                    visited[at - from] = true;
                     nodes.push((revision, Some(at), turn));
                 }
             }
@@ -58,20 +63,21 @@ impl Replay<'_> {
         None
     }
 
-    /// Moves along a path: what fills its first gap in the end.
+    /// Moves the writes along the path that ends at node `last`, which gets `op`. Returns the new
+    /// fill of the path's first gap.
     pub(super) fn shift(
         &mut self,
         nodes: &[(u64, Option<usize>, usize)],
         last: usize,
         op: u32,
     ) -> Fill {
-        let (mut comes, mut at) = ((op, 0), last);
+        let (mut incoming, mut at) = ((op, 0), last);
         loop {
             let (gap, filled, parent) = nodes[at];
             let fill = Fill {
                 revision: gap,
-                op: comes.0,
-                by: comes.1,
+                op: incoming.0,
+                deadline: incoming.1,
             };
             let row = self.log.rows[fill.op as usize];
             if self.cells[row.key as usize].written <= gap {
@@ -81,14 +87,15 @@ impl Replay<'_> {
                 return fill;
             }
             let filled = filled.expect("every gap but the first is filled");
-            let goes = std::mem::replace(&mut self.fills[filled], fill);
-            self.journal.push(Undo::Filled(filled, goes));
-            comes = (goes.op, goes.by);
+            let outgoing = std::mem::replace(&mut self.fills[filled], fill);
+            self.journal.push(Undo::Filled(filled, outgoing));
+            incoming = (outgoing.op, outgoing.deadline);
             at = parent;
         }
     }
 
-    /// A lost put whose value nobody saw, of another key, that may fill an earlier gap.
+    /// Returns an unused unseen put that may fill the earlier `gap` and does not write the key
+    /// `not`.
     pub(super) fn unseen_for(&mut self, gap: u64, not: u32) -> Option<u32> {
         for at in 0..self.unseen.len() {
             let (key, waiting, head) = &self.unseen[at];
@@ -108,26 +115,26 @@ impl Replay<'_> {
                 && row.key != not
                 && self.may_hold(row.key, row.value, gap)
         };
-        self.returned.iter().find(fits).copied()
+        self.released.iter().find(fits).copied()
     }
 
-    pub(super) fn use_it(&mut self, i: u32, used: bool) {
+    pub(super) fn set_used(&mut self, i: u32, used: bool) {
         let before = std::mem::replace(&mut self.used[i as usize], used);
         self.journal.push(Undo::Used(i, before));
     }
 
-    /// Another write fills an earlier gap.
+    /// Replaces the write of the fill at index `at` with the write in row `instead`.
     pub(super) fn replace(&mut self, at: usize, instead: u32, by: u64) {
         let fill = self.fills[at];
         self.journal.push(Undo::Filled(at, fill));
-        self.use_it(fill.op, false);
-        if fill.by == 0 {
-            self.returned.push(fill.op);
+        self.set_used(fill.op, false);
+        if fill.deadline == 0 {
+            self.released.push(fill.op);
         }
-        self.use_it(instead, true);
+        self.set_used(instead, true);
         self.fills[at] = Fill {
             op: instead,
-            by,
+            deadline: by,
             ..fill
         };
         self.repaired = true;
@@ -137,7 +144,8 @@ impl Replay<'_> {
         }
     }
 
-    /// An answer does not fit, because a lost put should have come: it fills a gap that another one fills that nobody saw.
+    /// Tries to fix a mismatched response by putting a missing write in an earlier gap, in place of
+    /// an unseen one. Returns whether it changed anything.
     pub(super) fn repair(&mut self, row: &Row, revision: u64) -> bool {
         if self.given.is_some() || self.used.is_empty() {
             return false;
@@ -152,44 +160,47 @@ impl Replay<'_> {
             _ => vec![row.key],
         };
         keys.into_iter().any(|key| {
-            // Only what is told of this very revision.
-            let Some((known, _)) = self.needed(key, revision) else {
+            // Consider the key's next unmet constraint, starting at this revision.
+            let Some((known, _)) = self.next_unmet(key, revision) else {
                 return false;
             };
             let cell = self.cells[key as usize];
             let writers: Vec<u32> = match known {
-                Known::Holds(value, 0) => {
+                Constraint::Holds(value, 0) => {
                     self.writers.get(&(key, value)).cloned().unwrap_or_default()
                 }
-                Known::There | Known::HoldsNot(_) => {
-                    self.of_key.get(&key).cloned().unwrap_or_default()
-                }
+                Constraint::Present | Constraint::HoldsNot(_) => self
+                    .unobserved_by_key
+                    .get(&key)
+                    .cloned()
+                    .unwrap_or_default(),
                 _ => vec![],
             };
-            let removes = matches!(known, Known::HoldsNot(not) if not != NONE);
+            let removes = matches!(known, Constraint::HoldsNot(not) if not != NONE);
             let fits = |i: &u32| {
                 let kind = self.log.rows[*i as usize].kind;
                 !self.used[*i as usize] && (kind == Kind::Put || (removes && kind == Kind::Delete))
             };
             let writers: Vec<u32> = writers.into_iter().filter(fits).collect();
-            let since = self.since(key, revision);
+            let since = self.last_observed_before(key, revision);
             let first = writers
                 .iter()
                 .map(|i| self.log.rows[*i as usize].floor)
                 .min();
             let Some(first) = first else {
-                return !matches!(known, Known::Holds(..))
-                    && self.bring_back(key, revision, since, removes);
+                return !matches!(known, Constraint::Holds(..))
+                    && self.move_later(key, revision, since, removes);
             };
             for at in (self.fills.len().saturating_sub(LOOK_BACK)..self.fills.len()).rev() {
                 let fill = self.fills[at];
                 if fill.revision <= first.max(since) || fill.revision < cell.written {
                     return false;
                 }
-                if fill.by != 0 || fill.revision > revision {
+                if fill.deadline != 0 || fill.revision > revision {
                     continue;
                 }
-                // What wrote the key last may be what is to go.
+                // The gap in which the key was last written qualifies only if its fill is a write
+                // of this key.
                 if fill.revision == cell.written && self.log.rows[fill.op as usize].key != key {
                     continue;
                 }
@@ -205,8 +216,9 @@ impl Replay<'_> {
         })
     }
 
-    /// A lost put of this key that fills an earlier gap comes behind what the key holds: another one goes there.
-    pub(super) fn bring_back(
+    /// Moves an unseen write of `key` from an earlier gap to one after the key's last write or
+    /// read, and refills the earlier gap. Returns whether that succeeded.
+    pub(super) fn move_later(
         &mut self,
         key: u32,
         revision: u64,
@@ -215,15 +227,16 @@ impl Replay<'_> {
     ) -> bool {
         let from = self.fills.len().saturating_sub(LOOK_FAR_BACK);
         let since = since.max(self.cells[key as usize].written);
-        let unseen = |fill: &Fill| fill.by == 0 && fill.op != NONE;
-        let goes = |fill: &Fill| unseen(fill) && fill.revision > since && fill.revision <= revision;
-        let Some(goes) = (from..self.fills.len())
+        let unseen = |fill: &Fill| fill.deadline == 0 && fill.op != NONE;
+        let outgoing =
+            |fill: &Fill| unseen(fill) && fill.revision > since && fill.revision <= revision;
+        let Some(outgoing) = (from..self.fills.len())
             .rev()
-            .find(|at| goes(&self.fills[*at]))
+            .find(|at| outgoing(&self.fills[*at]))
         else {
             return false;
         };
-        for at in (from..goes).rev() {
+        for at in (from..outgoing).rev() {
             let fill = self.fills[at];
             if !unseen(&fill) || fill.revision > since {
                 continue;
@@ -237,7 +250,7 @@ impl Replay<'_> {
             };
             self.journal.push(Undo::Filled(at, fill));
             self.fills[at] = instead;
-            self.replace(goes, fill.op, u64::MAX);
+            self.replace(outgoing, fill.op, u64::MAX);
             return true;
         }
         false

@@ -1,4 +1,4 @@
-//! The state of a replay: the store in columns, the lost writes, and what filled each gap so far.
+//! The state of a replay: the store, the indeterminate writes, and the gaps filled so far.
 
 use super::super::log::{Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
@@ -8,74 +8,77 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 
 pub(super) type FxMap<K, V> = HashMap<K, V, FxBuildHasher>;
 
-/// What a key holds, and since which revision.
+/// A key's current value, and the revision that wrote it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Cell {
     pub(super) value: u32,
     pub(super) written: u64,
 }
 
-/// What is known of a key, of the store after a revision.
+/// A fact that a response establishes about a key at some revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Known {
-    /// An answered write changes it at this revision.
+pub(super) enum Constraint {
+    /// A successful write changes the key at this revision.
     Written,
-    /// It holds this; written at the revision, where that is told (else 0).
+    /// The key holds this value, written at this revision (0 if not reported).
     Holds(u32, u64),
-    /// It is there.
-    There,
-    /// It does not hold this.
+    /// The key exists.
+    Present,
+    /// The key does not hold this value.
     HoldsNot(u32),
 }
 
-/// One way through the history, up to a revision.
+/// One attempt to replay the history. Writes are identified by their row in the log.
 pub(super) struct Replay<'l> {
     pub(super) log: &'l Log,
     pub(super) cells: Vec<Cell>,
-    /// For each key, the prefixes that are asked for and that it has; and how many keys are there of each.
+    /// For each key, the range prefixes that match it.
     pub(super) prefixes_of: Vec<Vec<u32>>,
-    pub(super) there: Vec<u32>,
-    /// For each key that lost writes may change: what is known, by revision; and what of it is past.
-    pub(super) known: FxMap<u32, (Vec<(u64, Known)>, usize)>,
+    /// For each prefix, the number of matching keys that currently exist.
+    pub(super) key_counts: Vec<u32>,
+    /// For each key that an indeterminate write may change, its constraints in revision order, and
+    /// the number that the replay has passed.
+    pub(super) constraints: FxMap<u32, (Vec<(u64, Constraint)>, usize)>,
     pub(super) used: Vec<bool>,
-    /// The lost writes that leave a value in a key, in order of invocation.
+    /// The indeterminate writes of each key and value, in order of invocation.
     pub(super) writers: FxMap<(u32, u32), Vec<u32>>,
-    /// For each key, the lost writes that nobody saw the values of.
-    pub(super) of_key: FxMap<u32, Vec<u32>>,
-    /// What is required later than this many revisions ahead may wait.
+    /// For each key, the indeterminate writes whose values no read returned.
+    pub(super) unobserved_by_key: FxMap<u32, Vec<u32>>,
+    /// A required write may be postponed while its deadline is more than this many revisions away.
     pub(super) slack: u64,
-    /// The revisions that nobody claims.
+    /// The revisions that no response claims.
     pub(super) gaps: Vec<u64>,
-    /// The keys that lost writes may change.
+    /// The keys that indeterminate writes may change.
     pub(super) changeable: Vec<u32>,
-    /// For each key, lost puts whose values nobody saw; and how many of them are past.
+    /// Each key with its unseen puts, and the number of those already consumed.
     pub(super) unseen: Vec<(u32, Vec<u32>, usize)>,
     pub(super) unseen_at: usize,
-    /// Lost writes that may change nothing, or several keys: whether nobody saw their values.
-    pub(super) delicate: Vec<u32>,
-    /// Who wrote a revision, where an answer tells: the key, and what it left there.
+    /// The unseen swaps, deletes and transactions, which may change no key or several.
+    pub(super) conditional: Vec<u32>,
+    /// The key and the value written at each revision, if a read reported that revision.
     pub(super) pinned: FxMap<u64, (u32, u32)>,
-    /// Keys whose next answer needs a lost write: by when.
+    /// The keys whose next read needs an indeterminate write, by deadline.
     pub(super) required: BinaryHeap<Reverse<(u64, u32)>>,
-    pub(super) foreign_left: usize,
+    pub(super) external_budget: usize,
     pub(super) changes: Vec<(u32, u32)>,
-    /// Whether what is taken now is to make another one possible.
+    /// Whether the write being tried is meant to enable a conditional write.
     pub(super) chained: bool,
-    /// What was done since the first revision, if it may have to be undone.
+    /// The undo log for backtracking.
     pub(super) journal: Vec<Undo>,
-    /// What fills each gap so far.
+    /// The fill of each gap so far.
     pub(super) fills: Vec<Fill>,
-    /// Lost puts that were taken out of their gap again.
-    pub(super) returned: Vec<u32>,
-    /// What is to fill each gap, if that is given.
+    /// Unseen writes that a repair removed from their gaps.
+    pub(super) released: Vec<u32>,
+    /// The fills to use instead of choosing any, when verifying a repaired replay.
     pub(super) given: Option<Vec<Fill>>,
-    /// Whether what filled a gap was changed afterwards, so that all is to be replayed once more.
+    /// Whether a repair changed an earlier gap, so that the result must be verified by a second
+    /// replay.
     pub(super) repaired: bool,
-    /// Gaps that were filled by a write that had to come by then, and might have come later.
-    pub(super) marks: Vec<Mark>,
+    /// The points to which the replay can backtrack.
+    pub(super) checkpoints: Vec<Checkpoint>,
 }
 
-/// What undoes a step.
+/// An entry of the undo log, with the state to restore.
 pub(super) enum Undo {
     Cell(u32, Cell),
     Used(u32, bool),
@@ -84,68 +87,69 @@ pub(super) enum Undo {
     OutOfModel,
 }
 
-/// What fills a gap.
+/// The assignment of a write to a gap.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Fill {
     pub(super) revision: u64,
-    /// The lost write; [`NONE`]: something that is out of the model.
+    /// The row of the indeterminate write, or [`NONE`] for an external revision.
     pub(super) op: u32,
-    /// If nobody sees it, 0; else by when it had to come. `u64::MAX` if it is not to be moved.
-    pub(super) by: u64,
+    /// The latest revision at which the write may happen. It is 0 for an unseen write, and
+    /// `u64::MAX` for one that must not be moved.
+    pub(super) deadline: u64,
 }
 
-/// A gap that could be filled otherwise.
-pub(super) struct Mark {
+/// A gap that was filled with a required write that could also have come later.
+pub(super) struct Checkpoint {
     pub(super) revision: u64,
-    /// By when what filled it had to come.
-    pub(super) by: u64,
-    /// How long the journal was.
+    /// The deadline of that write.
+    pub(super) deadline: u64,
+    /// The length of the undo log before the gap was filled.
     pub(super) journal: usize,
 }
 
-/// Why no witness was found.
+/// The reason that a replay found no linearization.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in super::super) enum ReplayFailure {
-    /// The way came to no end; another might.
+    /// The replay was inconclusive. Other choices might succeed.
     Unsure,
-    /// It was told to stop, at this revision.
+    /// The watchdog stopped the replay at this revision.
     Stopped(u64),
-    /// There is none.
+    /// The history is not linearizable.
     Impossible(Box<Impossible>),
 }
 
-/// A row tells of a key what nobody can have written.
+/// A response that shows a value that no write can have produced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in super::super) struct Impossible {
     pub(in super::super) row: u32,
-    /// The key, what it is told to hold ([`NONE`]: absent), and at which revision.
+    /// The key that the response shows with `value` ([`NONE`] if absent) at `revision`.
     pub(in super::super) key: u32,
     pub(in super::super) value: u32,
     pub(in super::super) revision: u64,
-    /// The last revision at which it certainly was otherwise, 1 if it was absent from the beginning.
+    /// The last revision at which the key certainly held something else, or 1 if it never existed.
     pub(in super::super) since: u64,
-    /// One way to that revision, where one was gone.
+    /// One assignment of the gaps before `revision`, if the replay found one.
     pub(in super::super) filled: Option<Filled>,
 }
 
-/// Who fills the revisions that nobody claims: the rows of lost writes, or [`NONE`] for what is out of the model.
+/// Each gap with the row of the write that fills it, or [`NONE`] for an external revision.
 pub(in super::super) type Filled = Vec<(u64, u32)>;
 
-/// The history in order of revision.
-pub(super) struct InOrder<'f> {
-    /// Who claims a revision.
+/// The rows of the log, indexed by revision.
+pub(super) struct RevisionIndex<'f> {
+    /// The row that claims each revision, or [`NONE`].
     pub(super) claims: Vec<u32>,
-    /// Where the readers of a revision begin in `readers`.
+    /// For each revision, the index in `readers` of its first reader.
     pub(super) first: Vec<u32>,
     pub(super) readers: Vec<u32>,
     pub(super) out_of_model: &'f OutOfModel,
-    pub(super) foreign_floor: u64,
-    pub(super) has_lost: bool,
+    pub(super) external_floor: u64,
+    pub(super) has_indeterminate: bool,
 }
 
 impl<'l> Replay<'l> {
-    /// A store with nothing in it, and the lost writes in their places.
-    pub(super) fn new(log: &'l Log, lost: &[u32], foreign_left: usize) -> Replay<'l> {
+    /// Creates a replay with an empty store, and indexes the indeterminate writes.
+    pub(super) fn new(log: &'l Log, indeterminate: &[u32], external_budget: usize) -> Replay<'l> {
         let keys = log.keys.len();
         let mut replay = Replay {
             log,
@@ -157,32 +161,32 @@ impl<'l> Replay<'l> {
                 keys
             ],
             prefixes_of: vec![vec![]; if log.prefixes.len() > 0 { keys } else { 0 }],
-            there: vec![0; log.prefixes.len()],
-            known: FxMap::default(),
-            used: if lost.is_empty() {
+            key_counts: vec![0; log.prefixes.len()],
+            constraints: FxMap::default(),
+            used: if indeterminate.is_empty() {
                 vec![]
             } else {
                 vec![false; log.rows.len()]
             },
             writers: FxMap::default(),
-            of_key: FxMap::default(),
+            unobserved_by_key: FxMap::default(),
             slack: u64::MAX,
             gaps: vec![],
             changeable: vec![],
             unseen: vec![],
             unseen_at: 0,
-            delicate: vec![],
+            conditional: vec![],
             pinned: FxMap::default(),
             required: BinaryHeap::new(),
-            foreign_left,
+            external_budget,
             changes: vec![],
             chained: false,
             journal: vec![],
             fills: vec![],
-            returned: vec![],
+            released: vec![],
             given: None,
             repaired: false,
-            marks: vec![],
+            checkpoints: vec![],
         };
         for prefix in 0..log.prefixes.len() as u32 {
             let start = log.prefixes.bytes(prefix);
@@ -190,10 +194,10 @@ impl<'l> Replay<'l> {
                 replay.prefixes_of[key as usize].push(prefix);
             }
         }
-        if !lost.is_empty() {
-            replay.file_lost(lost);
-            replay.file_known();
-            replay.sort_lost(lost);
+        if !indeterminate.is_empty() {
+            replay.index_writers(indeterminate);
+            replay.collect_constraints();
+            replay.classify_indeterminate(indeterminate);
         }
         replay
     }

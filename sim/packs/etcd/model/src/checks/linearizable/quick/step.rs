@@ -1,18 +1,18 @@
-//! A step of the replay: one revision, and back to an earlier one.
+//! Advances the replay by one revision, and backtracks.
 
 use super::{
     super::log::{Kind, NONE},
-    replay::{InOrder, Replay, ReplayFailure, Undo},
+    replay::{Replay, ReplayFailure, RevisionIndex, Undo},
 };
 
-/// No more repairs are tried for one revision.
-const REPAIRS: usize = 12;
+/// The maximum number of repair attempts for one revision.
+const MAX_REPAIRS: usize = 12;
 
 impl Replay<'_> {
-    /// One revision: who wrote it, and who saw it.
-    pub(super) fn revision(
+    /// Applies the write of `revision`, and checks every read of that revision.
+    pub(super) fn replay_revision(
         &mut self,
-        order: &InOrder<'_>,
+        order: &RevisionIndex<'_>,
         revision: u64,
         unseen_first: bool,
     ) -> Result<(), ReplayFailure> {
@@ -22,15 +22,15 @@ impl Replay<'_> {
             match order.claims[at] {
                 NONE if order.out_of_model.claims.contains_key(&revision) => {}
                 NONE => self
-                    .fill(revision, order.foreign_floor, unseen_first)
+                    .fill(revision, order.external_floor, unseen_first)
                     .ok_or(ReplayFailure::Unsure)?,
                 claim => {
                     let row = &log.rows[claim as usize];
-                    let mut tries = REPAIRS;
+                    let mut tries = MAX_REPAIRS;
                     while !self.apply(row, revision, true) {
                         tries -= 1;
                         if tries == 0 || !self.repair(row, revision - 1) {
-                            return Err(self.missed(
+                            return Err(self.classify_mismatch(
                                 claim,
                                 revision - 1,
                                 &order.claims,
@@ -42,17 +42,22 @@ impl Replay<'_> {
             }
         }
         let readers = &order.readers[order.first[at] as usize..order.first[at + 1] as usize];
-        let mut tries = REPAIRS;
-        while let Some(&wrong) = readers
+        let mut tries = MAX_REPAIRS;
+        while let Some(&mismatch) = readers
             .iter()
             .find(|i| !self.agrees(&log.rows[**i as usize], revision))
         {
             tries -= 1;
-            if tries == 0 || !self.repair(&log.rows[wrong as usize], revision) {
-                return Err(self.missed(wrong, revision, &order.claims, order.out_of_model));
+            if tries == 0 || !self.repair(&log.rows[mismatch as usize], revision) {
+                return Err(self.classify_mismatch(
+                    mismatch,
+                    revision,
+                    &order.claims,
+                    order.out_of_model,
+                ));
             }
         }
-        if !order.has_lost {
+        if !order.has_indeterminate {
             return Ok(());
         }
         for change in 0..self.changes.len() {
@@ -78,35 +83,35 @@ impl Replay<'_> {
         Ok(())
     }
 
-    /// Back to the last gap before a revision that was filled by a write which could have come as late as that. `None`: there
-    /// is none.
-    pub(super) fn turn_back(&mut self, revision: u64) -> Option<u64> {
-        let mark = loop {
-            let mark = self.marks.pop()?;
-            if mark.by >= revision {
-                break mark;
+    /// Undoes the replay back to the last gap whose write could be postponed until `revision`.
+    /// Returns that gap's revision, or `None` if there is no such gap.
+    pub(super) fn backtrack(&mut self, revision: u64) -> Option<u64> {
+        let checkpoint = loop {
+            let checkpoint = self.checkpoints.pop()?;
+            if checkpoint.deadline >= revision {
+                break checkpoint;
             }
         };
-        for undo in self.journal.split_off(mark.journal).into_iter().rev() {
+        for undo in self.journal.split_off(checkpoint.journal).into_iter().rev() {
             match undo {
                 Undo::Cell(key, cell) => self.put_cell(key, cell),
                 Undo::Used(i, used) => self.used[i as usize] = used,
                 Undo::Filled(at, fill) => self.fills[at] = fill,
                 Undo::Head(at, head) => self.unseen[at as usize].2 = head,
-                Undo::OutOfModel => self.foreign_left += 1,
+                Undo::OutOfModel => self.external_budget += 1,
             }
         }
-        for (all, past) in self.known.values_mut() {
-            *past = all.partition_point(|(at, _)| *at < mark.revision);
+        for (all, past) in self.constraints.values_mut() {
+            *past = all.partition_point(|(at, _)| *at < checkpoint.revision);
         }
         let filled = self
             .fills
-            .partition_point(|fill| fill.revision < mark.revision);
+            .partition_point(|fill| fill.revision < checkpoint.revision);
         self.fills.truncate(filled);
         self.required.clear();
         for at in 0..self.changeable.len() {
-            self.require(self.changeable[at], mark.revision);
+            self.require(self.changeable[at], checkpoint.revision);
         }
-        Some(mark.revision)
+        Some(checkpoint.revision)
     }
 }

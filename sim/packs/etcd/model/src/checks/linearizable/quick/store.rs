@@ -1,7 +1,7 @@
-//! The store, as the pass replays it: cells, and how many keys there are of each prefix.
+//! Applies rows to the replayed store, and checks responses against it.
 
 use super::{
-    super::log::{Kind, NONE, Row, Shown, Step},
+    super::log::{Kind, NONE, RangeItem, Row, Step},
     replay::{Cell, Replay, Undo},
 };
 
@@ -27,7 +27,7 @@ impl Replay<'_> {
             && let Some(prefixes) = self.prefixes_of.get(key as usize)
         {
             for prefix in prefixes {
-                let there = &mut self.there[*prefix as usize];
+                let there = &mut self.key_counts[*prefix as usize];
                 *there = if value == NONE {
                     *there - 1
                 } else {
@@ -38,16 +38,16 @@ impl Replay<'_> {
         *cell = new;
     }
 
-    /// Does an operation that is to change something, at its revision. False, and nothing is done, when it changes nothing, or
-    /// (if it was answered) answers otherwise.
-    pub(super) fn apply(&mut self, row: &Row, revision: u64, answered: bool) -> bool {
+    /// Applies a write at `revision`. Returns false and leaves the store unchanged if the write has
+    /// no effect, or if it is `completed` and its response does not match.
+    pub(super) fn apply(&mut self, row: &Row, revision: u64, completed: bool) -> bool {
         let cell = self.cells[row.key as usize % self.cells.len().max(1)];
         match row.kind {
             Kind::Put => self.set(row.key, row.value, revision),
-            Kind::Swap if cell.value == row.extra && (row.yes || !answered) => {
+            Kind::Swap if cell.value == row.extra && (row.succeeded || !completed) => {
                 self.set(row.key, row.value, revision)
             }
-            Kind::Delete if cell.value != NONE && (row.yes || !answered) => {
+            Kind::Delete if cell.value != NONE && (row.succeeded || !completed) => {
                 self.set(row.key, NONE, revision)
             }
             Kind::Txn => {
@@ -57,7 +57,7 @@ impl Replay<'_> {
                     .compare
                     .iter()
                     .all(|(key, holds)| self.cells[*key as usize].value == *holds);
-                if answered && yes != row.yes {
+                if completed && yes != row.succeeded {
                     return false;
                 }
                 let steps = if yes { &txn.then } else { &txn.otherwise };
@@ -67,10 +67,10 @@ impl Replay<'_> {
                     .map(|s| (s.key, self.cells[s.key as usize]))
                     .collect();
                 let before = self.changes.len();
-                let right = steps
+                let is_valid = steps
                     .iter()
-                    .all(|step| self.step(step, revision) || !answered);
-                if right && self.changes.len() > before {
+                    .all(|step| self.step(step, revision) || !completed);
+                if is_valid && self.changes.len() > before {
                     return true;
                 }
                 for (key, cell) in undo.into_iter().rev() {
@@ -84,11 +84,11 @@ impl Replay<'_> {
         true
     }
 
-    /// A step of a transaction; whether it answers as it says.
+    /// Applies one step of a transaction, and returns whether its recorded result matches.
     pub(super) fn step(&mut self, step: &Step, revision: u64) -> bool {
         let cell = self.cells[step.key as usize];
         match step.kind {
-            Kind::Get => cell.value == step.answer,
+            Kind::Get => cell.value == step.result,
             Kind::Put => {
                 self.set(step.key, step.value, revision);
                 true
@@ -97,42 +97,47 @@ impl Replay<'_> {
                 if cell.value != NONE {
                     self.set(step.key, NONE, revision);
                 }
-                step.answer == u32::from(cell.value != NONE)
+                step.result == u32::from(cell.value != NONE)
             }
         }
     }
 
-    /// Whether an answer that changed nothing is the store's.
+    /// Returns whether the response of an operation that changed nothing matches the store.
     pub(super) fn agrees(&self, row: &Row, revision: u64) -> bool {
         let holds = |key: u32| self.cells[key as usize].value;
         match row.kind {
             Kind::Get => holds(row.key) == row.value,
-            Kind::Swap => !row.yes && holds(row.key) != row.extra,
-            Kind::Delete => !row.yes && holds(row.key) == NONE,
+            Kind::Swap => !row.succeeded && holds(row.key) != row.extra,
+            Kind::Delete => !row.succeeded && holds(row.key) == NONE,
             Kind::Range => {
                 let range = &self.log.ranges[row.extra as usize];
-                let shown = &self.log.shown[range.shown.start as usize..range.shown.end as usize];
-                let right = |kv: &Shown| {
+                let shown =
+                    &self.log.range_items[range.items.start as usize..range.items.end as usize];
+                let is_valid = |kv: &RangeItem| {
                     let cell = self.cells[kv.key as usize];
                     cell.value == kv.value
                         && (kv.written == 0 || kv.written == cell.written)
                         && self.prefixes_of[kv.key as usize].contains(&row.key)
                 };
-                let name = |kv: &Shown| self.log.keys.bytes(kv.key);
-                shown.len() == self.there[row.key as usize] as usize
-                    && shown.iter().all(right)
+                let name = |kv: &RangeItem| self.log.keys.bytes(kv.key);
+                shown.len() == self.key_counts[row.key as usize] as usize
+                    && shown.iter().all(is_valid)
                     && shown.is_sorted_by(|a, b| name(a) < name(b))
             }
             Kind::Txn => {
                 let txn = &self.log.txns[row.extra as usize];
                 let yes = txn.compare.iter().all(|(key, value)| holds(*key) == *value);
-                let steps = if row.yes { &txn.then } else { &txn.otherwise };
-                let right = |step: &Step| match step.kind {
-                    Kind::Get => holds(step.key) == step.answer,
-                    Kind::Delete => step.answer == 0 && holds(step.key) == NONE,
+                let steps = if row.succeeded {
+                    &txn.then
+                } else {
+                    &txn.otherwise
+                };
+                let is_valid = |step: &Step| match step.kind {
+                    Kind::Get => holds(step.key) == step.result,
+                    Kind::Delete => step.result == 0 && holds(step.key) == NONE,
                     _ => false,
                 };
-                yes == row.yes && steps.iter().all(right)
+                yes == row.succeeded && steps.iter().all(is_valid)
             }
             Kind::Put => revision == 0,
         }

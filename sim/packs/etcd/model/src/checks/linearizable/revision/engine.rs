@@ -1,12 +1,12 @@
-//! The history as the search looks at it: who claims a revision, who saw it, who may have written it.
+//! Indexes a history for the search: the writer, the readers and the candidate writers of each
+//! revision.
 
 use super::{
     super::{lookahead::Lookahead, store::modified},
-    Refused, clash,
-    place::{MayChange, Place},
-    possible::Possible,
-    reach::{Conditions, Reach, leaves},
-    told,
+    CheckFailure, contradiction, describe_op,
+    place::{CandidateWrite, Slot},
+    possible::SearchState,
+    reach::{Conditions, Reach, writes_of},
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
@@ -17,45 +17,47 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-/// What stands for a value that nobody ever saw.
+/// The placeholder for every value that no operation returned or compared with.
 pub(super) const UNSEEN: &str = "\u{0}unseen";
 
 pub(super) struct Engine<'o> {
     pub(super) ops: &'o [CompletedOp],
-    /// What takes revisions without changing these keys and values.
+    /// The activity that consumes revisions without changing the modelled keys.
     pub(super) out_of_model: &'o OutOfModel,
-    /// The answered write that claims a revision.
+    /// The successful write that claims each revision.
     pub(super) claims: BTreeMap<u64, usize>,
-    /// Answered operations that changed nothing, by the revision that they saw.
+    /// The successful operations that changed nothing, by the revision in their response.
     pub(super) readers: Lookup<u64, Vec<usize>>,
-    /// Reads of the past, by the revision that they asked for.
+    /// The historical reads, by requested revision.
     pub(super) past: Lookup<u64, Vec<usize>>,
-    /// Unanswered writes that a read saw, at the revision that it told.
+    /// The indeterminate writes whose revision a read reported, by that revision.
     pub(super) pinned: BTreeMap<u64, usize>,
-    /// The other unanswered writes, in classes that do the same, each in order of invocation.
+    /// The other indeterminate writes, in classes of interchangeable ones, each in order of
+    /// invocation.
     pub(super) classes: Vec<Vec<usize>>,
-    /// For each revision, the first return of an operation that saw it or a later one: from the end.
+    /// For each revision, the history index of the first response with that revision or a later
+    /// one.
     pub(super) seen_by: BTreeMap<u64, usize>,
     values_seen: BTreeSet<&'o str>,
-    /// For each key: the revisions at which a range read saw it, and which one had written it last.
+    /// For each key, a map from each revision at which it was read to the revision that had last
+    /// written it.
     pub(super) last_written: Lookup<&'o str, BTreeMap<u64, u64>>,
-    /// For each key: the unanswered writes that may change it.
-    pub(super) may_change: Lookup<&'o str, Vec<MayChange<'o>>>,
-    /// No unanswered write changes more keys than this.
+    /// For each key, the indeterminate writes that may change it.
+    pub(super) may_change: Lookup<&'o str, Vec<CandidateWrite<'o>>>,
+    /// The maximum number of keys that one indeterminate write changes.
     pub(super) width: usize,
-    /// What unanswered writes ask for, and who may bring that about.
+    /// The conditions of the indeterminate writes, and the writes that can satisfy them.
     pub(super) conditions: Conditions<'o>,
-    /// Whether what an unanswered write leaves at a revision, in a case of its condition, is consistent with what is seen: as far as it
-    /// was asked for.
+    /// The cached results of `is_consistent`, by operation, branch and revision.
     consistent: RefCell<FxHashMap<(usize, bool, u64), bool>>,
 }
 
-/// Every value that an answer shows.
-pub(super) fn shown<'o>(output: &'o Output, into: &mut BTreeSet<&'o str>) {
+/// Adds every value in `output` to `into`.
+pub(super) fn collect_values<'o>(output: &'o Output, into: &mut BTreeSet<&'o str>) {
     match output {
         Output::Got { value } => into.extend(value.as_deref()),
         Output::Ranged { kvs } => into.extend(kvs.iter().map(|kv| kv.value.as_str())),
-        Output::Txn { results, .. } => results.iter().for_each(|r| shown(r, into)),
+        Output::Txn { results, .. } => results.iter().for_each(|r| collect_values(r, into)),
         Output::Done | Output::Swapped { .. } | Output::Deleted { .. } => {}
         Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted => {}
         Output::Once { .. }
@@ -67,8 +69,8 @@ pub(super) fn shown<'o>(output: &'o Output, into: &mut BTreeSet<&'o str>) {
     }
 }
 
-/// Every value that an operation compares with.
-fn expected(op: &Op) -> Vec<&str> {
+/// Returns the values that `op` compares with.
+fn compared_values(op: &Op) -> Vec<&str> {
     match op {
         Op::Cas { expect, .. } => expect.as_deref().into_iter().collect(),
         Op::Txn { compare, .. } => compare.iter().filter_map(|c| c.holds.as_deref()).collect(),
@@ -87,7 +89,7 @@ impl<'o> Engine<'o> {
     pub(super) fn new(
         ops: &'o [CompletedOp],
         out_of_model: &'o OutOfModel,
-    ) -> Result<Engine<'o>, Refused> {
+    ) -> Result<Engine<'o>, CheckFailure> {
         let mut engine = Engine {
             ops,
             out_of_model,
@@ -104,23 +106,26 @@ impl<'o> Engine<'o> {
             conditions: Conditions::default(),
             consistent: RefCell::default(),
         };
-        engine.file_answers()?;
-        engine.real_time()?;
-        engine.file_unanswered()?;
+        engine.index_responses()?;
+        engine.check_real_time()?;
+        engine.index_indeterminate()?;
         Ok(engine)
     }
 
-    fn file_answers(&mut self) -> Result<(), Refused> {
+    fn index_responses(&mut self) -> Result<(), CheckFailure> {
         for (i, op) in self.ops.iter().enumerate() {
-            self.values_seen.extend(expected(&op.ask));
+            self.values_seen.extend(compared_values(&op.ask));
             let (Some(output), Some(revision)) = (op.output(), op.position) else {
                 continue;
             };
-            shown(output, &mut self.values_seen);
+            collect_values(output, &mut self.values_seen);
             // An empty store is at revision 1.
             if revision < 1 + u64::from(modified(&op.ask, output)) {
-                let summary = format!("{}, which is below the first possible revision", told(op));
-                return self.refuse(
+                let summary = format!(
+                    "{}, which is below the first possible revision",
+                    describe_op(op)
+                );
+                return self.reject(
                     i,
                     "write-in-the-past",
                     summary,
@@ -132,9 +137,9 @@ impl<'o> Engine<'o> {
                 if self.out_of_model.claims.contains_key(&revision) {
                     let summary = format!(
                         "{}, but an acknowledged lease or lock operation created that revision",
-                        told(op)
+                        describe_op(op)
                     );
-                    return self.refuse(
+                    return self.reject(
                         i,
                         "two-writes-of-one-revision",
                         summary,
@@ -148,8 +153,11 @@ impl<'o> Engine<'o> {
                         "{} and {} were both acknowledged as the write of revision {revision}",
                         other.id, op.id
                     );
-                    let shown = (vec![told(other), told(op)], vec![other.id, op.id]);
-                    return self.refuse(
+                    let shown = (
+                        vec![describe_op(other), describe_op(op)],
+                        vec![other.id, op.id],
+                    );
+                    return self.reject(
                         i,
                         "two-writes-of-one-revision",
                         summary,
@@ -177,19 +185,21 @@ impl<'o> Engine<'o> {
         Ok(())
     }
 
-    /// In order of the history's lines: what began after something ended does not lie before it.
-    fn real_time(&mut self) -> Result<(), Refused> {
-        let answered = || {
+    /// Checks that no operation's revision precedes that of an operation that returned before it
+    /// was invoked.
+    fn check_real_time(&mut self) -> Result<(), CheckFailure> {
+        let completed = || {
             self.ops
                 .iter()
                 .enumerate()
                 .filter_map(|(i, op)| Some((i, op, op.position?)))
         };
         let mut ends: Vec<(usize, usize, u64)> =
-            answered().map(|(i, op, r)| (op.ended_at, i, r)).collect();
+            completed().map(|(i, op, r)| (op.ended_at, i, r)).collect();
         ends.sort();
-        let mut begins: Vec<(usize, usize, u64)> =
-            answered().map(|(i, op, r)| (op.invoked_at, i, r)).collect();
+        let mut begins: Vec<(usize, usize, u64)> = completed()
+            .map(|(i, op, r)| (op.invoked_at, i, r))
+            .collect();
         begins.sort();
         let (mut next, mut latest): (usize, Option<(u64, usize)>) = (0, None);
         for (begun, i, revision) in begins {
@@ -211,18 +221,21 @@ impl<'o> Engine<'o> {
                     "{title}: {}'s {} ({}) was served at revision {revision}, but revision {seen} had already been observed",
                     op.client, op.id, op.ask
                 );
-                return self.refuse(
+                return self.reject(
                     i,
                     kind,
                     summary,
-                    (vec![told(earlier), told(op)], vec![earlier.id, op.id]),
+                    (
+                        vec![describe_op(earlier), describe_op(op)],
+                        vec![earlier.id, op.id],
+                    ),
                     seen,
                 );
             }
         }
         let mut first = usize::MAX;
         let mut by_revision: Vec<(u64, usize)> =
-            answered().map(|(_, op, r)| (r, op.ended_at)).collect();
+            completed().map(|(_, op, r)| (r, op.ended_at)).collect();
         by_revision.sort();
         for (revision, end) in by_revision.into_iter().rev() {
             first = first.min(end);
@@ -231,11 +244,11 @@ impl<'o> Engine<'o> {
         Ok(())
     }
 
-    fn file_unanswered(&mut self) -> Result<(), Refused> {
+    fn index_indeterminate(&mut self) -> Result<(), CheckFailure> {
         let open: Vec<usize> = (0..self.ops.len())
             .filter(|i| self.ops[*i].end == OpEnd::Open && self.ops[*i].ask.may_write())
             .collect();
-        // A value that several wrote pins none of them.
+        // A value with several writers pins none of them.
         let mut writers: Lookup<&str, BTreeSet<usize>> = Lookup::default();
         for (i, op) in self.ops.iter().enumerate() {
             op.changes()
@@ -243,24 +256,27 @@ impl<'o> Engine<'o> {
                 .filter_map(|c| c.value)
                 .for_each(|value| _ = writers.entry(value).or_default().insert(i));
         }
-        // A read of one key tells when the key was last written, too, if that write was answered.
+        // A get also reveals when its key was last written, if the value's only writer has a
+        // response.
         for op in self.ops {
             let (Some(revision), Some(output)) = (op.position, op.output()) else {
                 continue;
             };
             let gets: Vec<(&'o str, &'o Output)> = match (&op.ask, output) {
                 (Op::Get { key }, output) => vec![(key, output)],
-                // Reads after writes of the same transaction tell of itself.
+                // Only transactions without changes count, because a read after a write sees that
+                // write.
                 (
                     Op::Txn {
                         then, otherwise, ..
                     },
                     Output::Txn { succeeded, results },
                 ) if !modified(&op.ask, output) => {
-                    let acts = if *succeeded { then } else { otherwise };
-                    acts.iter()
+                    let steps = if *succeeded { then } else { otherwise };
+                    steps
+                        .iter()
                         .zip(results)
-                        .map(|(act, result)| (act.key(), result))
+                        .map(|(step, result)| (step.key(), result))
                         .collect()
                 }
                 _ => vec![],
@@ -315,9 +331,9 @@ impl<'o> Engine<'o> {
                 let op = &self.ops[i];
                 let summary = format!(
                     "{} was written at revision {first} and again at revision {revision}",
-                    told(op)
+                    describe_op(op)
                 );
-                return self.refuse(
+                return self.reject(
                     i,
                     "written-twice",
                     summary,
@@ -329,7 +345,7 @@ impl<'o> Engine<'o> {
         let pinned: BTreeSet<usize> = self.pinned.values().copied().collect();
         let mut classes: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for i in open.into_iter().filter(|i| !pinned.contains(i)) {
-            let same = format!("{:?}", self.blur(&self.ops[i].ask));
+            let same = format!("{:?}", self.mask_unseen(&self.ops[i].ask));
             classes.entry(same).or_default().push(i);
         }
         self.classes = classes.into_values().collect();
@@ -339,37 +355,40 @@ impl<'o> Engine<'o> {
         let pinned = self
             .pinned
             .iter()
-            .map(|(revision, i)| (*i, Place::Pinned(*revision)));
+            .map(|(revision, i)| (*i, Slot::Pinned(*revision)));
         let members = self.classes.iter().enumerate();
         let members = members.flat_map(|(class, m)| {
             m.iter()
                 .enumerate()
-                .map(move |(nth, i)| (*i, Place::Member(class, nth)))
+                .map(move |(nth, i)| (*i, Slot::Member(class, nth)))
         });
-        let places: Vec<(usize, Place)> = pinned.chain(members).collect();
+        let slots: Vec<(usize, Slot)> = pinned.chain(members).collect();
         let last = self
             .seen_by
             .last_key_value()
             .map_or(1, |(revision, _)| *revision);
         let claimed =
             |r: &u64| self.claims.contains_key(r) || self.out_of_model.claims.contains_key(r);
-        let holes = (2..=last).filter(|r| !claimed(r)).collect();
+        let gaps = (2..=last).filter(|r| !claimed(r)).collect();
         let (conditions, conditional) =
-            Conditions::of((self.ops, &self.claims), &places, holes, |i, revision| {
+            Conditions::of((self.ops, &self.claims), &slots, gaps, |i, revision| {
                 self.in_time(i, revision)
             });
-        for (i, place) in places {
+        for (i, slot) in slots {
             for succeeded in [true, false] {
-                let left = leaves(&self.ops[i].ask, succeeded);
+                let left = writes_of(&self.ops[i].ask, succeeded);
                 self.width = self.width.max(left.len());
                 for (key, value) in left {
                     let condition = conditional.get(&i).map(|writer| (*writer, succeeded));
-                    self.may_change.entry(key).or_default().push(MayChange {
-                        op: i,
-                        place,
-                        value,
-                        condition,
-                    });
+                    self.may_change
+                        .entry(key)
+                        .or_default()
+                        .push(CandidateWrite {
+                            op: i,
+                            slot,
+                            value,
+                            condition,
+                        });
                 }
             }
         }
@@ -377,21 +396,21 @@ impl<'o> Engine<'o> {
         Ok(())
     }
 
-    fn refuse(
+    fn reject(
         &self,
         culprit: usize,
         kind: &'static str,
         summary: String,
         shown: (Vec<String>, Vec<OpId>),
         until: u64,
-    ) -> Result<(), Refused> {
-        Err(Refused::Invalid(Box::new(clash(
+    ) -> Result<(), CheckFailure> {
+        Err(CheckFailure::Invalid(Box::new(contradiction(
             self.ops, culprit, kind, summary, shown, until,
         ))))
     }
 
-    /// The operation, with every value that nobody ever saw replaced by one that stands for all of them.
-    pub(super) fn blur(&self, op: &Op) -> Op {
+    /// Returns a copy of `op` with every unobserved value replaced by [`UNSEEN`].
+    pub(super) fn mask_unseen(&self, op: &Op) -> Op {
         let blur = |value: &mut String| {
             if !self.values_seen.contains(value.as_str()) {
                 *value = UNSEEN.to_string();
@@ -403,8 +422,8 @@ impl<'o> Engine<'o> {
             Op::Txn {
                 then, otherwise, ..
             } => {
-                for act in then.iter_mut().chain(otherwise) {
-                    if let crate::ops::Act::Put { value, .. } = act {
+                for step in then.iter_mut().chain(otherwise) {
+                    if let crate::ops::Act::Put { value, .. } = step {
                         blur(value);
                     }
                 }
@@ -421,16 +440,17 @@ impl<'o> Engine<'o> {
         op
     }
 
-    /// Whether from a store on an unanswered operation may change a key at a revision.
+    /// Returns whether, starting from `store`, the indeterminate write `change` can happen at
+    /// revision `at`.
     pub(super) fn may_change_at<'r>(
         &self,
-        change: &MayChange<'_>,
+        change: &CandidateWrite<'_>,
         at: u64,
-        (lookahead, store): (&Lookahead<'_>, &Possible),
+        (lookahead, store): (&Lookahead<'_>, &SearchState),
         reach: impl FnOnce() -> &'r Reach,
     ) -> bool {
         let unused = |(class, nth)| store.used.get(&class).is_none_or(|used| nth >= *used);
-        let left = if let Place::Member(class, nth) = change.place {
+        let left = if let Slot::Member(class, nth) = change.slot {
             unused((class, nth))
         } else {
             true
@@ -442,48 +462,52 @@ impl<'o> Engine<'o> {
             && self.is_consistent(change, at, lookahead)
     }
 
-    fn may_be_at(&self, change: &MayChange<'_>, at: u64) -> bool {
-        let place = match change.place {
-            Place::Pinned(pinned) => pinned == at,
-            Place::Member(..) => !self.pinned.contains_key(&at),
+    fn may_be_at(&self, change: &CandidateWrite<'_>, at: u64) -> bool {
+        let fits_slot = match change.slot {
+            Slot::Pinned(pinned) => pinned == at,
+            Slot::Member(..) => !self.pinned.contains_key(&at),
         };
-        place && self.may_write(change.op, at)
+        fits_slot && self.may_write(change.op, at)
     }
 
-    /// Whether everything that an unanswered operation leaves at a revision is as it is seen afterwards, or somebody may change it again
-    /// before that.
-    fn is_consistent(&self, change: &MayChange<'_>, at: u64, lookahead: &Lookahead<'_>) -> bool {
-        let place = (change.op, change.case(), at);
-        if let Some(known) = self.consistent.borrow().get(&place) {
+    /// Returns whether each key that `change` writes at revision `at` matches its next read, or can
+    /// be overwritten again before that read.
+    fn is_consistent(
+        &self,
+        change: &CandidateWrite<'_>,
+        at: u64,
+        lookahead: &Lookahead<'_>,
+    ) -> bool {
+        let cache_key = (change.op, change.case(), at);
+        if let Some(known) = self.consistent.borrow().get(&cache_key) {
             return *known;
         }
-        let is = leaves(&self.ops[change.op].ask, change.case())
+        let is = writes_of(&self.ops[change.op].ask, change.case())
             .into_iter()
             .all(|(key, value)| {
-                let Some((by, seen, written)) = lookahead.shown(key, at) else {
+                let Some((by, seen, written)) = lookahead.next_expected(key, at) else {
                     return true;
                 };
-                let again = |other: &MayChange<'_>| {
-                    let may = |hole: &u64| {
-                        written.is_none_or(|written| written == *hole)
-                            && self.may_be_at(other, *hole)
+                let again = |other: &CandidateWrite<'_>| {
+                    let may = |gap: &u64| {
+                        written.is_none_or(|written| written == *gap) && self.may_be_at(other, *gap)
                     };
                     other.op != change.op
-                        && seen.is(other.value)
+                        && seen.matches(other.value)
                         && lookahead
-                            .holes
+                            .gaps
                             .range(at + 1..)
-                            .take_while(|hole| **hole <= by)
+                            .take_while(|gap| **gap <= by)
                             .any(may)
                 };
-                (seen.is(value) && written.is_none_or(|written| written == at))
+                (seen.matches(value) && written.is_none_or(|written| written == at))
                     || self.may_change.get(key).into_iter().flatten().any(again)
             });
-        self.consistent.borrow_mut().insert(place, is);
+        self.consistent.borrow_mut().insert(cache_key, is);
         is
     }
 
-    /// Whether an operation was asked before anybody saw this revision.
+    /// Returns whether `op` was invoked before any client observed `revision`.
     pub(super) fn in_time(&self, op: usize, revision: u64) -> bool {
         let first_seen = self
             .seen_by
@@ -493,7 +517,8 @@ impl<'o> Engine<'o> {
         self.ops[op].invoked_at < first_seen
     }
 
-    /// Whether an unanswered operation may have written this revision: it was asked before anybody saw it.
+    /// Returns whether the indeterminate write `op` may have created `revision`: it was invoked in
+    /// time, and no later read shows its keys as last written earlier.
     pub(super) fn may_write(&self, op: usize, revision: u64) -> bool {
         let overwritten = |key: &str| {
             let next_read = self
@@ -502,7 +527,7 @@ impl<'o> Engine<'o> {
                 .and_then(|reads| reads.range(revision..).next());
             next_read.is_none_or(|(_, written)| *written >= revision)
         };
-        // A transaction may change less than it could.
+        // A transaction may write only some of its keys, so later reads do not exclude it.
         let is_txn = matches!(self.ops[op].ask, Op::Txn { .. });
         self.in_time(op, revision)
             && (is_txn

@@ -1,10 +1,10 @@
-//! What there is where no order is left: the stores that are possible there, and why no call that was open leads on.
+//! Explains a contradiction: the possible states of the store, and why no pending call resolves it.
 
 use super::{
     super::store::{State, Store, modified},
-    BRIEF_OF, Contradiction, Step,
+    BRIEF_SEARCH_MAX_OPS, Contradiction, Step,
     engine::Engine,
-    possible::Possible,
+    possible::SearchState,
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
@@ -12,34 +12,35 @@ use squall_collections::Lookup;
 use squall_linear::Model;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// No more stores are told of.
+/// The maximum number of store states in an explanation.
 const STATES_MAX: usize = 5;
 
-/// No more keys of a store, and no more calls that were open.
-const MAX: usize = 12;
+/// The maximum number of keys, and of pending calls, shown for one state.
+const MAX_ITEMS: usize = 12;
 
-/// What there is where no order is left.
+/// The explanation of a contradiction.
 #[derive(Debug, Default)]
-pub(in super::super) struct Scene {
-    /// The stores, as far as the call that cannot happen is about them; and how many ways to them there are.
+pub(in super::super) struct Explanation {
+    /// The possible states of the store, restricted to the keys of the failing call.
     pub(in super::super) states: Vec<String>,
+    /// The total number of possible states, including those not shown.
     pub(in super::super) states_in_all: usize,
-    /// The calls that were open when it was, and may have changed something.
+    /// The calls that overlapped the failing call and may have written.
     pub(in super::super) open: Vec<OpId>,
-    /// From each store, why none of these leads on.
+    /// For each state, the reason that no pending call explains the response.
     pub(in super::super) why: Vec<String>,
 }
 
-/// Looks at where it ends.
+/// Builds the explanation of `conflict`.
 pub(in super::super) fn explanation(
     ops: &[CompletedOp],
     out_of_model: &OutOfModel,
-    clash: &Contradiction,
-) -> Scene {
-    let culprit = &ops[clash.culprit];
+    conflict: &Contradiction,
+) -> Explanation {
+    let culprit = &ops[conflict.culprit];
     let was_open = |(i, op): &(usize, &CompletedOp)| {
         let meets = op.invoked_at < culprit.ended_at && op.ended_at > culprit.invoked_at;
-        *i != clash.culprit && meets && op.ask.may_write() && !matches!(op.end, OpEnd::Fail(_))
+        *i != conflict.culprit && meets && op.ask.may_write() && !matches!(op.end, OpEnd::Fail(_))
     };
     let open: Vec<usize> = ops
         .iter()
@@ -47,88 +48,90 @@ pub(in super::super) fn explanation(
         .filter(was_open)
         .map(|(i, _)| i)
         .collect();
-    let mut explanation = Scene {
+    let mut explanation = Explanation {
         open: open.iter().map(|i| ops[*i].id).collect(),
-        states_in_all: clash.ways_in_all,
-        ..Scene::default()
+        states_in_all: conflict.path_count,
+        ..Explanation::default()
     };
-    if clash.ways.is_empty() {
-        // Nobody replayed anything: two answers exclude each other, whatever the store held.
-        let or_later = if matches!(clash.witness.kind, "stale-read" | "write-in-the-past") {
+    if conflict.paths.is_empty() {
+        // There was no replay, because two responses contradict each other in any state.
+        let or_later = if matches!(conflict.witness.kind, "stale-read" | "write-in-the-past") {
             " or later"
         } else {
             ""
         };
         (explanation.states, explanation.states_in_all) =
-            (vec![format!("revision {}{or_later}", clash.until)], 1);
+            (vec![format!("revision {}{or_later}", conflict.until)], 1);
         return explanation;
     }
     let claim = |(i, op): (usize, &CompletedOp)| {
         Some((op.position?, i)).filter(|_| op.output().is_some_and(|o| modified(&op.ask, o)))
     };
-    let there = There {
+    let explainer = Explainer {
         ops,
-        clash,
+        conflict,
         claims: ops.iter().enumerate().filter_map(claim).collect(),
-        engine: if ops.len() > BRIEF_OF {
+        engine: if ops.len() > BRIEF_SEARCH_MAX_OPS {
             None
         } else {
             Engine::new(ops, out_of_model).ok()
         },
     };
-    let mut told: BTreeSet<String> = BTreeSet::new();
-    for way in &clash.ways {
-        let store = there.store(way);
-        let shown = there.show(&store);
-        if told.insert(shown.clone()) {
-            explanation.why.push(there.why(way, &store, &shown, &open));
+    let mut seen: BTreeSet<String> = BTreeSet::new();
+    for path in &conflict.paths {
+        let store = explainer.store(path);
+        let shown = explainer.show(&store);
+        if seen.insert(shown.clone()) {
+            explanation
+                .why
+                .push(explainer.explain_state(path, &store, &shown, &open));
             explanation.states.push(shown);
         }
         if explanation.states.len() == STATES_MAX {
             break;
         }
     }
-    // Where several ways lead to what looks the same from here, they are one.
-    if clash.ways.len() == clash.ways_in_all && told.len() < STATES_MAX {
-        explanation.states_in_all = told.len();
+    // Count paths that lead to the same displayed state only once.
+    if conflict.paths.len() == conflict.path_count && seen.len() < STATES_MAX {
+        explanation.states_in_all = seen.len();
     }
     explanation
 }
 
-struct There<'o> {
+struct Explainer<'o> {
     ops: &'o [CompletedOp],
-    clash: &'o Contradiction,
+    conflict: &'o Contradiction,
     claims: Lookup<u64, usize>,
     engine: Option<Engine<'o>>,
 }
 
-impl There<'_> {
-    /// The store that a way leads to.
-    fn store(&self, way: &[Step]) -> State {
-        let filled: Lookup<u64, usize> = way
+impl Explainer<'_> {
+    /// Replays `path` and returns the resulting store.
+    fn store(&self, path: &[Step]) -> State {
+        let filled: Lookup<u64, usize> = path
             .iter()
             .filter_map(|step| Some((step.revision, step.op?)))
             .collect();
         let mut state = State::default();
-        for revision in 2..=self.clash.until {
+        for revision in 2..=self.conflict.until {
             if let Some(i) = self.claims.get(&revision).or_else(|| filled.get(&revision)) {
                 state.apply(&self.ops[*i].ask);
             }
-            // What is out of the model changes none of these keys.
+            // An external revision changes none of the modelled keys.
             state.revision = revision;
         }
         state
     }
 
-    /// The keys that the call which cannot happen is about.
+    /// Returns the keys that are relevant to the failing call.
     fn keys(&self, store: &State) -> BTreeSet<String> {
-        let culprit = &self.ops[self.clash.culprit];
+        let culprit = &self.ops[self.conflict.culprit];
         let (Op::Range { prefix, .. }, Some(Output::Ranged { kvs })) =
             (&culprit.ask, culprit.output())
         else {
             return culprit.ask.keys().into_iter().map(str::to_string).collect();
         };
-        // Of a range, those that it shows otherwise than they are.
+        // For a range read, show only the keys whose result differs from the store.
         let held: BTreeMap<String, String> = store
             .range(prefix)
             .into_iter()
@@ -157,43 +160,47 @@ impl There<'_> {
             Some((value, written)) => format!("{key} = {value} (written at revision {written})"),
             None => format!("no {key}"),
         };
-        let some: Vec<String> = keys.iter().take(MAX).map(held).collect();
-        let more = if keys.len() > MAX {
-            format!(", and {} more keys", keys.len() - MAX)
+        let some: Vec<String> = keys.iter().take(MAX_ITEMS).map(held).collect();
+        let more = if keys.len() > MAX_ITEMS {
+            format!(", and {} more keys", keys.len() - MAX_ITEMS)
         } else {
             String::new()
         };
-        format!("revision {}: {}{more}", self.clash.until, some.join(", "))
+        format!(
+            "revision {}: {}{more}",
+            self.conflict.until,
+            some.join(", ")
+        )
     }
 
-    /// Why none of the calls that were open leads on from this store.
-    fn why(&self, way: &[Step], store: &State, shown: &str, open: &[usize]) -> String {
-        let culprit = &self.ops[self.clash.culprit];
+    /// Describes why none of the pending calls explains the response, starting from `store`.
+    fn explain_state(&self, path: &[Step], store: &State, shown: &str, open: &[usize]) -> String {
+        let culprit = &self.ops[self.conflict.culprit];
         let keys = self.keys(store);
-        // A revision that nobody can have written might be of any of them.
-        let any = self.clash.witness.kind == "unexplained-revision";
+        // Any pending write is a candidate for an unexplained revision, whatever its keys.
+        let any = self.conflict.witness.kind == "unexplained-revision";
         let touches =
             |i: &&usize| any || self.ops[**i].changes().iter().any(|c| keys.contains(c.key));
         let relevant: Vec<usize> = open.iter().filter(touches).copied().collect();
         let others = open.len() - relevant.len();
-        let taken: Lookup<usize, u64> = way
+        let taken: Lookup<usize, u64> = path
             .iter()
             .filter_map(|step| Some((step.op?, step.revision)))
             .collect();
         let (happened, relevant): (Vec<usize>, Vec<usize>) =
             relevant.into_iter().partition(|i| taken.contains_key(i));
-        // Those that were asked for last are likelier to be what one looks for.
+        // List the most recently invoked calls first, since they are the most likely to matter.
         let mut texts: Vec<String> = relevant
             .iter()
             .rev()
-            .take(MAX)
-            .map(|i| self.cannot(*i, store))
+            .take(MAX_ITEMS)
+            .map(|i| self.explain_pending(*i, store))
             .collect();
-        let more = relevant.len().saturating_sub(MAX);
+        let more = relevant.len().saturating_sub(MAX_ITEMS);
         texts.extend((more > 0).then(|| format!("and {more} more")));
         if let Some(last) = happened.iter().filter_map(|i| taken.get(i)).max() {
             texts.push(format!(
-                "{} of unknown outcome took effect, the last at revision {last}",
+                "{} write(s) of unknown outcome took effect, the last at revision {last}",
                 happened.len()
             ));
         }
@@ -212,11 +219,11 @@ impl There<'_> {
         } else {
             texts.join("; ")
         };
-        let answer = culprit.output().map(|output| Answer {
+        let response = culprit.output().map(|output| Answer {
             output: output.clone(),
             position: culprit.position,
         });
-        let call = Store.show_call(&culprit.ask, answer.as_ref());
+        let call = Store.show_call(&culprit.ask, response.as_ref());
         let direct = if any {
             "was observed, but no write leads to it"
         } else {
@@ -225,9 +232,9 @@ impl There<'_> {
         format!("at {shown}: `{call}` {direct}; {rest}")
     }
 
-    /// Why a call that was open cannot be what comes next.
-    fn cannot(&self, i: usize, store: &State) -> String {
-        let (op, next) = (&self.ops[i], self.clash.until + 1);
+    /// Describes why the pending call `ops[i]` cannot create the next revision.
+    fn explain_pending(&self, i: usize, store: &State) -> String {
+        let (op, next) = (&self.ops[i], self.conflict.until + 1);
         let call = format!("{} `{}`", op.id, op.ask);
         if let (Some(revision), Some(_)) = (op.position, op.output()) {
             return match revision {
@@ -270,8 +277,11 @@ impl There<'_> {
             if !engine.may_write(i, next) {
                 return format!("{call} would be visible to later reads of its keys");
             }
-            if let Err(wrong) = engine.hold_reads(next, &Possible::of(after)) {
-                return format!("after {call}, {}", engine.tell(wrong).witness.summary);
+            if let Err(wrong) = engine.check_reads(next, &SearchState::of(after)) {
+                return format!(
+                    "after {call}, {}",
+                    engine.explain_dead_end(wrong).witness.summary
+                );
             }
         }
         format!("{call} leads to revision {next}, which does not explain the response either")

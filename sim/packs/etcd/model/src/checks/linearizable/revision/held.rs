@@ -1,70 +1,69 @@
-//! Answers held against a store that is possible, and what is told of one that does not fit.
+//! Checks responses against a candidate store, and describes mismatches.
 
 use super::{
     super::store::agrees,
-    Contradiction, clash,
-    engine::{Engine, UNSEEN, shown},
-    possible::Possible,
-    told,
+    Contradiction, contradiction, describe_op,
+    engine::{Engine, UNSEEN, collect_values},
+    possible::SearchState,
 };
 use crate::ops::{Changes as _, CompletedOp, Op, Output};
 use std::collections::BTreeSet;
 
-/// Why an attempt ends.
+/// The reason that a search path cannot continue.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum End {
-    /// An answer is not that of the store.
+pub(super) enum DeadEnd {
+    /// A response differs from the one that the store gives.
     Wrong {
         kind: &'static str,
         culprit: usize,
         revision: u64,
-        says: Output,
+        expected: Output,
         until: u64,
     },
-    /// Nobody can have written this revision.
+    /// No write can have created this revision.
     Unexplained(u64),
 }
 
 impl Engine<'_> {
-    /// In words.
-    pub(super) fn tell(&self, end: End) -> Contradiction {
+    /// Converts a dead end to a contradiction with a witness.
+    pub(super) fn explain_dead_end(&self, end: DeadEnd) -> Contradiction {
         match end {
-            End::Wrong {
+            DeadEnd::Wrong {
                 kind,
                 culprit,
                 revision,
-                says,
+                expected,
                 until,
-            } => self.wrong(kind, culprit, revision, &says, until),
-            End::Unexplained(revision) => self.unexplained(revision),
+            } => self.wrong_result(kind, culprit, revision, &expected, until),
+            DeadEnd::Unexplained(revision) => self.unexplained(revision),
         }
     }
 
     fn unexplained(&self, revision: u64) -> Contradiction {
-        // Who saw it, or a later one?
-        let told_of = self
+        // Blame the first operation that observed this revision or a later one.
+        let observers = self
             .ops
             .iter()
             .enumerate()
             .filter(|(_, op)| op.position.is_some_and(|r| r >= revision));
-        let (seen, op) = told_of
+        let (seen, op) = observers
             .min_by_key(|(_, op)| (op.position, op.ended_at))
-            .expect("no more is replayed than was told");
+            .expect("the replay stops at the last observed revision");
         let summary = format!(
             "no operation can have written revision {revision}: no write of unknown outcome fits"
         );
-        clash(
+        contradiction(
             self.ops,
             seen,
             "unexplained-revision",
             summary,
-            (vec![told(op)], vec![op.id]),
+            (vec![describe_op(op)], vec![op.id]),
             revision - 1,
         )
     }
 
-    /// What was read at this revision, then or later, is held against the store.
-    pub(super) fn hold_reads(&self, revision: u64, store: &Possible) -> Result<(), End> {
+    /// Checks all reads of `revision`, including historical ones, against `store`.
+    pub(super) fn check_reads(&self, revision: u64, store: &SearchState) -> Result<(), DeadEnd> {
         let now = self
             .readers
             .get(&revision)
@@ -83,23 +82,24 @@ impl Engine<'_> {
             if is_past != past {
                 continue;
             }
-            // What changes nothing here would change nothing in a copy; most only look.
-            let (says, reached) = match store.state.look(&op.ask) {
-                Some(says) => (says, store.state.revision),
+            // Plain reads need no copy of the store. Other operations are applied to a copy, which
+            // must not change.
+            let (expected, reached) = match store.state.read(&op.ask) {
+                Some(expected) => (expected, store.state.revision),
                 None => {
                     let mut after = store.state.clone();
                     (after.apply(&op.ask), after.revision)
                 }
             };
-            if !agrees(&says, op.output().expect("a reader was answered"))
+            if !agrees(&expected, op.output().expect("every reader has a response"))
                 || (!past && reached != revision)
             {
                 let kind = if past { "wrong-past" } else { "wrong-answer" };
-                return Err(End::Wrong {
+                return Err(DeadEnd::Wrong {
                     kind,
                     culprit: i,
                     revision,
-                    says,
+                    expected,
                     until: revision,
                 });
             }
@@ -107,7 +107,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    fn wrong(
+    fn wrong_result(
         &self,
         kind: &'static str,
         culprit: usize,
@@ -116,23 +116,26 @@ impl Engine<'_> {
         until: u64,
     ) -> Contradiction {
         let op = &self.ops[culprit];
-        // Values that nobody ever saw are one to the search.
+        // The search replaced all unobserved values with one placeholder.
         let expected = expected
             .to_string()
             .replace(UNSEEN, "a value that was never read");
         let summary = format!(
             "{}, but the correct result at revision {revision} is `{expected}`",
-            told(op)
+            describe_op(op)
         );
         let mut details = Vec::new();
-        // Who last wrote what it is about, as far as that is known.
+        // Include the last successful writes to the operation's keys.
         let mut ids = BTreeSet::new();
         let touches = |other: &CompletedOp| match &op.ask {
             Op::Range { prefix, .. } => other
                 .changes()
                 .iter()
                 .any(|c| c.key.starts_with(prefix.as_str())),
-            ask => other.changes().iter().any(|c| ask.keys().contains(&c.key)),
+            request => other
+                .changes()
+                .iter()
+                .any(|c| request.keys().contains(&c.key)),
         };
         for (r, i) in self
             .claims
@@ -141,13 +144,13 @@ impl Engine<'_> {
             .filter(|(_, i)| touches(&self.ops[**i]))
             .take(3)
         {
-            details.push(format!("revision {r}: {}", told(&self.ops[*i])));
+            details.push(format!("revision {r}: {}", describe_op(&self.ops[*i])));
             ids.insert(self.ops[*i].id);
         }
-        // And whoever wrote what it saw.
+        // Also include the writers of the values that it returned.
         let mut values = BTreeSet::new();
         if let Some(output) = op.output() {
-            shown(output, &mut values);
+            collect_values(output, &mut values);
         }
         let wrote = |other: &&CompletedOp| {
             other
@@ -157,7 +160,7 @@ impl Engine<'_> {
         };
         ids.extend(self.ops.iter().filter(wrote).map(|other| other.id).take(12));
         ids.insert(op.id);
-        clash(
+        contradiction(
             self.ops,
             culprit,
             kind,

@@ -1,26 +1,29 @@
-//! The revision engine: every answer carries the store's revision, and revisions are the order.
+//! An exact linearizability check for histories in which every response reports a revision.
 //!
 //! ```text
 //!   revision   2       3       4       5       6
-//!   written by c1      c3      ?       c2      c1          ? : an operation that nobody saw return
+//!   written by c1      c3      ?       c2      c1          ?: a write with an unknown outcome
 //!   read by            c2              c4, c1
 //! ```
 //!
-//! 1. *Real time*: an operation that began after another one ended has no lower revision (and, if it
-//!    changed something, a higher one). One pass with a running maximum.
-//! 2. *Replay*: the store is rebuilt revision by revision; every answer is held against it. A revision
-//!    that no answered write claims (a hole) was written by one of those of unknown outcome: those that a
-//!    read saw are pinned to the revision that it told; among the others choices are tried, depth first,
-//!    and none twice from the same store.
+//! The specification ([`super::store`]) counts revisions, so any linearization is in revision
+//! order. The check has two phases:
 //!
-//! It is exact: a linearization must be in order of revision, since the specification
-//! ([`super::store`]) counts them. Interchangeable choices are made once: operations of unknown outcome
-//! that do the same, with values that nobody ever saw, are used in order of their invocation. (If a later
-//! one could fill a hole, so could an earlier one, and what is left can fill what the other would have.)
+//! 1. *Real time*: an operation that began after another one ended must not have a lower revision,
+//!    and a write must have a higher one. This is one pass with a running maximum.
+//! 2. *Replay*: the store is rebuilt revision by revision, and every response is checked against
+//!    it. A revision that no response claims (a *gap*) must come from a write with an unknown
+//!    outcome (an *indeterminate* write). If a read reported the revision of such a write, the
+//!    write is *pinned* there. The others are tried depth first, and no state is visited twice.
 //!
-//! A choice is not tried where later answers exclude it ([`super::lookahead`]), where what must happen cannot any more under its
-//! conditions ([`reach`]), or where there is no order or no room for all that must ([`required`]). Without holes, time is
-//! linear in the history; the number of steps is bounded, and passing the bound is `unknown`.
+//! Indeterminate writes that differ only in values that were never read form a *class*, whose
+//! members are used in order of invocation. This loses nothing: an earlier member can fill any gap
+//! that a later one can.
+//!
+//! The search prunes a choice if later responses exclude it ([`super::lookahead`]), if the
+//! condition of a required write can no longer hold ([`reach`]), or if the required writes have no
+//! valid order or too few gaps ([`required`]). Without gaps it takes linear time. The number of
+//! steps is bounded, and exceeding the bound gives `unknown`.
 
 mod engine;
 mod explanation;
@@ -34,7 +37,7 @@ mod tally;
 
 use super::{
     log::{Log, NONE},
-    quick::{Impossible, ReplayFailure, witness},
+    quick::{Impossible, ReplayFailure, find_linearization},
     store::modified,
 };
 use crate::checks::{Verdict, Witness, out_of_model::OutOfModel};
@@ -42,101 +45,109 @@ use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output, SimTime};
 use engine::Engine;
 pub(super) use explanation::explanation;
 use squall_linear::frontier::Watchdog;
-pub(super) use tally::ASKED_EVERY;
+pub(super) use tally::WATCHDOG_INTERVAL;
 
-/// How a store came about: who filled which revision, and when that was asked for.
+/// One choice on a search path: the write that fills a gap, and the history index of its
+/// invocation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Step {
     revision: u64,
-    /// `None`: something that is out of the model.
+    /// The index of the write, or `None` for an external revision.
     op: Option<usize>,
-    asked: usize,
+    invoked_at: usize,
 }
 
-/// Why a history is not accepted.
+/// The reason that a history was not shown to be linearizable.
 #[derive(Debug)]
-pub(super) enum Refused {
-    /// It is not known whether it has an order; why.
+pub(super) enum CheckFailure {
+    /// The check was inconclusive, for the given reason.
     Unknown(String),
-    /// It has none.
+    /// The history is not linearizable.
     Invalid(Box<Contradiction>),
 }
 
-/// Where no order is left.
+/// The point at which no linearization can continue.
 #[derive(Debug)]
 pub(super) struct Contradiction {
     pub(super) witness: Witness,
-    /// The place of the call whose answer cannot be.
+    /// The index of the operation whose response cannot be explained.
     pub(super) culprit: usize,
-    /// The last revision of which there is a store.
+    /// The last revision for which a consistent store exists.
     until: u64,
-    /// Some of the ways in which that store may have come about; none where nobody looked.
-    ways: Vec<Vec<Step>>,
-    /// How many there are, as far as is known.
-    ways_in_all: usize,
+    /// Some of the search paths that lead to that revision. Empty if no replay was needed.
+    paths: Vec<Vec<Step>>,
+    /// The total number of such paths that the search found.
+    path_count: usize,
 }
 
-impl From<Refused> for Verdict {
-    fn from(refused: Refused) -> Verdict {
+impl From<CheckFailure> for Verdict {
+    fn from(refused: CheckFailure) -> Verdict {
         match refused {
-            Refused::Unknown(why) => Verdict::Unknown(why),
-            Refused::Invalid(clash) => Verdict::Invalid(Box::new(clash.witness)),
+            CheckFailure::Unknown(why) => Verdict::Unknown(why),
+            CheckFailure::Invalid(conflict) => Verdict::Invalid(Box::new(conflict.witness)),
         }
     }
 }
 
-/// Who wrote the revisions that nobody claims: the places of operations of unknown outcome; `None`: something that is out of the model.
+/// Each gap with the index of the indeterminate write that fills it, or `None` for an external
+/// revision.
 pub(super) type Fills = Vec<(u64, Option<usize>)>;
 
-/// Judges operations of which every answered one carries a revision.
+/// Checks `ops` for linearizability, and returns the write that fills each gap. Every response must
+/// have a revision.
 ///
 /// # Errors
-/// What is wrong, or why it is not known.
-pub(super) fn judge(
+/// If the history is not linearizable, or the check is inconclusive.
+pub(super) fn check_history(
     ops: &[CompletedOp],
     out_of_model: &OutOfModel,
-    go_on: Watchdog<'_>,
-) -> Result<Fills, Refused> {
-    // Most histories have a witness that is found in one pass.
+    watchdog: Watchdog<'_>,
+) -> Result<Fills, CheckFailure> {
+    // The single-pass replay succeeds for most histories.
     let Ok(log) = Log::of(ops) else {
-        return search(ops, out_of_model, false, go_on);
+        return search(ops, out_of_model, false, watchdog);
     };
-    match witness(&log, out_of_model, foreign_floor(ops, out_of_model), go_on) {
+    match find_linearization(
+        &log,
+        out_of_model,
+        external_floor(ops, out_of_model),
+        watchdog,
+    ) {
         Ok(filled) => {
-            let place = |row: u32| (row != NONE).then(|| log.places[row as usize] as usize);
+            let index = |row: u32| (row != NONE).then(|| log.op_indices[row as usize] as usize);
             Ok(filled
                 .into_iter()
-                .map(|(revision, row)| (revision, place(row)))
+                .map(|(revision, row)| (revision, index(row)))
                 .collect())
         }
-        Err(ReplayFailure::Unsure) => search(ops, out_of_model, false, go_on),
+        Err(ReplayFailure::Unsure) => search(ops, out_of_model, false, watchdog),
         Err(ReplayFailure::Stopped(revision)) => Err(stopped(revision)),
         Err(ReplayFailure::Impossible(why)) => {
-            // The search tells more, where it comes to an end soon.
-            let told = if ops.len() > BRIEF_OF {
+            // The exact search gives a better explanation, if it finishes quickly.
+            let detailed = if ops.len() > BRIEF_SEARCH_MAX_OPS {
                 None
             } else {
-                search(ops, out_of_model, true, go_on).err()
+                search(ops, out_of_model, true, watchdog).err()
             };
-            Err(told
-                .filter(|told| matches!(told, Refused::Invalid(_)))
+            Err(detailed
+                .filter(|detailed| matches!(detailed, CheckFailure::Invalid(_)))
                 .unwrap_or_else(|| impossible(ops, &log, &why)))
         }
     }
 }
 
-/// Of more operations than this no brief search is made: it would take longer than what it adds is worth.
-const BRIEF_OF: usize = 20_000;
+/// The number of operations above which a brief search for a better explanation costs too much.
+const BRIEF_SEARCH_MAX_OPS: usize = 20_000;
 
-fn stopped(revision: u64) -> Refused {
-    Refused::Unknown(format!(
+fn stopped(revision: u64) -> CheckFailure {
+    CheckFailure::Unknown(format!(
         "the check was stopped at revision {revision}; every earlier response is linearizable"
     ))
 }
 
-/// The operations in an order that explains every answer: each revision's write, and then those who saw it.
+/// Returns the linearization that `fills` implies: each revision's write, followed by its reads.
 pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
-    let answered = ops.iter().filter_map(|op| {
+    let completed = ops.iter().filter_map(|op| {
         Some((
             (
                 op.position?,
@@ -148,19 +159,19 @@ pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
     });
     let filled = fills
         .iter()
-        .filter_map(|(revision, place)| Some(((*revision, false, 0), ops[(*place)?].id)));
-    let mut all: Vec<_> = answered.chain(filled).collect();
+        .filter_map(|(revision, index)| Some(((*revision, false, 0), ops[(*index)?].id)));
+    let mut all: Vec<_> = completed.chain(filled).collect();
     all.sort();
     all.into_iter().map(|(_, id)| id).collect()
 }
 
-/// An answer tells of a key what nobody can have written.
-fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
+/// Builds the contradiction for a response that shows a value that no write can have produced.
+fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure {
     let Impossible {
         revision, since, ..
     } = *why;
-    let place = |row: u32| log.places[row as usize] as usize;
-    let culprit = place(why.row);
+    let index = |row: u32| log.op_indices[row as usize] as usize;
+    let culprit = index(why.row);
     let op = &ops[culprit];
     let key = log.keys.text(why.key);
     let holds = if why.value == NONE {
@@ -170,7 +181,7 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
     };
     let summary = format!(
         "{}, but {key} cannot be {holds} at revision {revision}",
-        told(op)
+        describe_op(op)
     );
     let wrote = |o: &&CompletedOp| {
         let claims = o.position == Some(since);
@@ -178,11 +189,11 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
     };
     let last = ops.iter().find(wrote);
     let mut details: Vec<String> = last
-        .map(|o| format!("revision {since}: {}", told(o)))
+        .map(|o| format!("revision {since}: {}", describe_op(o)))
         .into_iter()
         .collect();
     details.push(format!(
-        "it had another value at revision {since}, and no write of unknown outcome fits between that and revision {revision}"
+        "{key} had another value at revision {since}, and no write of unknown outcome can have changed it by revision {revision}"
     ));
     if why.filled.as_ref().is_some_and(|filled| !filled.is_empty()) {
         details.push(
@@ -198,53 +209,55 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> Refused {
     };
     let step = |(revision, row): &(u64, u32)| Step {
         revision: *revision,
-        op: (*row != NONE).then(|| place(*row)),
-        asked: 0,
+        op: (*row != NONE).then(|| index(*row)),
+        invoked_at: 0,
     };
-    let ways: Vec<Vec<Step>> = why
+    let paths: Vec<Vec<Step>> = why
         .filled
         .iter()
         .map(|filled| filled.iter().map(step).collect())
         .collect();
-    Refused::Invalid(Box::new(Contradiction {
-        ways_in_all: ways.len(),
-        ways,
-        ..clash(ops, culprit, kind, summary, (details, ids), revision)
+    CheckFailure::Invalid(Box::new(Contradiction {
+        path_count: paths.len(),
+        paths,
+        ..contradiction(ops, culprit, kind, summary, (details, ids), revision)
     }))
 }
 
-/// The highest revision that anybody had been told before the first of what is out of the model was asked for.
-pub(super) fn foreign_floor(ops: &[CompletedOp], out_of_model: &OutOfModel) -> u64 {
+/// Returns the highest revision observed before the first operation that may have consumed an
+/// external revision was invoked.
+pub(super) fn external_floor(ops: &[CompletedOp], out_of_model: &OutOfModel) -> u64 {
     ops.iter()
-        .filter(|op| op.ended_at < out_of_model.from)
+        .filter(|op| op.ended_at < out_of_model.first_invoked_at)
         .filter_map(|op| op.position)
         .max()
         .unwrap_or(0)
 }
 
-/// The exact search, which also explains. A brief one gives up soon.
+/// Runs the exact search. If `brief` is true, it gives up after a few choices.
 ///
 /// # Errors
-/// What is wrong, or why it is not known.
+/// If the history is not linearizable, or the search exceeds its limits.
 pub(super) fn search(
     ops: &[CompletedOp],
     out_of_model: &OutOfModel,
     brief: bool,
-    go_on: Watchdog<'_>,
-) -> Result<Fills, Refused> {
-    let fills = Engine::new(ops, out_of_model)?.replay(brief, go_on)?;
+    watchdog: Watchdog<'_>,
+) -> Result<Fills, CheckFailure> {
+    let fills = Engine::new(ops, out_of_model)?.replay(brief, watchdog)?;
     Ok(fills
         .into_iter()
         .map(|step| (step.revision, step.op))
         .collect())
 }
 
-fn is_unknown<T>(found: &Result<T, Refused>) -> bool {
-    matches!(found, Err(Refused::Unknown(_)))
+fn is_unknown<T>(found: &Result<T, CheckFailure>) -> bool {
+    matches!(found, Err(CheckFailure::Unknown(_)))
 }
 
-/// The answer of the call at `culprit` cannot be; `until`: the last revision of which there is a store.
-fn clash(
+/// Builds a contradiction for the response of `ops[culprit]`. `until` is the last revision for
+/// which a consistent store exists.
+fn contradiction(
     ops: &[CompletedOp],
     culprit: usize,
     kind: &'static str,
@@ -256,7 +269,7 @@ fn clash(
         kind,
         summary,
         details,
-        at: ended(&ops[culprit]),
+        at: end_time(&ops[culprit]),
         ops: ids,
         surviving: vec![],
     };
@@ -264,12 +277,12 @@ fn clash(
         witness,
         culprit,
         until,
-        ways: vec![],
-        ways_in_all: 0,
+        paths: vec![],
+        path_count: 0,
     }
 }
 
-fn ended(op: &CompletedOp) -> SimTime {
+fn end_time(op: &CompletedOp) -> SimTime {
     if let OpEnd::Ok(at, _) | OpEnd::Fail(at) = op.end {
         at
     } else {
@@ -277,15 +290,15 @@ fn ended(op: &CompletedOp) -> SimTime {
     }
 }
 
-fn told(op: &CompletedOp) -> String {
-    let answer = op
+fn describe_op(op: &CompletedOp) -> String {
+    let response = op
         .output()
         .map_or("unknown outcome".to_string(), Output::to_string);
     let revision = op
         .position
         .map_or(String::new(), |r| format!(" at revision {r}"));
     format!(
-        "{} {} by {} returned `{answer}`{revision}",
+        "{} {} by {} returned `{response}`{revision}",
         op.id, op.ask, op.client
     )
 }

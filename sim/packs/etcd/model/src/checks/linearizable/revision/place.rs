@@ -1,25 +1,29 @@
-//! Where an unanswered write may stand, and what it may leave there.
+//! Indeterminate writes as candidates for filling gaps.
 
-/// An unanswered write that may change a key.
-pub(super) struct MayChange<'o> {
+/// An indeterminate write that may change a given key.
+pub(super) struct CandidateWrite<'o> {
     pub(super) op: usize,
-    pub(super) place: Place,
-    /// What it leaves: the value, or nothing.
+    pub(super) slot: Slot,
+    /// The value that it writes, or `None` for a deletion.
     pub(super) value: Option<&'o str>,
-    /// If it does so under a condition: its number among the writers, and whether the condition must hold.
+    /// For a conditional write, its index in the `Conditions`, and whether this change is in the
+    /// branch where the condition holds.
     pub(super) condition: Option<(usize, bool)>,
 }
 
-impl MayChange<'_> {
-    /// In which case of its condition; without one, as if it held.
+impl CandidateWrite<'_> {
+    /// Returns whether this change requires its condition to hold. Unconditional writes return
+    /// true.
     pub(super) fn case(&self) -> bool {
         self.condition.is_none_or(|(_, succeeded)| succeeded)
     }
 }
 
-/// An unanswered write: pinned to a revision, or a member of a class, by its number.
+/// The role of an indeterminate write in the search.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Place {
+pub(super) enum Slot {
+    /// The write is pinned to this revision.
     Pinned(u64),
+    /// The index of the write's class, and its position in that class.
     Member(usize, usize),
 }

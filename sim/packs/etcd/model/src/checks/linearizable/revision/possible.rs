@@ -1,24 +1,24 @@
-//! A store that is possible at a revision.
+//! The state of the search at one revision.
 
 use super::super::store::State;
 use std::collections::BTreeMap;
 
-/// One store that is possible: and how many of each class of unanswered operations it took.
+/// A candidate store, and the number of indeterminate writes that it has used from each class.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Possible {
+pub(super) struct SearchState {
     pub(super) state: State,
     pub(super) used: BTreeMap<usize, usize>,
 }
 
-impl Possible {
-    pub(super) fn of(state: State) -> Possible {
-        Possible {
+impl SearchState {
+    pub(super) fn of(state: State) -> SearchState {
+        SearchState {
             state,
             used: BTreeMap::new(),
         }
     }
 
-    /// About how many bytes it takes.
+    /// Returns the approximate memory use in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.state.keys.len() * 64 + self.used.len() * 24 + 160
     }

@@ -1,32 +1,35 @@
-//! What can still come about from a store, as far as the conditions of swaps and transactions go.
+//! Computes which conditional writes can still happen from a given store.
 //!
 //! ```text
-//!   a holds 1        wanted of b: 2
-//!   left:  txn a = 1: b = 2      and      put a = 3
+//!   store:          a = 1
+//!   a later read:   b = 2
+//!   unused writes:  `if a = 1 then b = 2` and `put a = 3`
 //! ```
 //!
-//! With `put a = 3` nobody ever leaves 2 in `b`: `a` never holds 1 again. The search would find that out only at the answer that
-//! shows `b`, after every other way to fill the revisions before it.
+//! After `put a = 3`, `a` never holds 1 again, so nothing can write 2 to `b`. Without this analysis
+//! the search would notice only at the read of `b`, after trying every way to fill the gaps before
+//! it.
 //!
-//! It is the relaxation of planning: what once came about stays (Bonet and Geffner 2001). For each condition it is asked from which
-//! revision on it may hold, and for each write from which revision on it may happen: later than what it asks for. In any order that
-//! there is, each of these comes no sooner, so whatever is excluded here is excluded.
+//! This is the delete relaxation from automated planning (Bonet and Geffner 2001), in which a fact
+//! stays true once it is established. It gives the earliest revision at which each condition can
+//! hold and each write can happen. These are lower bounds for every real order, so pruning by them
+//! is sound.
 
-use super::{place::Place, possible::Possible};
+use super::{place::Slot, possible::SearchState};
 use crate::ops::{Act, Changes as _, CompletedOp, Op};
 use squall_collections::Lookup;
 use std::{collections::BTreeMap, ops::Range};
 
-/// What never comes about.
+/// The earliest revision of something that can never happen.
 const NEVER: u64 = u64::MAX;
 
-/// That a key holds what a condition asks for, or that it holds something else.
+/// The statement that `key` holds `value`, or that it does not if `holds` is false.
 struct Fact<'o> {
     key: &'o str,
     value: Option<&'o str>,
     holds: bool,
-    /// The revisions of acknowledged writes behind which it is so.
-    made: Vec<u64>,
+    /// The revisions of the successful writes that make this fact true.
+    established_at: Vec<u64>,
 }
 
 impl Fact<'_> {
@@ -35,39 +38,39 @@ impl Fact<'_> {
     }
 }
 
-/// What a write does in one of the two cases of its condition.
+/// One branch of a conditional write, in terms of indices of facts.
 #[derive(Default)]
 struct Branch {
-    /// What must hold: all of it, or one of it.
-    asks: Vec<usize>,
-    /// What holds afterwards.
-    makes: Vec<usize>,
+    /// The facts that select this branch: all of them for `then`, and any one for `otherwise`.
+    requires: Vec<usize>,
+    /// The facts that are true after this branch.
+    establishes: Vec<usize>,
 }
 
-/// A write of unknown outcome that has a condition, or makes that of another one true.
+/// An indeterminate write that has a condition or can satisfy another write's condition.
 struct Writer {
-    place: Place,
-    /// The first revision that it may have written, by time.
+    slot: Slot,
+    /// The earliest gap that the write can fill, given its invocation time.
     first: u64,
     then: Branch,
     otherwise: Branch,
 }
 
-/// The conditions of the writes of unknown outcome, and who may bring them about.
+/// The conditions of the indeterminate writes, and the writes that can satisfy them.
 #[derive(Default)]
 pub(super) struct Conditions<'o> {
     facts: Vec<Fact<'o>>,
     writers: Vec<Writer>,
-    /// The revisions that nobody claims.
-    holes: Vec<u64>,
+    /// The revisions that no response claims.
+    gaps: Vec<u64>,
 }
 
-/// From which revision on each writer may do what it does under its condition, and what otherwise.
+/// For each writer, the earliest revisions at which its `then` and `otherwise` branches can run.
 pub(super) struct Reach(Vec<(u64, u64)>);
 
-/// What an operation leaves in each key that it writes, in one of the two cases of its condition.
-pub(super) fn leaves(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>> {
-    let acts = match op {
+/// Returns the final value of each key that `op` writes if its condition evaluates to `succeeded`.
+pub(super) fn writes_of(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>> {
+    let steps = match op {
         Op::Txn { then, .. } if succeeded => then,
         Op::Txn {
             compare, otherwise, ..
@@ -81,12 +84,13 @@ pub(super) fn leaves(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>> {
         }
         _ => return BTreeMap::new(),
     };
-    acts.iter()
-        .filter_map(|act| Some((act.key(), Act::leaves(act)?)))
+    steps
+        .iter()
+        .filter_map(|step| Some((step.key(), Act::leaves(step)?)))
         .collect()
 }
 
-/// What it compares with.
+/// Returns the keys and the expected values in the condition of `op`.
 pub(super) fn compares(op: &Op) -> Vec<(&str, Option<&str>)> {
     match op {
         Op::Cas { key, expect, .. } => vec![(key, expect.as_deref())],
@@ -99,24 +103,24 @@ pub(super) fn compares(op: &Op) -> Vec<(&str, Option<&str>)> {
 }
 
 impl<'o> Conditions<'o> {
-    /// Of the operations of unknown outcome, each with its place.
-    /// Which of the writers each of them is comes with it, where it has a condition.
+    /// Indexes the conditions of the indeterminate writes in `slots`. Also returns a map from each
+    /// conditional operation to its writer index.
     pub(super) fn of(
         (ops, claims): (&'o [CompletedOp], &BTreeMap<u64, usize>),
-        places: &[(usize, Place)],
-        holes: Vec<u64>,
+        slots: &[(usize, Slot)],
+        gaps: Vec<u64>,
         in_time: impl Fn(usize, u64) -> bool,
     ) -> (Conditions<'o>, BTreeMap<usize, usize>) {
         let mut conditional = BTreeMap::new();
         let mut known: Lookup<(&'o str, Option<&'o str>), usize> = Lookup::default();
         let mut facts: Vec<Fact<'o>> = Vec::new();
-        for (key, value) in places.iter().flat_map(|(i, _)| compares(&ops[*i].ask)) {
+        for (key, value) in slots.iter().flat_map(|(i, _)| compares(&ops[*i].ask)) {
             known.entry((key, value)).or_insert_with(|| {
                 facts.extend([true, false].map(|holds| Fact {
                     key,
                     value,
                     holds,
-                    made: vec![],
+                    established_at: vec![],
                 }));
                 facts.len() - 2
             });
@@ -130,19 +134,19 @@ impl<'o> Conditions<'o> {
             for change in ops[*claim].changes() {
                 for n in of_key.get(change.key).into_iter().flatten() {
                     if facts[*n].fits(change.value) {
-                        facts[*n].made.push(*revision);
+                        facts[*n].established_at.push(*revision);
                     }
                 }
             }
         }
         let mut conditions = Conditions {
             facts,
-            holes,
+            gaps,
             writers: vec![],
         };
-        for (i, place) in places {
+        for (i, slot) in slots {
             let op = &ops[*i].ask;
-            let asked: Vec<usize> = compares(op).iter().map(|compare| known[compare]).collect();
+            let required: Vec<usize> = compares(op).iter().map(|compare| known[compare]).collect();
             let makes = |succeeded| {
                 let fits = |(key, value)| {
                     let some = of_key.get(key).into_iter().flatten();
@@ -150,37 +154,41 @@ impl<'o> Conditions<'o> {
                         .filter(|n| conditions.facts[*n].fits(value))
                         .collect::<Vec<_>>()
                 };
-                leaves(op, succeeded).into_iter().flat_map(fits).collect()
+                writes_of(op, succeeded)
+                    .into_iter()
+                    .flat_map(fits)
+                    .collect()
             };
             let otherwise = Branch {
-                asks: asked.iter().map(|n| n + 1).collect(),
-                makes: makes(false),
+                requires: required.iter().map(|n| n + 1).collect(),
+                establishes: makes(false),
             };
             let writer = Writer {
-                place: *place,
+                slot: *slot,
                 first: conditions
-                    .holes
-                    .get(conditions.holes.partition_point(|hole| !in_time(*i, *hole)))
+                    .gaps
+                    .get(conditions.gaps.partition_point(|gap| !in_time(*i, *gap)))
                     .copied()
                     .unwrap_or(NEVER),
                 then: Branch {
-                    asks: asked,
-                    makes: makes(true),
+                    requires: required,
+                    establishes: makes(true),
                 },
                 otherwise,
             };
-            let has_condition = !writer.then.asks.is_empty();
+            let has_condition = !writer.then.requires.is_empty();
             if has_condition {
                 conditional.insert(*i, conditions.writers.len());
             }
-            if has_condition || !writer.then.makes.is_empty() {
+            if has_condition || !writer.then.establishes.is_empty() {
                 conditions.writers.push(writer);
             }
         }
         (conditions, conditional)
     }
 
-    /// Whether an acknowledged write between two revisions brings about what a condition asks for, or what it does not.
+    /// Returns whether a successful write strictly within the revisions `between` makes the given
+    /// fact true.
     pub(super) fn is_acknowledged(
         &self,
         (key, value, holds): (&str, Option<&str>, bool),
@@ -191,71 +199,71 @@ impl<'o> Conditions<'o> {
             .facts
             .iter()
             .find(same)
-            .map_or(&[][..], |fact| &fact.made);
+            .map_or(&[][..], |fact| &fact.established_at);
         made.get(made.partition_point(|at| *at <= between.start))
             .is_some_and(|at| *at < between.end)
     }
 
-    /// What is possible from a store on.
-    pub(super) fn reach(&self, store: &Possible) -> Reach {
+    /// Computes the earliest revision of each writer's branches, starting from `store`.
+    pub(super) fn reach(&self, store: &SearchState) -> Reach {
         let now = store.state.revision;
         let since = |fact: &Fact<'_>| match fact.fits(store.state.get(fact.key)) {
             true => now,
             false => fact
-                .made
-                .get(fact.made.partition_point(|at| *at <= now))
+                .established_at
+                .get(fact.established_at.partition_point(|at| *at <= now))
                 .copied()
                 .unwrap_or(NEVER),
         };
         let mut since: Vec<u64> = self.facts.iter().map(since).collect();
         let mut reach = vec![(NEVER, NEVER); self.writers.len()];
-        let mut goes_on = true;
-        while std::mem::take(&mut goes_on) {
+        let mut changed = true;
+        while std::mem::take(&mut changed) {
             for (writer, reached) in self.writers.iter().zip(&mut reach) {
-                let done = |asked: u64| match writer.place {
-                    _ if asked == NEVER => NEVER,
-                    Place::Pinned(at) => {
-                        if at > asked {
+                let done = |ready: u64| match writer.slot {
+                    _ if ready == NEVER => NEVER,
+                    Slot::Pinned(at) => {
+                        if at > ready {
                             at
                         } else {
                             NEVER
                         }
                     }
-                    Place::Member(class, nth)
+                    Slot::Member(class, nth)
                         if store.used.get(&class).is_some_and(|used| nth < *used) =>
                     {
                         NEVER
                     }
-                    Place::Member(..) => {
-                        let from = writer.first.max(asked.saturating_add(1));
-                        self.holes
-                            .get(self.holes.partition_point(|hole| *hole < from))
+                    Slot::Member(..) => {
+                        let from = writer.first.max(ready.saturating_add(1));
+                        self.gaps
+                            .get(self.gaps.partition_point(|gap| *gap < from))
                             .copied()
                             .unwrap_or(NEVER)
                     }
                 };
                 let all = writer
                     .then
-                    .asks
+                    .requires
                     .iter()
                     .map(|n| since[*n])
                     .fold(now, u64::max);
                 let one = writer
                     .otherwise
-                    .asks
+                    .requires
                     .iter()
                     .map(|n| since[*n])
                     .min()
                     .unwrap_or(NEVER);
-                for (branch, asked, at) in [
+                for (branch, ready, at) in [
                     (&writer.then, all, &mut reached.0),
                     (&writer.otherwise, one, &mut reached.1),
                 ] {
-                    let by = done(asked);
+                    let by = done(ready);
                     if by < *at {
                         *at = by;
-                        for n in &branch.makes {
-                            goes_on |= by < since[*n];
+                        for n in &branch.establishes {
+                            changed |= by < since[*n];
                             since[*n] = since[*n].min(by);
                         }
                     }
@@ -267,7 +275,8 @@ impl<'o> Conditions<'o> {
 }
 
 impl Reach {
-    /// Whether a writer may do by this revision what it does under its condition, or otherwise.
+    /// Returns whether the writer's `then` branch, or `otherwise` branch if `succeeded` is false,
+    /// can run by `revision`.
     pub(super) fn allows(&self, writer: usize, succeeded: bool, revision: u64) -> bool {
         let (then, otherwise) = self.0[writer];
         (if succeeded { then } else { otherwise }) <= revision

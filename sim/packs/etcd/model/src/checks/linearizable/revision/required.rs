@@ -1,79 +1,83 @@
-//! Which writes of unknown outcome must have happened, in which order, and whether there is room for them.
+//! Infers which indeterminate writes must happen and in which order, and whether enough gaps remain.
 //!
 //! ```text
-//!   a holds 1, and so do b and c      will be seen of b: 2, of c: 3
-//!   left:  x, txn a = 1: b = 2, c = 2      and      y, txn a = 1: a = 2, c = 3
+//!   store:          a = 1, b = 1, c = 1
+//!   later reads:    b = 2, c = 3
+//!   unused writes:  x: `if a = 1 then b = 2, c = 2`
+//!                   y: `if a = 1 then a = 2, c = 3`
 //! ```
 //!
-//! Only x leaves 2 in `b`, only y leaves 3 in `c`. Behind y, `a` never holds 1 again, so x is before y; and where two revisions are left,
-//! nobody else takes one of them. Without y after it x could not happen at all, since `c` would hold 2.
+//! Only x writes 2 to `b`, and only y writes 3 to `c`, so both are required. x must come first,
+//! because `a` never holds 1 after y, and because y must overwrite the 2 that x writes to `c`. If
+//! only two gaps remain, no other write may take one.
 //!
-//! Whatever is required here is required of every order there is; where these requirements contradict each other, there is none. A write
-//! is required where it is the only one that can bring about what is seen, or what a required one asks for. Where several can, nothing
-//! is concluded.
+//! A write is required if it alone can produce an observed value or satisfy the condition of a
+//! required write. Nothing is inferred if several writes can. Every linearization meets these
+//! requirements, so there is none if they contradict each other.
 
 use super::{
-    super::lookahead::{Lookahead, Next},
+    super::lookahead::{Lookahead, NextRead},
     engine::Engine,
-    possible::Possible,
-    reach::{Reach, compares, leaves},
+    possible::SearchState,
+    reach::{Reach, compares, writes_of},
 };
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
-/// Nothing is concluded from more required writes than this.
+/// The maximum number of required writes from which further requirements are inferred.
 const ACTIONS_MAX: usize = 100;
 
-/// Who can bring something about.
-enum Makers {
-    Nobody,
+/// The writes that can produce a given state of a key.
+enum Producers {
+    Zero,
     One(Action),
     Several,
 }
 
-/// A write that must happen, or that alone may bring something about.
+/// A required or candidate write, with the range of revisions in which it can happen.
 #[derive(Clone, Copy)]
 struct Action {
     op: usize,
-    /// In which case of its condition, if that is known.
+    /// Whether the write's condition must hold or fail, if that is known.
     case: Option<bool>,
     earliest: u64,
     latest: u64,
 }
 
-/// Some required writes contradict each other.
+/// The error for requirements that cannot all be met.
 struct Contradiction;
 
 struct Requirements<'r, 'o> {
     engine: &'r Engine<'o>,
     lookahead: &'r Lookahead<'r>,
-    holes: &'r BTreeSet<u64>,
-    store: &'r Possible,
+    gaps: &'r BTreeSet<u64>,
+    store: &'r SearchState,
     reach: &'r Reach,
-    /// What will be seen of each key next.
-    seen: BTreeMap<&'r str, Next<'r>>,
+    /// The next read of each key.
+    seen: BTreeMap<&'r str, NextRead<'r>>,
     actions: Vec<Action>,
     of_op: BTreeMap<usize, usize>,
-    /// Which action is before which.
+    /// Pairs of indices into `actions`, of which the first must precede the second.
     order: BTreeSet<(usize, usize)>,
 }
 
 impl<'o> Engine<'o> {
-    /// Whether what must happen to reach what will be seen may happen, as far as that is told apart here.
-    pub(super) fn may_happen(
+    /// Returns false if the writes that later reads require cannot all happen, starting from
+    /// `store`.
+    pub(super) fn required_writes_feasible(
         &self,
         lookahead: &Lookahead<'_>,
-        store: &Possible,
+        store: &SearchState,
         reach: &Reach,
     ) -> bool {
         let seen = lookahead
-            .next(&store.state)
+            .next_reads(&store.state)
             .map(|next| (next.key, next))
             .collect();
         let (actions, of_op, order) = Default::default();
         let requirements = Requirements {
             engine: self,
             lookahead,
-            holes: &lookahead.holes,
+            gaps: &lookahead.gaps,
             store,
             reach,
             seen,
@@ -81,36 +85,37 @@ impl<'o> Engine<'o> {
             of_op,
             order,
         };
-        requirements.hold().is_ok()
+        requirements.check().is_ok()
     }
 }
 
 impl<'r> Requirements<'r, '_> {
-    /// Who may bring about by a revision (or at exactly that) that a key holds something.
-    fn makers(
+    /// Finds the writes that can give `key` a value that `fits`, no later than revision `by`, or
+    /// exactly at `by` if `exactly` is true.
+    fn producers(
         &self,
         key: &str,
         fits: &dyn Fn(Option<&str>) -> bool,
         by: u64,
         exactly: bool,
-        but: Option<usize>,
-    ) -> Makers {
+        except: Option<usize>,
+    ) -> Producers {
         let now = self.store.state.revision;
         let from = if exactly { by } else { now + 1 };
-        let mut found = Makers::Nobody;
+        let mut found = Producers::Zero;
         for change in self.engine.may_change.get(key).into_iter().flatten() {
-            if from > by || Some(change.op) == but || !fits(change.value) {
+            if from > by || Some(change.op) == except || !fits(change.value) {
                 continue;
             }
-            let may = |hole: &&u64| {
+            let may = |gap: &&u64| {
                 self.engine
-                    .may_change_at(change, **hole, (self.lookahead, self.store), || self.reach)
+                    .may_change_at(change, **gap, (self.lookahead, self.store), || self.reach)
             };
-            let Some(&earliest) = self.holes.range(from..=by).find(may) else {
+            let Some(&earliest) = self.gaps.range(from..=by).find(may) else {
                 continue;
             };
             let latest = self
-                .holes
+                .gaps
                 .range(from..=by)
                 .rfind(may)
                 .copied()
@@ -122,14 +127,14 @@ impl<'r> Requirements<'r, '_> {
                 latest,
             };
             found = match found {
-                Makers::Nobody => Makers::One(action),
-                Makers::One(other) if other.op == action.op => Makers::One(Action {
+                Producers::Zero => Producers::One(action),
+                Producers::One(other) if other.op == action.op => Producers::One(Action {
                     case: other.case.filter(|case| Some(*case) == action.case),
                     earliest: other.earliest.min(earliest),
                     latest: other.latest.max(latest),
                     ..action
                 }),
-                _ => return Makers::Several,
+                _ => return Producers::Several,
             };
         }
         found
@@ -143,7 +148,7 @@ impl<'r> Requirements<'r, '_> {
             }
             Entry::Occupied(entry) => {
                 let known = &mut self.actions[*entry.get()];
-                // It happens once.
+                // A write happens once, so it cannot take both branches.
                 if known.case.is_some() && action.case.is_some() && known.case != action.case {
                     return Err(Contradiction);
                 }
@@ -154,26 +159,27 @@ impl<'r> Requirements<'r, '_> {
         }
     }
 
-    fn hold(mut self) -> Result<(), Contradiction> {
+    fn check(mut self) -> Result<(), Contradiction> {
         let missing: Vec<&'r str> = self
             .seen
             .values()
-            .filter(|next| !next.fits)
+            .filter(|next| !next.is_satisfied)
             .map(|next| next.key)
             .collect();
         for key in missing {
-            match self.makers_of_seen(key, None) {
-                Makers::Nobody => return Err(Contradiction),
-                Makers::One(action) => _ = self.require(action)?,
-                Makers::Several => {}
+            match self.producers_of_seen(key, None) {
+                Producers::Zero => return Err(Contradiction),
+                Producers::One(action) => _ = self.require(action)?,
+                Producers::Several => {}
             }
         }
-        // Conditions that hold, and do not come about again: the action, the key, and what it must hold.
+        // Conditions that hold now but cannot be restored once broken. The action that needs one
+        // must precede every action that breaks it.
         let mut fragile: Vec<(usize, &'r str, Option<&'r str>, bool)> = vec![];
         let mut n = 0;
         while n < self.actions.len() && n < ACTIONS_MAX {
-            self.restored(n)?;
-            self.enabled(n, &mut fragile)?;
+            self.require_overwrites(n)?;
+            self.require_preconditions(n, &mut fragile)?;
             n += 1;
         }
         for (n, key, value, holds) in fragile {
@@ -184,7 +190,7 @@ impl<'r> Requirements<'r, '_> {
                 .filter(|(other, _)| *other != n)
             {
                 let Some(case) = action.case else { continue };
-                let left = leaves(&self.engine.ops[action.op].ask, case)
+                let left = writes_of(&self.engine.ops[action.op].ask, case)
                     .get(key)
                     .copied();
                 if left.is_some_and(|left| (left == value) != holds) {
@@ -192,51 +198,51 @@ impl<'r> Requirements<'r, '_> {
                 }
             }
         }
-        self.in_order()?;
-        self.have_room()
+        self.propagate_order()?;
+        self.check_enough_gaps()
     }
 
-    /// Who may bring about what will be seen of a key.
-    fn makers_of_seen(&self, key: &str, but: Option<usize>) -> Makers {
+    /// Finds the writes that can produce the result of the next read of `key`.
+    fn producers_of_seen(&self, key: &str, except: Option<usize>) -> Producers {
         let next = &self.seen[key];
         let by = next.written.unwrap_or(next.at);
-        self.makers(
+        self.producers(
             key,
-            &|value| next.leaves.is(value),
+            &|value| next.expected.matches(value),
             by,
             next.written.is_some(),
-            but,
+            except,
         )
     }
 
-    /// What an action leaves otherwise than it is seen afterwards must be changed once more.
-    fn restored(&mut self, n: usize) -> Result<(), Contradiction> {
+    /// Requires a later write for each key that action `n` leaves different from its next read.
+    fn require_overwrites(&mut self, n: usize) -> Result<(), Contradiction> {
         let Action {
             op, case, latest, ..
         } = self.actions[n];
         let Some(case) = case else { return Ok(()) };
-        for (key, value) in leaves(&self.engine.ops[op].ask, case) {
+        for (key, value) in writes_of(&self.engine.ops[op].ask, case) {
             if self
                 .seen
                 .get(key)
-                .is_none_or(|next| next.at < latest || next.leaves.is(value))
+                .is_none_or(|next| next.at < latest || next.expected.matches(value))
             {
                 continue;
             }
-            match self.makers_of_seen(key, Some(op)) {
-                Makers::Nobody => return Err(Contradiction),
-                Makers::One(maker) => {
-                    let after = self.require(maker)?;
+            match self.producers_of_seen(key, Some(op)) {
+                Producers::Zero => return Err(Contradiction),
+                Producers::One(producer) => {
+                    let after = self.require(producer)?;
                     self.order.insert((n, after));
                 }
-                Makers::Several => {}
+                Producers::Several => {}
             }
         }
         Ok(())
     }
 
-    /// What an action asks for must be there before it.
-    fn enabled(
+    /// Requires the writes that must establish the condition of action `n` before it.
+    fn require_preconditions(
         &mut self,
         n: usize,
         fragile: &mut Vec<(usize, &'r str, Option<&'r str>, bool)>,
@@ -245,12 +251,12 @@ impl<'r> Requirements<'r, '_> {
             op, case, latest, ..
         } = self.actions[n];
         let Some(holds) = case else { return Ok(()) };
-        let asks = compares(&self.engine.ops[op].ask);
-        // One of several is enough for it not to hold.
-        if !holds && asks.len() > 1 {
+        let conditions = compares(&self.engine.ops[op].ask);
+        // Any one of several comparisons can make the condition fail, so none is required.
+        if !holds && conditions.len() > 1 {
             return Ok(());
         }
-        for (key, value) in asks {
+        for (key, value) in conditions {
             let fits = |left: Option<&str>| (left == value) == holds;
             if self
                 .engine
@@ -259,12 +265,12 @@ impl<'r> Requirements<'r, '_> {
             {
                 continue;
             }
-            let makers = self.makers(key, &fits, latest - 1, false, Some(op));
-            match (fits(self.store.state.get(key)), makers) {
-                (true, Makers::Nobody) => fragile.push((n, key, value, holds)),
-                (false, Makers::Nobody) => return Err(Contradiction),
-                (false, Makers::One(maker)) => {
-                    let before = self.require(maker)?;
+            let producers = self.producers(key, &fits, latest - 1, false, Some(op));
+            match (fits(self.store.state.get(key)), producers) {
+                (true, Producers::Zero) => fragile.push((n, key, value, holds)),
+                (false, Producers::Zero) => return Err(Contradiction),
+                (false, Producers::One(producer)) => {
+                    let before = self.require(producer)?;
                     self.order.insert((before, n));
                 }
                 _ => {}
@@ -273,28 +279,29 @@ impl<'r> Requirements<'r, '_> {
         Ok(())
     }
 
-    /// Each action is at a revision before those that come after it.
-    fn in_order(&mut self) -> Result<(), Contradiction> {
+    /// Narrows each action's range of revisions to respect the order, and fails if a range becomes
+    /// empty.
+    fn propagate_order(&mut self) -> Result<(), Contradiction> {
         for _ in 0..=self.actions.len() {
-            let mut goes_on = false;
+            let mut changed = false;
             for &(before, after) in &self.order {
                 let latest = self
-                    .holes
+                    .gaps
                     .range(..self.actions[after].latest)
                     .next_back()
                     .copied()
                     .unwrap_or(0);
                 let earliest = self
-                    .holes
+                    .gaps
                     .range(self.actions[before].earliest.saturating_add(1)..)
                     .next()
                     .copied()
                     .unwrap_or(u64::MAX);
                 if self.actions[before].latest > latest {
-                    (self.actions[before].latest, goes_on) = (latest, true);
+                    (self.actions[before].latest, changed) = (latest, true);
                 }
                 if self.actions[after].earliest < earliest {
-                    (self.actions[after].earliest, goes_on) = (earliest, true);
+                    (self.actions[after].earliest, changed) = (earliest, true);
                 }
             }
             if self
@@ -304,24 +311,24 @@ impl<'r> Requirements<'r, '_> {
             {
                 return Err(Contradiction);
             }
-            if !goes_on {
+            if !changed {
                 return Ok(());
             }
         }
-        // Without a circle, it would have come to an end.
+        // The ranges did not converge, so the order has a cycle.
         Err(Contradiction)
     }
 
-    /// Each action has a revision of its own.
-    fn have_room(&self) -> Result<(), Contradiction> {
+    /// Checks that each action can have a gap of its own by its deadline.
+    fn check_enough_gaps(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
         by.sort();
-        let (mut holes, mut number) = (
-            self.holes.range(self.store.state.revision + 1..).peekable(),
+        let (mut gaps, mut number) = (
+            self.gaps.range(self.store.state.revision + 1..).peekable(),
             0,
         );
         for (before, by) in by.into_iter().enumerate() {
-            while holes.next_if(|hole| **hole <= by).is_some() {
+            while gaps.next_if(|gap| **gap <= by).is_some() {
                 number += 1;
             }
             if number <= before {

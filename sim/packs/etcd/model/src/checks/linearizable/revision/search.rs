@@ -1,88 +1,96 @@
-//! The search: revision by revision, and where nobody claims one, choice by choice.
+//! The depth-first search over the writes that can fill each gap.
 
 use super::{
     super::{
-        lookahead::{Leaves, Lookahead},
+        lookahead::{Expected, Lookahead},
         store::{State, agrees},
     },
-    Contradiction, Refused, Step,
+    CheckFailure, Contradiction, Step,
     engine::{Engine, UNSEEN},
-    held::End,
+    held::DeadEnd,
     is_unknown,
-    possible::Possible,
-    tally::{CANDIDATES_MAX, Furthest, STEPS_MAX, Tally, remember},
+    possible::SearchState,
+    tally::{Budget, CANDIDATES_MAX, Furthest, STEPS_MAX, record_dead_end},
 };
 use crate::ops::stream;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 
-/// In the searches before the last, no more choices are tried than this, times the holes that there are.
-const CHOICES_A_HOLE: usize = 50;
+/// The limit on choices per gap, in every search except the final one.
+const CHOICES_PER_GAP: usize = 50;
 
-/// In the first searches no more choices are tried than this, and two for each hole.
+/// The limit on choices in the first round of searches, in addition to two per gap.
 const CHOICES_FIRST: usize = 300;
 
-/// In a brief search no more choices are tried than this, and two for each hole.
+/// The limit on choices in a brief search, in addition to two per gap.
 const CHOICES_BRIEF: usize = 200;
 
-/// How many searches in a random order are made before the last.
+/// The number of random orders to try in each round of searches.
 const SHUFFLES: u64 = 6;
 
-/// Which of several possible writers of a revision is tried first. None is left out.
+/// The order in which the candidates for a gap are tried. Every order includes all candidates.
 #[derive(Clone, Copy, Debug)]
 enum Order {
-    /// A leader writes in the order in which it is asked: the next one after the last, then the last before it.
-    AsAsked,
-    /// The last that was asked: a request that is lost seldom comes late.
+    /// Writes invoked after the previous write come first, nearest first, because a leader applies
+    /// requests in order of arrival.
+    ByInvocation,
+    /// The most recently invoked write comes first, because a lost request rarely arrives late.
     LatestFirst,
-    /// Whoever leaves the fewest keys without what will be seen of them: what somebody does under a condition can be done only now.
+    /// The write that leaves the fewest keys different from their next read comes first, because a
+    /// conditional write may be possible only now.
     Needed,
-    /// At random.
+    /// A random order with this seed.
     Shuffled(u64),
 }
 
-/// Who may have written a revision that nobody claims.
+/// A candidate for filling a gap.
 struct Choice {
-    /// `None`: something that is out of the model.
+    /// The index of the write, or `None` for an external revision.
     op: Option<usize>,
-    /// `None`: it is pinned to that revision.
+    /// The write's class, or `None` if it is pinned to this revision.
     class: Option<usize>,
-    asked: usize,
+    invoked_at: usize,
 }
 
-/// A revision that nobody claims.
+/// A gap on the current search path.
 struct Fork {
-    before: Possible,
-    /// Those that were not tried yet.
+    before: SearchState,
+    /// The candidates that have not been tried yet.
     choices: std::vec::IntoIter<Choice>,
-    /// About how many bytes that takes.
+    /// The approximate memory use of this fork.
     bytes: usize,
-    /// Why the first of them that was wrong was.
-    wrong: Option<End>,
-    /// Whether none of them led to a store that was reached before.
+    /// The first mismatch that a candidate caused.
+    first_failure: Option<DeadEnd>,
+    /// Whether no candidate led to a state that had already been visited.
     dead: bool,
-    /// Whether one of them led on.
-    fruitful: bool,
+    /// Whether some candidate led to a new valid state.
+    advanced: bool,
 }
 
-/// How many steps of a way are not behind a revision.
+/// Returns the number of steps in `path` at or before `revision`.
 fn forks_before(path: &[Step], revision: u64) -> usize {
     path.partition_point(|step| step.revision <= revision)
 }
 
-/// What stands, among the classes, for revisions that changed none of these keys and values.
-const FOREIGN: usize = usize::MAX;
+/// The pseudo-class that counts the external revisions used.
+const EXTERNAL_CLASS: usize = usize::MAX;
 
 impl<'o> Engine<'o> {
-    /// A search that begins badly may take for ever where another order finds its way at once, so several
-    /// are made (Gomes, Selman and Kautz 1998). Whichever comes to its end decides.
-    pub(super) fn replay(&self, brief: bool, go_on: Watchdog<'_>) -> Result<Vec<Step>, Refused> {
+    /// Runs bounded searches in several orders, and returns the first conclusive result.
+    ///
+    /// A bad early choice can make one order take very long while another finishes at once (Gomes,
+    /// Selman and Kautz 1998).
+    pub(super) fn replay(
+        &self,
+        brief: bool,
+        watchdog: Watchdog<'_>,
+    ) -> Result<Vec<Step>, CheckFailure> {
         let last = self
             .seen_by
             .last_key_value()
             .map_or(1, |(revision, _)| *revision);
         if last > STEPS_MAX {
-            return Err(Refused::Unknown(format!(
+            return Err(CheckFailure::Unknown(format!(
                 "a response has revision {last}, but at most {STEPS_MAX} revisions are replayed"
             )));
         }
@@ -90,22 +98,28 @@ impl<'o> Engine<'o> {
             self.claims.contains_key(&revision) || self.out_of_model.claims.contains_key(&revision)
         };
         let lookahead = Lookahead::new(self.ops, claimed, last);
-        let holes = (last as usize).saturating_sub(self.claims.len());
-        let limit = CHOICES_A_HOLE * holes;
+        let gaps = (last as usize).saturating_sub(self.claims.len());
+        let limit = CHOICES_PER_GAP * gaps;
         let mut search =
-            |order, choices_max| self.search(last, Some(&lookahead), order, choices_max, go_on);
-        let named = [Order::AsAsked, Order::LatestFirst, Order::Needed];
+            |order, choices_max| self.search(last, Some(&lookahead), order, choices_max, watchdog);
+        let named = [Order::ByInvocation, Order::LatestFirst, Order::Needed];
         let orders: Vec<Order> = named
             .into_iter()
             .chain((1..=SHUFFLES).map(Order::Shuffled))
             .collect();
         if brief {
-            return self.search(last, None, Order::AsAsked, CHOICES_BRIEF + 2 * holes, go_on);
+            return self.search(
+                last,
+                None,
+                Order::ByInvocation,
+                CHOICES_BRIEF + 2 * gaps,
+                watchdog,
+            );
         }
-        // Where one search is long, another is not better.
-        let long = self.classes.len() * holes > CANDIDATES_MAX;
-        // Most that begin well need few choices, so each order is given few at first.
-        let limits = [CHOICES_FIRST + 2 * holes, limit];
+        // If there are too many candidates, restarting in other orders does not help.
+        let long = self.classes.len() * gaps > CANDIDATES_MAX;
+        // An order that starts well usually needs few choices, so each gets a small limit first.
+        let limits = [CHOICES_FIRST + 2 * gaps, limit];
         let all = limits
             .into_iter()
             .filter(|_| !long)
@@ -115,15 +129,20 @@ impl<'o> Engine<'o> {
             .find(|verdict| !is_unknown(verdict));
         let verdict = decided.unwrap_or_else(|| {
             search(
-                if long { Order::AsAsked } else { Order::Needed },
+                if long {
+                    Order::ByInvocation
+                } else {
+                    Order::Needed
+                },
                 if long { limit } else { usize::MAX },
             )
         });
         if verdict.is_ok() || is_unknown(&verdict) {
             return verdict;
         }
-        // Lookahead gives up before the answer that tells why: where it can be reached, it says more.
-        let explained = self.search(last, None, Order::AsAsked, limit, go_on);
+        // Lookahead prunes before it reaches the offending response. A search without it gives a
+        // better explanation, if it finishes.
+        let explained = self.search(last, None, Order::ByInvocation, limit, watchdog);
         if is_unknown(&explained) {
             verdict
         } else {
@@ -137,79 +156,83 @@ impl<'o> Engine<'o> {
         lookahead: Option<&Lookahead<'_>>,
         order: Order,
         choices_max: usize,
-        go_on: Watchdog<'_>,
-    ) -> Result<Vec<Step>, Refused> {
-        let mut draws = stream(
+        watchdog: Watchdog<'_>,
+    ) -> Result<Vec<Step>, CheckFailure> {
+        let mut rng = stream(
             if let Order::Shuffled(n) = order { n } else { 0 },
             "choices",
         );
-        let mut store = Possible::of(State::default());
-        self.hold_reads(1, &store).map_err(|end| {
-            Refused::Invalid(Box::new(Contradiction {
-                ways: vec![vec![]],
-                ways_in_all: 1,
-                ..self.tell(end)
+        let mut store = SearchState::of(State::default());
+        self.check_reads(1, &store).map_err(|end| {
+            CheckFailure::Invalid(Box::new(Contradiction {
+                paths: vec![vec![]],
+                path_count: 1,
+                ..self.explain_dead_end(end)
             }))
         })?;
-        let mut tried: BTreeSet<Possible> = BTreeSet::new();
-        // Why the attempt that came furthest came no further.
+        let mut tried: BTreeSet<SearchState> = BTreeSet::new();
+        // The dead end with the highest revision so far.
         let mut furthest: Option<Furthest> = None;
-        let mut tally = Tally {
+        let mut budget = Budget {
             choices_max,
-            ..Tally::default()
+            ..Budget::default()
         };
-        // The revisions that nobody claims, with what is chosen for each: the way to this store.
+        // The gaps on the current path, and the choice made for each.
         let (mut forks, mut path): (Vec<Fork>, Vec<Step>) = (vec![], vec![]);
-        let mut asked = 0;
+        let mut invoked_at = 0;
         while store.state.revision < last {
             let at = store.state.revision;
-            tally.steps += 1;
-            if tally.is_spent(at, go_on) {
-                return Err(tally.ended(at, furthest));
+            budget.steps += 1;
+            if budget.record_visit_and_is_spent(at, watchdog) {
+                return Err(budget.give_up(at, furthest));
             }
             let revision = at + 1;
-            let held = match self.claims.get(&revision) {
+            let outcome = match self.claims.get(&revision) {
                 None if self.out_of_model.claims.contains_key(&revision) => {
                     store.state.revision = revision;
-                    self.hold_reads(revision, &store)
+                    self.check_reads(revision, &store)
                 }
                 Some(&claim) => {
-                    asked = self.ops[claim].invoked_at;
-                    self.claimed(revision, claim, &mut store)
-                        .and_then(|()| self.hold_reads(revision, &store))
+                    invoked_at = self.ops[claim].invoked_at;
+                    self.apply_claim(revision, claim, &mut store)
+                        .and_then(|()| self.check_reads(revision, &store))
                 }
                 None => {
-                    tally.candidates += self.classes.len() + store.state.keys.len();
-                    let mut choices = self.choices(revision, &store, asked);
+                    budget.candidates += self.classes.len() + store.state.keys.len();
+                    let mut choices = self.choices(revision, &store, invoked_at);
                     match order {
-                        Order::AsAsked => choices.sort_by_key(|choice| {
-                            (choice.asked < asked, choice.asked.abs_diff(asked))
-                        }),
-                        Order::LatestFirst => {
-                            choices.sort_by_key(|choice| std::cmp::Reverse(choice.asked))
-                        }
-                        Order::Needed => choices.sort_by_cached_key(|choice| {
-                            let next = self.chosen(choice, revision, &store);
-                            let wanting =
-                                |next: Possible| lookahead.map_or(0, |f| f.wanting(&next.state));
+                        Order::ByInvocation => choices.sort_by_key(|choice| {
                             (
-                                next.map_or(usize::MAX, wanting),
-                                choice.asked < asked,
-                                choice.asked.abs_diff(asked),
+                                choice.invoked_at < invoked_at,
+                                choice.invoked_at.abs_diff(invoked_at),
                             )
                         }),
-                        Order::Shuffled(_) => draws.shuffle(&mut choices),
+                        Order::LatestFirst => {
+                            choices.sort_by_key(|choice| std::cmp::Reverse(choice.invoked_at))
+                        }
+                        Order::Needed => choices.sort_by_cached_key(|choice| {
+                            let next = self.apply_choice(choice, revision, &store);
+                            let wanting = |next: SearchState| {
+                                lookahead.map_or(0, |f| f.unsatisfied_keys(&next.state))
+                            };
+                            (
+                                next.map_or(usize::MAX, wanting),
+                                choice.invoked_at < invoked_at,
+                                choice.invoked_at.abs_diff(invoked_at),
+                            )
+                        }),
+                        Order::Shuffled(_) => rng.shuffle(&mut choices),
                     }
                     let bytes = store.bytes() + choices.len() * size_of::<Choice>();
-                    tally.held += bytes;
+                    budget.path_bytes += bytes;
                     let choices = choices.into_iter();
                     forks.push(Fork {
                         before: store.clone(),
                         choices,
                         bytes,
-                        wrong: None,
+                        first_failure: None,
                         dead: true,
-                        fruitful: false,
+                        advanced: false,
                     });
                     Ok(())
                 }
@@ -217,111 +240,117 @@ impl<'o> Engine<'o> {
             let is_fork = forks
                 .last()
                 .is_some_and(|fork| fork.before.state.revision == at);
-            match held {
+            match outcome {
                 Ok(()) if !is_fork => continue,
                 Ok(()) => {}
-                Err(wrong) => remember(&mut furthest, revision, Some(wrong), &path),
+                Err(wrong) => record_dead_end(&mut furthest, revision, Some(wrong), &path),
             }
-            // The next choice that may lead on: of the last fork that has one left.
+            // Take the next viable candidate of the last fork that still has one.
             loop {
                 let Some(fork) = forks.last_mut() else {
                     let Furthest {
                         end,
-                        ways,
-                        ways_in_all,
+                        paths,
+                        path_count,
                         ..
-                    } = furthest.expect("an attempt that does not reach the end has a reason");
-                    return Err(Refused::Invalid(Box::new(Contradiction {
-                        ways,
-                        ways_in_all,
-                        ..self.tell(end)
+                    } = furthest.expect("a failed search records a dead end");
+                    return Err(CheckFailure::Invalid(Box::new(Contradiction {
+                        paths,
+                        path_count,
+                        ..self.explain_dead_end(end)
                     })));
                 };
                 path.truncate(forks_before(&path, fork.before.state.revision));
                 let revision = fork.before.state.revision + 1;
                 let Some(choice) = fork.choices.next() else {
-                    let ended = forks.pop().expect("it is the last");
+                    let ended = forks.pop().expect("the loop just borrowed this fork");
                     let wrong = ended
-                        .wrong
-                        .or_else(|| ended.dead.then_some(End::Unexplained(revision)));
-                    tally.held -= ended.bytes;
-                    remember(
+                        .first_failure
+                        .or_else(|| ended.dead.then_some(DeadEnd::Unexplained(revision)));
+                    budget.path_bytes -= ended.bytes;
+                    record_dead_end(
                         &mut furthest,
                         revision,
-                        wrong.filter(|_| !ended.fruitful),
+                        wrong.filter(|_| !ended.advanced),
                         &path,
                     );
                     continue;
                 };
-                if tally.is_spent(revision - 1, go_on) {
-                    return Err(tally.ended(revision - 1, furthest));
+                if budget.record_visit_and_is_spent(revision - 1, watchdog) {
+                    return Err(budget.give_up(revision - 1, furthest));
                 }
-                let Some(next) = self.chosen(&choice, revision, &fork.before) else {
+                let Some(next) = self.apply_choice(&choice, revision, &fork.before) else {
                     continue;
                 };
-                match self.hold_reads(revision, &next) {
-                    Ok(()) if lookahead.is_some_and(|f| !self.has_future(f, &next)) => {}
+                match self.check_reads(revision, &next) {
+                    Ok(())
+                        if lookahead.is_some_and(|f| !self.can_satisfy_later_reads(f, &next)) => {}
                     Ok(()) if tried.contains(&next) => fork.dead = false,
                     Ok(()) => {
-                        fork.fruitful = true;
-                        tally.bytes += 2 * next.bytes();
-                        tally.choices += 1;
+                        fork.advanced = true;
+                        budget.bytes += 2 * next.bytes();
+                        budget.choices += 1;
                         tried.insert(next.clone());
                         path.push(Step {
                             revision,
                             op: choice.op,
-                            asked: choice.asked,
+                            invoked_at: choice.invoked_at,
                         });
-                        (store, asked) = (next, choice.asked);
+                        (store, invoked_at) = (next, choice.invoked_at);
                         break;
                     }
-                    // The last store that there is, is the one before.
-                    Err(End::Wrong {
+                    // The last consistent store is the one before this gap.
+                    Err(DeadEnd::Wrong {
                         kind,
                         culprit,
                         revision,
-                        says,
+                        expected,
                         ..
                     }) => {
-                        _ = fork.wrong.get_or_insert(End::Wrong {
+                        _ = fork.first_failure.get_or_insert(DeadEnd::Wrong {
                             kind,
                             culprit,
                             revision,
-                            says,
+                            expected,
                             until: revision - 1,
                         });
                     }
-                    Err(why) => _ = fork.wrong.get_or_insert(why),
+                    Err(why) => _ = fork.first_failure.get_or_insert(why),
                 }
             }
         }
         Ok(path)
     }
 
-    /// The answered write of this revision is done to the store.
-    fn claimed(&self, revision: u64, claim: usize, store: &mut Possible) -> Result<(), End> {
+    /// Applies the successful write that claims `revision`, and checks its response.
+    fn apply_claim(
+        &self,
+        revision: u64,
+        claim: usize,
+        store: &mut SearchState,
+    ) -> Result<(), DeadEnd> {
         let op = &self.ops[claim];
-        let says = store.state.apply(&self.blur(&op.ask));
-        let output = op.output().expect("a claim was answered");
-        match agrees(&says, output) && store.state.revision == revision {
+        let expected = store.state.apply(&self.mask_unseen(&op.ask));
+        let output = op.output().expect("every claim has a response");
+        match agrees(&expected, output) && store.state.revision == revision {
             true => Ok(()),
-            false => Err(End::Wrong {
+            false => Err(DeadEnd::Wrong {
                 kind: "wrong-answer",
                 culprit: claim,
                 revision,
-                says,
+                expected,
                 until: revision - 1,
             }),
         }
     }
 
-    /// Nobody claims this revision: who of those that never returned may have.
-    fn choices(&self, revision: u64, store: &Possible, last_asked: usize) -> Vec<Choice> {
+    /// Returns the candidates that may fill the gap at `revision`.
+    fn choices(&self, revision: u64, store: &SearchState, last_invoked_at: usize) -> Vec<Choice> {
         if let Some(&op) = self.pinned.get(&revision) {
             let choice = Choice {
                 op: Some(op),
                 class: None,
-                asked: self.ops[op].invoked_at,
+                invoked_at: self.ops[op].invoked_at,
             };
             return if self.may_write(op, revision) {
                 vec![choice]
@@ -341,15 +370,20 @@ impl<'o> Engine<'o> {
                     .unwrap_or(0)
                     .min(members.len())..];
                 let op = *left.first()?;
-                // Whichever of them it was, they do the same.
-                let nearest = left
-                    .iter()
-                    .map(|i| self.ops[*i].invoked_at)
-                    .min_by_key(|asked| (*asked < last_asked, asked.abs_diff(last_asked)))?;
+                // Members of a class are interchangeable, so rank the class by its best member.
+                let nearest =
+                    left.iter()
+                        .map(|i| self.ops[*i].invoked_at)
+                        .min_by_key(|invoked_at| {
+                            (
+                                *invoked_at < last_invoked_at,
+                                invoked_at.abs_diff(last_invoked_at),
+                            )
+                        })?;
                 self.may_write(op, revision).then_some(Choice {
                     op: Some(op),
                     class: Some(class),
-                    asked: nearest,
+                    invoked_at: nearest,
                 })
             });
         let mut choices: Vec<Choice> = unused.collect();
@@ -358,26 +392,32 @@ impl<'o> Engine<'o> {
             .range(revision..)
             .next()
             .map_or(usize::MAX, |(_, end)| *end);
-        if store.used.get(&FOREIGN).copied().unwrap_or(0) < self.out_of_model.unclaimed
-            && self.out_of_model.from < first_seen
+        if store.used.get(&EXTERNAL_CLASS).copied().unwrap_or(0) < self.out_of_model.max_unclaimed
+            && self.out_of_model.first_invoked_at < first_seen
         {
             choices.push(Choice {
                 op: None,
-                class: Some(FOREIGN),
-                asked: last_asked,
+                class: Some(EXTERNAL_CLASS),
+                invoked_at: last_invoked_at,
             });
         }
         choices
     }
 
-    /// The store that a choice makes; `None` when it changes nothing.
-    fn chosen(&self, choice: &Choice, revision: u64, store: &Possible) -> Option<Possible> {
+    /// Returns the state after `choice` fills the gap, or `None` if the write has no effect.
+    fn apply_choice(
+        &self,
+        choice: &Choice,
+        revision: u64,
+        store: &SearchState,
+    ) -> Option<SearchState> {
         let mut next = store.clone();
         match choice.op {
             None => next.state.revision = revision,
             Some(op) => {
-                next.state.apply(&self.blur(&self.ops[op].ask));
-                // When it was written is no more seen than what was.
+                next.state.apply(&self.mask_unseen(&self.ops[op].ask));
+                // The revision of an unseen value was not observed either. Clear it so that
+                // equivalent states compare equal.
                 next.state
                     .keys
                     .values_mut()
@@ -391,18 +431,18 @@ impl<'o> Engine<'o> {
         (next.state.revision == revision).then_some(next)
     }
 
-    /// Whether what will be seen can come about from this store.
-    fn has_future(&self, lookahead: &Lookahead<'_>, store: &Possible) -> bool {
+    /// Returns false if the later reads certainly cannot be satisfied from `store`.
+    fn can_satisfy_later_reads(&self, lookahead: &Lookahead<'_>, store: &SearchState) -> bool {
         let reach = OnceCell::new();
         let reach = || reach.get_or_init(|| self.conditions.reach(store));
-        let may_leave = |key: &str, revision: u64, leaves: Leaves<'_>| {
+        let may_leave = |key: &str, revision: u64, leaves: Expected<'_>| {
             let changes = self.may_change.get(key).into_iter().flatten();
             changes.into_iter().any(|change| {
-                leaves.is(change.value)
+                leaves.matches(change.value)
                     && self.may_change_at(change, revision, (lookahead, store), reach)
             })
         };
         lookahead.allows(&store.state, self.width, may_leave)
-            && self.may_happen(lookahead, store, reach())
+            && self.required_writes_feasible(lookahead, store, reach())
     }
 }

@@ -1,86 +1,86 @@
-//! What a search has taken, how much it may take, and how far it came.
+//! The resource limits of a search, and the record of its furthest dead end.
 
-use super::{Refused, Step, held::End, stopped};
+use super::{CheckFailure, Step, held::DeadEnd, stopped};
 use squall_linear::{Progress, frontier::Watchdog};
 
-/// No more revisions are replayed in one search, over all the choices that are tried.
+/// The maximum number of revisions that one search replays, over all its paths.
 pub(super) const STEPS_MAX: u64 = 3_000_000;
 
-/// No more candidates for a gap are looked at, over all the choices of one search: a second or two.
+/// The maximum number of gap candidates that one search examines. This takes a second or two.
 pub(super) const CANDIDATES_MAX: usize = 20_000_000;
 
-/// After this many revisions the watchdog is asked whether to go on.
-pub(in super::super) const ASKED_EVERY: u64 = 256;
+/// The number of visits between two polls of the watchdog.
+pub(in super::super) const WATCHDOG_INTERVAL: u64 = 256;
 
-/// The stores that are remembered as tried take no more bytes, roughly.
+/// The approximate maximum memory for visited states and the current path, in bytes.
 const TRIED_BYTES_MAX: usize = 200 << 20;
 
-/// What a search has taken.
+/// The resources that a search has used.
 #[derive(Default)]
-pub(super) struct Tally {
-    /// Revisions that were replayed.
+pub(super) struct Budget {
+    /// The number of revisions replayed.
     pub(super) steps: u64,
-    /// These, and choices that were looked at.
+    /// The number of revisions replayed plus the number of choices tried.
     pub(super) visits: u64,
-    /// Choices that led on.
+    /// The number of choices that led to a new valid state.
     pub(super) choices: usize,
     pub(super) choices_max: usize,
     pub(super) candidates: usize,
-    /// What is remembered, and what is kept for the way.
+    /// The approximate size of the visited states.
     pub(super) bytes: usize,
-    pub(super) held: usize,
-    /// Whether somebody told it to stop.
+    pub(super) path_bytes: usize,
+    /// Whether the watchdog stopped the search.
     pub(super) stopped: bool,
 }
 
-impl Tally {
-    /// A visit more: whether that is one too many.
-    pub(super) fn is_spent(&mut self, at: u64, go_on: Watchdog<'_>) -> bool {
+impl Budget {
+    /// Counts one visit, and returns whether the search must stop.
+    pub(super) fn record_visit_and_is_spent(&mut self, at: u64, watchdog: Watchdog<'_>) -> bool {
         self.visits += 1;
-        self.stopped = self.visits.is_multiple_of(ASKED_EVERY)
-            && !go_on(Progress {
+        self.stopped = self.visits.is_multiple_of(WATCHDOG_INTERVAL)
+            && !watchdog(Progress {
                 visits: self.visits,
-                bytes: self.bytes + self.held,
+                bytes: self.bytes + self.path_bytes,
                 events: at as usize,
             });
         let bounds = [
             self.steps > STEPS_MAX,
             self.candidates > CANDIDATES_MAX,
-            self.bytes + self.held > TRIED_BYTES_MAX,
+            self.bytes + self.path_bytes > TRIED_BYTES_MAX,
             self.choices > self.choices_max,
             self.stopped,
         ];
         bounds.contains(&true)
     }
 
-    /// Why it ends without a verdict.
-    pub(super) fn ended(&self, at: u64, furthest: Option<Furthest>) -> Refused {
+    /// Returns the `unknown` result for a search that exceeded a limit or was stopped.
+    pub(super) fn give_up(&self, at: u64, furthest: Option<Furthest>) -> CheckFailure {
         if self.stopped {
             return stopped(furthest.map_or(at, |furthest| furthest.revision.max(at)));
         }
-        let Tally { choices, steps, .. } = self;
-        Refused::Unknown(format!(
+        let Budget { choices, steps, .. } = self;
+        CheckFailure::Unknown(format!(
             "too many writes of unknown outcome: {choices} choices and {steps} steps were tried"
         ))
     }
 }
 
-/// No more ways to the furthest store are remembered.
-const WAYS_MAX: usize = 10;
+/// The maximum number of paths stored for the furthest dead end.
+const MAX_PATHS: usize = 10;
 
-/// Why the attempts that came furthest came no further, and how they came there.
+/// The dead end with the highest revision, and the paths that lead to it.
 pub(super) struct Furthest {
     pub(super) revision: u64,
-    pub(super) end: End,
-    pub(super) ways: Vec<Vec<Step>>,
-    pub(super) ways_in_all: usize,
+    pub(super) end: DeadEnd,
+    pub(super) paths: Vec<Vec<Step>>,
+    pub(super) path_count: usize,
 }
 
-/// An attempt ended at a revision; the furthest counts.
-pub(super) fn remember(
+/// Records a dead end at `revision`, unless one at a higher revision is already known.
+pub(super) fn record_dead_end(
     furthest: &mut Option<Furthest>,
     revision: u64,
-    end: Option<End>,
+    end: Option<DeadEnd>,
     path: &[Step],
 ) {
     let Some(end) = end else { return };
@@ -91,18 +91,19 @@ pub(super) fn remember(
         *furthest = Some(Furthest {
             revision,
             end: end.clone(),
-            ways: vec![],
-            ways_in_all: 0,
+            paths: vec![],
+            path_count: 0,
         });
     }
     if let Some(furthest) = furthest
         .as_mut()
         .filter(|furthest| furthest.revision == revision)
     {
-        furthest.ways_in_all += 1;
-        // What is told of one end is not true of another.
-        if furthest.ways.len() < WAYS_MAX && furthest.end == end {
-            furthest.ways.push(path.to_vec());
+        furthest.path_count += 1;
+        // Store only paths with the same dead end, because the explanation would be wrong for the
+        // others.
+        if furthest.paths.len() < MAX_PATHS && furthest.end == end {
+            furthest.paths.push(path.to_vec());
         }
     }
 }

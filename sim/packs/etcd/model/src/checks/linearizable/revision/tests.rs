@@ -1,4 +1,4 @@
-//! The revision engine against the generic one, on random histories of a real store, honest and spoilt.
+//! Tests of the revision engine, including comparisons with the generic search on random histories.
 
 use super::super::differential::has_generic_order;
 use super::{
@@ -32,13 +32,13 @@ fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> 
 }
 
 #[test]
-fn every_way_agrees_on_random_histories() {
+fn engines_agree_on_random_histories() {
     compare_engines(1_500);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_every_way_agrees_on_random_histories() {
+fn full_engines_agree_on_random_histories() {
     compare_engines(50_000);
 }
 
@@ -47,12 +47,11 @@ fn compare_engines(histories: u32) {
         differential(&mut stream(seed, "revisions"))
             .unwrap_or_else(|why| panic!("seed {seed}: {why}"))
     };
-    let (mut valid, mut invalid, mut holes, mut quick, mut missed, mut refuted) =
-        (0, 0, 0, 0, 0, 0);
+    let (mut valid, mut invalid, mut gaps, mut quick, mut missed, mut refuted) = (0, 0, 0, 0, 0, 0);
     for round in on_all_cores(histories.into(), round) {
         valid += u32::from(round.legal);
         invalid += u32::from(!round.legal);
-        holes += u32::from(round.legal && round.gaps > 0);
+        gaps += u32::from(round.legal && round.gaps > 0);
         match (round.legal, round.quickly) {
             (true, true) => quick += 1,
             (true, false) => missed += 1,
@@ -62,21 +61,22 @@ fn compare_engines(histories: u32) {
     }
     assert!(
         missed * 200 < quick && refuted > histories * 3 / 100,
-        "the quick way found {quick}, missed {missed}, refuted {refuted}"
+        "the single pass accepted {quick}, missed {missed} and refuted {refuted} histories"
     );
     assert!(
-        valid > histories * 3 / 10 && invalid > histories / 10 && holes > histories / 25,
-        "valid {valid}, invalid {invalid}, with holes {holes}: this proves little"
+        valid > histories * 3 / 10 && invalid > histories / 10 && gaps > histories / 25,
+        "too little coverage: {valid} valid, {invalid} invalid, {gaps} with gaps"
     );
 }
 
-fn judge(ops: &[CompletedOp], out_of_model: &OutOfModel) -> Verdict {
-    super::judge(ops, out_of_model, &mut unlimited).map_or_else(Verdict::from, |_| Verdict::Valid)
+fn check_history(ops: &[CompletedOp], out_of_model: &OutOfModel) -> Verdict {
+    super::check_history(ops, out_of_model, &mut unlimited)
+        .map_or_else(Verdict::from, |_| Verdict::Valid)
 }
 
-fn answered(
+fn completed(
     id: u64,
-    ask: Op,
+    request: Op,
     output: Output,
     revision: u64,
     (from, to): (usize, usize),
@@ -86,7 +86,7 @@ fn answered(
     CompletedOp {
         id: OpId(id),
         client,
-        ask,
+        ask: request,
         invoked,
         invoked_at: from,
         ended_at: to,
@@ -117,15 +117,15 @@ fn each_kind_of_violation_is_named() {
             made: None,
         }],
     };
-    let first = || answered(1, put("a", "1"), Output::Done, 2, (0, 1));
-    let second = || answered(2, put("a", "2"), Output::Done, 3, (2, 3));
+    let first = || completed(1, put("a", "1"), Output::Done, 2, (0, 1));
+    let second = || completed(2, put("a", "2"), Output::Done, 3, (2, 3));
     let cases: Vec<(&str, Vec<CompletedOp>)> = vec![
         (
             "valid",
             vec![
                 first(),
                 second(),
-                answered(3, get("a"), got(Some("2")), 3, (4, 5)),
+                completed(3, get("a"), got(Some("2")), 3, (4, 5)),
             ],
         ),
         (
@@ -133,7 +133,7 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, past(2), ranged("1", 2), 3, (4, 5)),
+                completed(3, past(2), ranged("1", 2), 3, (4, 5)),
             ],
         ),
         (
@@ -141,7 +141,7 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, past(2), ranged("2", 3), 3, (4, 5)),
+                completed(3, past(2), ranged("2", 3), 3, (4, 5)),
             ],
         ),
         (
@@ -149,7 +149,7 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, past(2), Output::Ranged { kvs: vec![] }, 3, (4, 5)),
+                completed(3, past(2), Output::Ranged { kvs: vec![] }, 3, (4, 5)),
             ],
         ),
         (
@@ -157,7 +157,7 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, get("a"), got(Some("1")), 2, (4, 5)),
+                completed(3, get("a"), got(Some("1")), 2, (4, 5)),
             ],
         ),
         (
@@ -165,7 +165,7 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, get("a"), got(Some("1")), 3, (4, 5)),
+                completed(3, get("a"), got(Some("1")), 3, (4, 5)),
             ],
         ),
         (
@@ -173,7 +173,7 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, get("a"), got(Some("1")), 3, (0, 5)),
+                completed(3, get("a"), got(Some("1")), 3, (0, 5)),
             ],
         ),
         (
@@ -181,27 +181,33 @@ fn each_kind_of_violation_is_named() {
             vec![
                 first(),
                 second(),
-                answered(3, get("a"), got(Some("1")), 2, (0, 5)),
+                completed(3, get("a"), got(Some("1")), 2, (0, 5)),
             ],
         ),
         (
             "two-writes-of-one-revision",
-            vec![first(), answered(2, put("b", "2"), Output::Done, 2, (0, 3))],
+            vec![
+                first(),
+                completed(2, put("b", "2"), Output::Done, 2, (0, 3)),
+            ],
         ),
         (
             "write-in-the-past",
             vec![
-                answered(1, put("a", "1"), Output::Done, 3, (0, 1)),
-                answered(2, put("a", "2"), Output::Done, 2, (2, 3)),
+                completed(1, put("a", "1"), Output::Done, 3, (0, 1)),
+                completed(2, put("a", "2"), Output::Done, 2, (2, 3)),
             ],
         ),
         (
             "unexplained-revision",
-            vec![first(), answered(2, put("a", "2"), Output::Done, 4, (2, 3))],
+            vec![
+                first(),
+                completed(2, put("a", "2"), Output::Done, 4, (2, 3)),
+            ],
         ),
     ];
     for (i, (expect, ops)) in cases.into_iter().enumerate() {
-        let found = judge(&ops, &OutOfModel::default());
+        let found = check_history(&ops, &OutOfModel::default());
         let kind = if let Verdict::Invalid(witness) = &found {
             witness.kind
         } else {
@@ -212,9 +218,9 @@ fn each_kind_of_violation_is_named() {
 }
 
 #[test]
-fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
+fn accepts_repeated_value_but_rejects_write_applied_twice() {
     let open = |id: u64, at: usize| {
-        let ask = Op::Put {
+        let request = Op::Put {
             key: "a".into(),
             value: "x".into(),
         };
@@ -222,7 +228,7 @@ fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
         CompletedOp {
             id: OpId(id),
             client,
-            ask,
+            ask: request,
             invoked,
             invoked_at: at,
             ended_at: usize::MAX,
@@ -237,7 +243,7 @@ fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
             revision: Some(written),
             made: None,
         }];
-        answered(
+        completed(
             id,
             Op::Range {
                 prefix: "a".into(),
@@ -248,7 +254,7 @@ fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
             at,
         )
     };
-    let again = answered(
+    let again = completed(
         3,
         Op::Put {
             key: "a".into(),
@@ -259,13 +265,13 @@ fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
         (4, 5),
     );
     assert_eq!(
-        judge(
+        check_history(
             &[open(1, 0), range(2, 2, 2, (2, 3)), again],
             &OutOfModel::default()
         ),
         Verdict::Valid
     );
-    let other = answered(
+    let other = completed(
         3,
         Op::Put {
             key: "b".into(),
@@ -282,15 +288,15 @@ fn the_same_value_twice_is_no_violation_and_one_write_twice_is() {
         range(4, 4, 4, (6, 7)),
     ];
     assert!(
-        matches!(judge(&twice, &OutOfModel::default()), Verdict::Invalid(w) if w.kind == "written-twice")
+        matches!(check_history(&twice, &OutOfModel::default()), Verdict::Invalid(w) if w.kind == "written-twice")
     );
 }
 
 #[test]
-fn many_writes_of_unknown_outcome_that_nobody_saw_are_no_explosion() {
+fn decides_many_unobserved_indeterminate_writes() {
     let mut ops: Vec<CompletedOp> = (1..=200)
         .map(|id| {
-            let ask = Op::Put {
+            let request = Op::Put {
                 key: format!("k{}", id % 2),
                 value: format!("v{id}"),
             };
@@ -298,7 +304,7 @@ fn many_writes_of_unknown_outcome_that_nobody_saw_are_no_explosion() {
             CompletedOp {
                 id: OpId(id),
                 client,
-                ask,
+                ask: request,
                 invoked,
                 invoked_at: id as usize,
                 ended_at: usize::MAX,
@@ -308,9 +314,9 @@ fn many_writes_of_unknown_outcome_that_nobody_saw_are_no_explosion() {
         })
         .collect();
     for (n, id) in (201..=240).enumerate() {
-        // Every second revision is nobody's.
+        // Every second revision is a gap.
         let span = (300 + 2 * n, 301 + 2 * n);
-        ops.push(answered(
+        ops.push(completed(
             id,
             Op::Put {
                 key: "z".into(),
@@ -321,48 +327,48 @@ fn many_writes_of_unknown_outcome_that_nobody_saw_are_no_explosion() {
             span,
         ));
     }
-    assert_eq!(judge(&ops, &OutOfModel::default()), Verdict::Valid);
+    assert_eq!(check_history(&ops, &OutOfModel::default()), Verdict::Valid);
 }
 
-/// A leader that cannot commit for a while: everything that it is asked in that time is given up by its
-/// client, and most of it happens in the end, in order, before the first answer that tells of it.
-fn stall(draws: &mut SeededStream) -> Vec<CompletedOp> {
+/// Generates a history in which the leader repeatedly cannot commit for a while. Requests during a
+/// stall time out, but most of them take effect, in order, before the next response.
+fn stall(rng: &mut SeededStream) -> Vec<CompletedOp> {
     let (mut state, mut ops, mut line): (State, Vec<CompletedOp>, usize) = Default::default();
     let mut values: Vec<String> = Vec::new();
-    let key = |draws: &mut SeededStream| format!("k{}", draws.in_range(1..=6));
+    let key = |rng: &mut SeededStream| format!("k{}", rng.in_range(1..=6));
     for round in 0..3 {
         for n in 0..60 {
             let id = ops.len();
             let stalled = n >= 20;
-            let ask = match draws.below(6) {
-                0 if !stalled => Op::Get { key: key(draws) },
+            let request = match rng.below(6) {
+                0 if !stalled => Op::Get { key: key(rng) },
                 1 if !stalled => Op::Range {
                     prefix: "k".into(),
                     at: None,
                 },
-                0 | 1 => Op::Delete { key: key(draws) },
+                0 | 1 => Op::Delete { key: key(rng) },
                 2 | 3 => Op::Put {
-                    key: key(draws),
+                    key: key(rng),
                     value: value(id, 0),
                 },
                 _ => {
                     let some: Option<String> =
-                        draws.ratio(2, 3).then(|| values.last().cloned()).flatten();
+                        rng.ratio(2, 3).then(|| values.last().cloned()).flatten();
                     Op::Txn {
                         compare: vec![Compare {
-                            key: key(draws),
+                            key: key(rng),
                             holds: some,
                         }],
                         then: vec![
                             Act::Put {
-                                key: key(draws),
+                                key: key(rng),
                                 value: value(id, 1),
                             },
-                            Act::Delete { key: key(draws) },
+                            Act::Delete { key: key(rng) },
                         ],
-                        otherwise: if draws.ratio(1, 2) {
+                        otherwise: if rng.ratio(1, 2) {
                             vec![Act::Put {
-                                key: key(draws),
+                                key: key(rng),
                                 value: value(id, 2),
                             }]
                         } else {
@@ -372,16 +378,17 @@ fn stall(draws: &mut SeededStream) -> Vec<CompletedOp> {
                 }
             };
             values.extend(
-                ask.changes(None)
+                request
+                    .changes(None)
                     .into_iter()
                     .filter_map(|c| c.value.map(str::to_string)),
             );
-            let mut op = answered(id as u64 + 1, ask, Output::Done, 1, (line, line + 1));
+            let mut op = completed(id as u64 + 1, request, Output::Done, 1, (line, line + 1));
             (op.end, op.position, op.ended_at) = (OpEnd::Open, None, usize::MAX);
             line += 2;
-            if !stalled || draws.ratio(4, 5) {
+            if !stalled || rng.ratio(4, 5) {
                 let output = state.apply(&op.ask);
-                // The last of the stall is answered again.
+                // The last request of the stall gets a response.
                 if !stalled || n == 59 {
                     (op.end, op.position, op.ended_at) = (
                         OpEnd::Ok(SimTime(line as u64), output),
@@ -392,19 +399,22 @@ fn stall(draws: &mut SeededStream) -> Vec<CompletedOp> {
             }
             ops.push(op);
         }
-        assert!(state.revision > 30 * round, "much is written");
+        assert!(
+            state.revision > 30 * round,
+            "the history must have many writes"
+        );
     }
     ops
 }
 
 #[test]
-fn what_was_asked_during_a_stall_is_decided() {
+fn decides_requests_sent_during_a_stall() {
     decide_stalls(5);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_what_was_asked_during_a_stall_is_decided() {
+fn full_decides_requests_sent_during_a_stall() {
     decide_stalls(200);
 }
 
@@ -412,25 +422,25 @@ fn decide_stalls(seeds: u64) {
     on_all_cores(seeds, |seed| {
         let ops = stall(&mut stream(seed, "stalls"));
         assert_eq!(
-            judge(&ops, &OutOfModel::default()),
+            check_history(&ops, &OutOfModel::default()),
             Verdict::Valid,
             "seed {seed}"
         );
     });
 }
 
-/// Invoked at this place, and never answered.
-fn lost(id: u64, ask: Op, at: usize) -> CompletedOp {
+/// Returns an operation that is invoked at history index `at` and never gets a response.
+fn indeterminate(id: u64, request: Op, at: usize) -> CompletedOp {
     CompletedOp {
         end: OpEnd::Open,
         ended_at: usize::MAX,
         position: None,
-        ..answered(id, ask, Output::Done, 1, (at, at))
+        ..completed(id, request, Output::Done, 1, (at, at))
     }
 }
 
 #[test]
-fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
+fn explanation_shows_store_and_pending_calls() {
     let put = |k: &str, v: &str| Op::Put {
         key: k.into(),
         value: v.into(),
@@ -439,16 +449,16 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
     let got = |v: &str| Output::Got {
         value: Some(v.into()),
     };
-    let first = || answered(1, put("a", "1"), Output::Done, 2, (0, 1));
+    let first = || completed(1, put("a", "1"), Output::Done, 2, (0, 1));
     let cases: Vec<(Vec<CompletedOp>, OpId, &str, &[&str])> = vec![
         (
-            // A value that nobody left there, among calls that do not help.
+            // A value that was never written, with pending calls that do not explain it.
             vec![
                 first(),
-                answered(2, put("b", "x"), Output::Done, 3, (2, 9)),
-                lost(3, put("a", "3"), 3),
-                answered(4, put("a", "4"), Output::Done, 4, (4, 9)),
-                answered(5, get("a"), got("9"), 3, (5, 8)),
+                completed(2, put("b", "x"), Output::Done, 3, (2, 9)),
+                indeterminate(3, put("a", "3"), 3),
+                completed(4, put("a", "4"), Output::Done, 4, (4, 9)),
+                completed(5, get("a"), got("9"), 3, (5, 8)),
             ],
             OpId(5),
             "revision 3: a = 1 (written at revision 2)",
@@ -460,12 +470,12 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
             ],
         ),
         (
-            // Nobody is left for revision 3.
+            // No write can fill revision 3.
             vec![
                 first(),
-                lost(2, put("a", "2"), 6),
-                answered(3, put("b", "x"), Output::Done, 4, (2, 3)),
-                lost(4, Op::Delete { key: "c".into() }, 2),
+                indeterminate(2, put("a", "2"), 6),
+                completed(3, put("b", "x"), Output::Done, 4, (2, 3)),
+                indeterminate(4, Op::Delete { key: "c".into() }, 2),
             ],
             OpId(3),
             "revision 2: no b",
@@ -475,22 +485,23 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
             ],
         ),
         (
-            // It would have to be seen.
+            // The only candidate for revision 3 would have been visible to the read.
             vec![
                 first(),
-                lost(2, put("a", "2"), 2),
-                answered(3, get("a"), got("1"), 3, (3, 4)),
+                indeterminate(2, put("a", "2"), 2),
+                completed(3, get("a"), got("1"), 3, (3, 4)),
             ],
             OpId(3),
             "revision 2: a = 1 (written at revision 2)",
             &["op2 `put a = 2`? would be visible to later reads of its keys"],
         ),
         (
-            // The one that may have made that revision left something else: it ends before.
+            // The only candidate for revision 3 writes another value, so the last valid store is at
+            // revision 2.
             vec![
                 first(),
-                lost(2, put("a", "2"), 2),
-                answered(3, get("a"), got("9"), 3, (3, 4)),
+                indeterminate(2, put("a", "2"), 2),
+                completed(3, get("a"), got("9"), 3, (3, 4)),
             ],
             OpId(3),
             "revision 2: a = 1 (written at revision 2)",
@@ -499,11 +510,11 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
             ],
         ),
         (
-            // Two answers exclude each other.
+            // Two responses contradict each other.
             vec![
                 first(),
-                answered(2, put("a", "2"), Output::Done, 3, (2, 3)),
-                answered(3, get("a"), got("1"), 2, (4, 5)),
+                completed(2, put("a", "2"), Output::Done, 3, (2, 3)),
+                completed(3, get("a"), got("1"), 2, (4, 5)),
             ],
             OpId(3),
             "revision 3 or later",
@@ -512,18 +523,20 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
     ];
     for (n, (ops, culprit, state, whys)) in cases.into_iter().enumerate() {
         let none = OutOfModel::default();
-        let Err(Refused::Invalid(clash)) = super::judge(&ops, &none, &mut unlimited) else {
+        let Err(CheckFailure::Invalid(conflict)) =
+            super::check_history(&ops, &none, &mut unlimited)
+        else {
             panic!("case {n}")
         };
-        let explanation = explanation(&ops, &none, &clash);
+        let explanation = explanation(&ops, &none, &conflict);
         assert_eq!(
             (
-                ops[clash.culprit].id,
+                ops[conflict.culprit].id,
                 &explanation.states,
                 explanation.states_in_all
             ),
             (culprit, &vec![state.to_string()], 1),
-            "case {n}: {clash:#?}"
+            "case {n}: {conflict:#?}"
         );
         let why = explanation.why.join("\n");
         whys.iter()
@@ -532,7 +545,7 @@ fn where_it_ends_is_told_with_the_store_and_every_call_that_was_open() {
 }
 
 #[test]
-fn a_store_is_told_with_the_end_that_is_its_own() {
+fn explanation_pairs_each_store_with_its_own_failure() {
     let put = |v: &str| Op::Put {
         key: "a".into(),
         value: v.into(),
@@ -541,12 +554,12 @@ fn a_store_is_told_with_the_end_that_is_its_own() {
     let got = |v: &str| Output::Got {
         value: Some(v.into()),
     };
-    // With x the one who saw y is wrong, with y the one who saw x.
+    // If x was written, the read of y is wrong, and vice versa.
     let ops = [
-        answered(1, put("1"), Output::Done, 2, (0, 1)),
-        lost(2, put("x"), 2),
-        lost(3, put("y"), 3),
-        answered(
+        completed(1, put("1"), Output::Done, 2, (0, 1)),
+        indeterminate(2, put("x"), 2),
+        indeterminate(3, put("y"), 3),
+        completed(
             4,
             Op::Put {
                 key: "b".into(),
@@ -556,30 +569,38 @@ fn a_store_is_told_with_the_end_that_is_its_own() {
             4,
             (4, 7),
         ),
-        answered(5, get(), got("x"), 4, (5, 8)),
-        answered(6, get(), got("y"), 4, (6, 9)),
+        completed(5, get(), got("x"), 4, (5, 8)),
+        completed(6, get(), got("y"), 4, (6, 9)),
     ];
     let none = OutOfModel::default();
-    let Err(Refused::Invalid(clash)) = super::judge(&ops, &none, &mut unlimited) else {
+    let Err(CheckFailure::Invalid(conflict)) = super::check_history(&ops, &none, &mut unlimited)
+    else {
         panic!()
     };
-    let explanation = explanation(&ops, &none, &clash);
-    let saw = ops[clash.culprit].output().unwrap().to_string();
-    let held = if saw == "x" { "y" } else { "x" };
+    let explanation = explanation(&ops, &none, &conflict);
+    let observation = ops[conflict.culprit].output().unwrap().to_string();
+    let held = if observation == "x" { "y" } else { "x" };
     assert_eq!(
         (&explanation.states, explanation.states_in_all),
         (
             &vec![format!("revision 4: a = {held} (written at revision 3)")],
             2
         ),
-        "{clash:#?}"
+        "{conflict:#?}"
     );
 }
 
-/// Much that is known, then a long time in which nobody is answered: each client knows what the keys held before that, and asks
-/// for changes under that condition, of which most cannot hold any more when it is their turn. Some of these get lost on the way,
-/// the others happen in the order in which they were asked for. Then every key is read.
-fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>, OutOfModel) {
+/// Generates a history that writes every key, then has a long period without responses, and finally
+/// reads every key.
+///
+/// During that period, clients send writes that are conditional on the initial values, so most
+/// conditions no longer hold when they are evaluated. Some writes are lost, and the others apply in
+/// order of invocation.
+fn stale_conditional_writes(
+    rng: &mut SeededStream,
+    keys: u64,
+    writes: usize,
+) -> (Vec<CompletedOp>, OutOfModel) {
     let (mut state, mut ops, mut line): (State, Vec<CompletedOp>, usize) = Default::default();
     let name = |n: u64| format!("k{n}");
     let end = |op: &mut CompletedOp, output, state: &State, line: usize| {
@@ -590,7 +611,7 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
         );
     };
     for n in 0..keys {
-        let mut op = lost(
+        let mut op = indeterminate(
             n + 1,
             Op::Put {
                 key: name(n),
@@ -605,24 +626,24 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
     }
     let known = state.clone();
     let mut out_of_model = OutOfModel::default();
-    for _ in 0..asked {
+    for _ in 0..writes {
         let id = ops.len();
-        let key = |draws: &mut SeededStream| name(draws.below(keys));
-        let compare = |draws: &mut SeededStream| {
-            let key = key(draws);
+        let key = |rng: &mut SeededStream| name(rng.below(keys));
+        let compare = |rng: &mut SeededStream| {
+            let key = key(rng);
             Compare {
                 holds: known.get(&key).map(str::to_string),
                 key,
             }
         };
-        let ask = match draws.below(10) {
-            0 => Op::Delete { key: key(draws) },
+        let request = match rng.below(10) {
+            0 => Op::Delete { key: key(rng) },
             1..=3 => Op::Put {
-                key: key(draws),
+                key: key(rng),
                 value: value(id, 0),
             },
             4 | 5 => {
-                let Compare { key, holds } = compare(draws);
+                let Compare { key, holds } = compare(rng);
                 Op::Cas {
                     key,
                     expect: holds,
@@ -630,12 +651,12 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
                 }
             }
             _ => {
-                let compare: Vec<Compare> = (0..=draws.below(2)).map(|_| compare(draws)).collect();
+                let compare: Vec<Compare> = (0..=rng.below(2)).map(|_| compare(rng)).collect();
                 let mut then = vec![Act::Put {
                     key: compare[0].key.clone(),
                     value: value(id, 1),
                 }];
-                match draws.below(3) {
+                match rng.below(3) {
                     0 => {
                         then[0] = Act::Delete {
                             key: compare[0].key.clone(),
@@ -643,17 +664,17 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
                     }
                     1 => {}
                     _ => then.push(Act::Put {
-                        key: key(draws),
+                        key: key(rng),
                         value: value(id, 2),
                     }),
                 }
                 then.push(Act::Put {
-                    key: key(draws),
+                    key: key(rng),
                     value: value(id, 3),
                 });
-                let otherwise = if draws.ratio(1, 2) {
+                let otherwise = if rng.ratio(1, 2) {
                     vec![Act::Put {
-                        key: key(draws),
+                        key: key(rng),
                         value: value(id, 9),
                     }]
                 } else {
@@ -666,19 +687,19 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
                 }
             }
         };
-        let op = lost(id as u64 + 1, ask, line);
+        let op = indeterminate(id as u64 + 1, request, line);
         line += 1;
-        if draws.ratio(2, 3) {
+        if rng.ratio(2, 3) {
             state.apply(&op.ask);
-            if draws.ratio(1, 5) {
+            if rng.ratio(1, 5) {
                 state.revision += 1;
-                out_of_model.unclaimed += 1;
+                out_of_model.max_unclaimed += 1;
             }
         }
         ops.push(op);
     }
     for n in 0..keys {
-        let mut op = lost(ops.len() as u64 + 1, Op::Get { key: name(n) }, line);
+        let mut op = indeterminate(ops.len() as u64 + 1, Op::Get { key: name(n) }, line);
         let output = state.apply(&op.ask);
         end(&mut op, output, &state, line + 1);
         line += 2;
@@ -688,42 +709,47 @@ fn blind(draws: &mut SeededStream, keys: u64, asked: usize) -> (Vec<CompletedOp>
 }
 
 #[test]
-fn what_was_asked_under_conditions_that_soon_do_not_hold_is_decided() {
-    decide_blind_writes(4, 25);
+fn decides_writes_with_stale_conditions() {
+    decide_conditional_writes(4, 25);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_what_was_asked_under_conditions_that_soon_do_not_hold_is_decided() {
-    decide_blind_writes(20, 60);
+fn full_decides_writes_with_stale_conditions() {
+    decide_conditional_writes(20, 60);
 }
 
-fn decide_blind_writes(seeds: u64, writes: usize) {
+fn decide_conditional_writes(seeds: u64, writes: usize) {
     on_all_cores(seeds, |seed| {
-        let (ops, out_of_model) = blind(&mut stream(seed, "blind"), 12, writes);
-        assert_eq!(judge(&ops, &out_of_model), Verdict::Valid, "seed {seed}");
+        let (ops, out_of_model) = stale_conditional_writes(&mut stream(seed, "blind"), 12, writes);
+        assert_eq!(
+            check_history(&ops, &out_of_model),
+            Verdict::Valid,
+            "seed {seed}"
+        );
     });
 }
 
-/// The same in small, answers spoilt: what is excluded from the search is so by the generic engine, too, which excludes nothing.
+/// On small histories with corrupted reads, the pruned search must agree with the generic search,
+/// which does not prune.
 #[test]
-fn what_cannot_have_happened_under_these_conditions_is_refused() {
+fn pruning_agrees_with_generic_search() {
     compare_on_corrupted_reads(150);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_what_cannot_have_happened_under_these_conditions_is_refused() {
+fn full_pruning_agrees_with_generic_search() {
     compare_on_corrupted_reads(6_000);
 }
 
 fn compare_on_corrupted_reads(seeds: u64) {
     let verdicts = on_all_cores(seeds, |seed| {
-        let mut draws = stream(seed, "blind and spoilt");
-        let asked = draws.in_range(3..=8) as usize;
-        let (mut ops, out_of_model) = blind(&mut draws, 3, asked);
-        // The generic engine knows of no revisions but the store's.
-        if out_of_model.unclaimed > 0 {
+        let mut rng = stream(seed, "blind and spoilt");
+        let writes = rng.in_range(3..=8) as usize;
+        let (mut ops, out_of_model) = stale_conditional_writes(&mut rng, 3, writes);
+        // The generic search does not support external revisions.
+        if out_of_model.max_unclaimed > 0 {
             return None;
         }
         let written: Vec<Option<String>> = ops
@@ -733,15 +759,15 @@ fn compare_on_corrupted_reads(seeds: u64) {
             .collect();
         let reads = ops.len() - 3;
         for op in &mut ops[reads..] {
-            if draws.ratio(1, 3)
+            if rng.ratio(1, 3)
                 && let OpEnd::Ok(_, Output::Got { value }) = &mut op.end
             {
-                *value = draws.pick(&written).clone();
+                *value = rng.pick(&written).clone();
             }
         }
         let has_order = has_generic_order(&ops);
         assert_eq!(
-            judge(&ops, &out_of_model) == Verdict::Valid,
+            check_history(&ops, &out_of_model) == Verdict::Valid,
             has_order,
             "seed {seed}: {ops:#?}"
         );
@@ -755,6 +781,6 @@ fn compare_on_corrupted_reads(seeds: u64) {
     });
     assert!(
         legal > seeds / 6 && illegal > seeds / 6,
-        "legal {legal}, illegal {illegal}: this proves little"
+        "too little coverage: {legal} valid, {illegal} invalid"
     );
 }
