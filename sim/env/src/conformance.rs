@@ -1,56 +1,57 @@
-//! One suite for every implementation of the ports: what passes here on kernel sockets and files
-//! passes on the simulated machine, and the other way round.
+//! Test cases that every implementation of [`Env`] must pass. They keep the simulated machine
+//! consistent with kernel sockets and files.
 //!
-//! Each case panics with a sentence when the environment behaves otherwise. Run a case inside a
-//! task of the environment.
+//! Run each case inside a task of the environment. A case panics if the environment behaves
+//! differently.
 
 use crate::{Disk, Env, File, Listener, Net, OpenMode, timeout};
 use std::{io, net::SocketAddr, time::Duration};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Where a network case runs.
+/// The network and addresses that a network test case uses.
 #[derive(Clone)]
 pub struct NetBed<N> {
     /// The network of both ends.
     pub net: N,
-    /// An address where something can listen.
+    /// An address that is free to listen on.
     pub addr: SocketAddr,
     /// An address of a running host where nothing listens.
     pub closed: SocketAddr,
 }
 
-async fn pair<N: Net>(bed: &NetBed<N>) -> (N::Stream, N::Stream, N::Listener) {
-    let mut listener = bed.net.listen(bed.addr).await.expect("listen");
+async fn pair<N: Net>(fixture: &NetBed<N>) -> (N::Stream, N::Stream, N::Listener) {
+    let mut listener = fixture.net.listen(fixture.addr).await.expect("listen");
     let addr = listener.local_addr();
-    let client = bed.net.connect(addr).await.expect("connect");
+    let client = fixture.net.connect(addr).await.expect("connect");
     let (server, _) = listener.accept().await.expect("accept");
     (client, server, listener)
 }
 
-/// A connection to a port where nothing listens is refused, at once.
-pub async fn connect_is_refused_where_nothing_listens<E: Env>(bed: NetBed<E::Net>) {
-    let tried = timeout::<E, _>(Duration::from_secs(5), bed.net.connect(bed.closed))
+/// Checks that a connection to a port without a listener is refused promptly.
+pub async fn connect_is_refused_where_nothing_listens<E: Env>(fixture: NetBed<E::Net>) {
+    let tried = timeout::<E, _>(Duration::from_secs(5), fixture.net.connect(fixture.closed))
         .await
-        .expect("an answer, not silence");
+        .expect("the connect must fail before the timeout");
     assert_eq!(
         tried.err().map(|e| e.kind()),
         Some(io::ErrorKind::ConnectionRefused)
     );
 }
 
-/// A second listener on one address is refused.
-pub async fn an_address_is_listened_on_once<E: Env>(bed: NetBed<E::Net>) {
-    let first = bed.net.listen(bed.addr).await.expect("listen");
-    let second = bed.net.listen(first.local_addr()).await;
+/// Checks that a second listener on the same address fails with `AddrInUse`.
+pub async fn an_address_is_listened_on_once<E: Env>(fixture: NetBed<E::Net>) {
+    let first = fixture.net.listen(fixture.addr).await.expect("listen");
+    let second = fixture.net.listen(first.local_addr()).await;
     assert_eq!(
         second.err().map(|e| e.kind()),
         Some(io::ErrorKind::AddrInUse)
     );
 }
 
-/// Bytes arrive whole and in order, both ways, and a half-close ends one way only.
-pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(bed: NetBed<E::Net>) {
-    let (mut client, mut server, _listener) = pair(&bed).await;
+/// Checks that bytes arrive intact and in order in both directions, and that a half-close ends only
+/// one direction.
+pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(fixture: NetBed<E::Net>) {
+    let (mut client, mut server, _listener) = pair(&fixture).await;
     let sent: Vec<u8> = (0..100_000u32).map(|i| (i * 31 % 251) as u8).collect();
     let to_send = sent.clone();
     let writer = E::spawn(async move {
@@ -76,15 +77,19 @@ pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(bed: Ne
         .await
         .expect("write after the peer's half-close");
     drop(server);
-    assert_eq!(writer.await.expect("writer ends"), b"still open this way");
+    assert_eq!(
+        writer.await.expect("join the writer"),
+        b"still open this way"
+    );
 }
 
-/// A peer that goes away cleanly reads as the end of the stream; writing to it fails in the end.
-pub async fn a_closed_peer_is_seen<E: Env>(bed: NetBed<E::Net>) {
-    let (mut client, server, _listener) = pair(&bed).await;
+/// Checks that a peer's orderly close reads as end-of-file, and that writes to that peer eventually
+/// fail.
+pub async fn a_closed_peer_is_seen<E: Env>(fixture: NetBed<E::Net>) {
+    let (mut client, server, _listener) = pair(&fixture).await;
     drop(server);
     let mut buffer = [0; 8];
-    assert_eq!(client.read(&mut buffer).await.expect("a clean end"), 0);
+    assert_eq!(client.read(&mut buffer).await.expect("read end-of-file"), 0);
     for _ in 0..100 {
         if client.write_all(b"x").await.is_err() {
             return;
@@ -94,9 +99,9 @@ pub async fn a_closed_peer_is_seen<E: Env>(bed: NetBed<E::Net>) {
     panic!("writes to a closed peer never failed");
 }
 
-/// A peer that goes away with unread data resets the connection.
-pub async fn a_peer_gone_with_unread_data_resets<E: Env>(bed: NetBed<E::Net>) {
-    let (mut client, mut server, _listener) = pair(&bed).await;
+/// Checks that a peer that closes with unread data resets the connection.
+pub async fn a_peer_gone_with_unread_data_resets<E: Env>(fixture: NetBed<E::Net>) {
+    let (mut client, mut server, _listener) = pair(&fixture).await;
     client
         .write_all(b"never read, this one")
         .await
@@ -107,17 +112,17 @@ pub async fn a_peer_gone_with_unread_data_resets<E: Env>(bed: NetBed<E::Net>) {
     let mut buffer = [0; 8];
     let read = timeout::<E, _>(Duration::from_secs(5), client.read(&mut buffer))
         .await
-        .expect("a reset, not silence");
+        .expect("the reset must arrive before the timeout");
     assert_eq!(
         read.err().map(|e| e.kind()),
         Some(io::ErrorKind::ConnectionReset)
     );
 }
 
-/// A writer whose peer does not read is held back, and goes on when the peer reads.
-pub async fn back_pressure_holds_a_writer<E: Env>(bed: NetBed<E::Net>) {
+/// Checks that a writer blocks while its peer does not read, and continues when the peer reads.
+pub async fn back_pressure_holds_a_writer<E: Env>(fixture: NetBed<E::Net>) {
     const TOTAL: usize = 32 << 20;
-    let (mut client, mut server, _listener) = pair(&bed).await;
+    let (mut client, mut server, _listener) = pair(&fixture).await;
     let mut writer = E::spawn(async move {
         let chunk = vec![7u8; 1 << 16];
         for _ in 0..TOTAL / chunk.len() {
@@ -127,7 +132,7 @@ pub async fn back_pressure_holds_a_writer<E: Env>(bed: NetBed<E::Net>) {
     let held = timeout::<E, _>(Duration::from_millis(300), &mut writer).await;
     assert!(
         held.is_err(),
-        "a writer put {TOTAL} bytes into a stream that nobody reads"
+        "the writer sent {TOTAL} bytes without blocking, although its peer does not read"
     );
     let mut buffer = vec![0; 1 << 16];
     let mut got = 0;
@@ -136,10 +141,10 @@ pub async fn back_pressure_holds_a_writer<E: Env>(bed: NetBed<E::Net>) {
         assert!(n > 0, "the stream ended early, after {got} bytes");
         got += n;
     }
-    writer.await.expect("the writer ends");
+    writer.await.expect("join the writer");
 }
 
-/// Timers end in the order of their deadlines, never early.
+/// Checks that timers fire in the order of their deadlines, and never early.
 pub async fn timers_end_in_order_and_never_early<E: Env>() {
     let start = E::now();
     let order = std::sync::Arc::new(std::sync::Mutex::new(Vec::new()));
@@ -153,7 +158,7 @@ pub async fn timers_end_in_order_and_never_early<E: Env>() {
                     E::now() >= start + Duration::from_millis(ms),
                     "a timer of {ms} ms ended early"
                 );
-                order.lock().expect("no panic under the lock").push(ms);
+                order.lock().expect("this mutex is never poisoned").push(ms);
             })
         })
         .collect();
@@ -161,13 +166,13 @@ pub async fn timers_end_in_order_and_never_early<E: Env>() {
         task.await.expect("timer task");
     }
     assert_eq!(
-        *order.lock().expect("no panic under the lock"),
+        *order.lock().expect("this mutex is never poisoned"),
         [10, 20, 30]
     );
     E::sleep_until(start).await;
 }
 
-/// A deadline cuts a future off, and leaves a quick one alone.
+/// Checks that a timeout cancels a slow future and does not affect a fast one.
 pub async fn a_timeout_cuts_off<E: Env>() {
     assert!(
         timeout::<E, _>(
@@ -183,7 +188,7 @@ pub async fn a_timeout_cuts_off<E: Env>() {
     );
 }
 
-/// Open modes, append, positioned read and write, truncate, length.
+/// Checks open modes, appends, positioned reads and writes, truncation, allocation and mapping.
 pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
     let missing = disk.open("nothing", OpenMode::Existing).await;
     assert_eq!(
@@ -217,7 +222,9 @@ pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
     assert_eq!(file.read_at(0, 100).await.expect("read"), b"hellO\0\0\0");
     file.sync_data().await.expect("sync");
     assert_eq!(file.append(b"!".to_vec()).await.expect("append"), 8);
-    file.allocate(4).await.expect("what is there stays");
+    file.allocate(4)
+        .await
+        .expect("allocate less than the length");
     let reserved = disk.open("reserved", OpenMode::New).await.expect("create");
     reserved.append(b"head".to_vec()).await.expect("append");
     reserved.allocate(4096).await.expect("reserve");
@@ -250,7 +257,7 @@ pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
     }
 }
 
-/// Directories, rename over a file, remove, list.
+/// Checks creating and listing directories, renaming over a file, and removing files.
 pub async fn directories_list_what_is_there<E: Env>(disk: E::Disk) {
     disk.create_dir("sub").await.expect("create_dir");
     disk.create_dir("sub").await.expect("create_dir again");
@@ -273,7 +280,7 @@ pub async fn directories_list_what_is_there<E: Env>(disk: E::Disk) {
         Some(io::ErrorKind::NotFound)
     );
     disk.sync_dir("sub").await.expect("sync_dir");
-    // A directory is a disk, too, and has nothing of the others.
+    // A subdirectory used as a disk does not see the files of its parent.
     let within = disk.within("sub").within("inner");
     within.create_dir("sub").await.expect("create_dir");
     assert_eq!(within.list("sub").await.expect("list"), [""; 0]);

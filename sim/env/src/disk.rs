@@ -1,20 +1,20 @@
-//! The disk port: files and directories with POSIX durability, no more and no less.
+//! The disk traits: files and directories with exactly the durability that POSIX guarantees.
 //!
-//! A write is visible at once and durable after [`File::sync_data`]. A create, rename or remove is
-//! visible at once and durable after [`Disk::sync_dir`] of the parent. Paths are relative to the
-//! node's data directory and use `/`.
+//! A write is visible at once, and durable after [`File::sync_data`]. A create, rename or remove is
+//! visible at once, and durable after a [`Disk::sync_dir`] of the parent directory. Paths are
+//! relative to the node's data directory and use `/`.
 
 use bytes::Bytes;
 use std::{future::Future, io, sync::Arc};
 
-/// How to open a file. Every mode reads and writes.
+/// The mode for opening a file. Every mode allows both reading and writing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
-    /// The file must be there (`NotFound`).
+    /// Opens an existing file, or fails with `NotFound`.
     Existing,
-    /// Opened if there, else made empty.
+    /// Opens the file, creating an empty one if it does not exist.
     OrCreate,
-    /// The file must not be there (`AlreadyExists`).
+    /// Creates a new file, or fails with `AlreadyExists`.
     New,
 }
 
@@ -23,7 +23,7 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// An open file.
     type File: File;
 
-    /// A directory of it, as a disk of its own.
+    /// Returns a disk whose root is the subdirectory `dir` of this one.
     fn within(&self, dir: &str) -> Self;
 
     /// Opens a file.
@@ -33,7 +33,7 @@ pub trait Disk: Clone + Send + Sync + 'static {
         mode: OpenMode,
     ) -> impl Future<Output = io::Result<Self::File>> + Send;
 
-    /// Makes a directory and its parents, durably; fine when it is there.
+    /// Durably creates a directory and its parents. Succeeds if the directory already exists.
     fn create_dir(&self, path: &str) -> impl Future<Output = io::Result<()>> + Send;
 
     /// Renames a file or a directory, replacing `to` atomically.
@@ -42,58 +42,61 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Unlinks a file.
     fn remove(&self, path: &str) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// The names in a directory, sorted. Files only.
+    /// Returns the names of the files in a directory, sorted. Subdirectories are omitted.
     fn list(&self, dir: &str) -> impl Future<Output = io::Result<Vec<String>>> + Send;
 
     /// Makes the directory's entries durable.
     fn sync_dir(&self, dir: &str) -> impl Future<Output = io::Result<()>> + Send;
 }
 
-/// A file as memory.
+/// A memory-mapped copy of a file, from [`File::map`].
 #[derive(Clone)]
 pub struct Mapped {
-    /// What is in it.
+    /// The file's contents.
     pub bytes: Bytes,
-    pub(crate) give_back: Arc<dyn Fn() + Send + Sync>,
+    pub(crate) release_pages: Arc<dyn Fn() + Send + Sync>,
 }
 
 impl Mapped {
-    /// Nobody will soon look again at what was looked at: the memory is free. What is looked at all the same is read again.
+    /// Releases the memory of the pages that have been read. They are paged in again if they are
+    /// accessed later.
     pub fn give_back(&self) {
-        (self.give_back)();
+        (self.release_pages)();
     }
 }
 
-/// An open file. Offsets and lengths in bytes.
+/// An open file. Offsets and lengths are in bytes.
 #[allow(
     clippy::len_without_is_empty,
     reason = "a file's length is a system call, not a container's property"
 )]
 pub trait File: Send + Sync + 'static {
-    /// Up to `len` bytes from `offset`; fewer at the end of the file.
+    /// Reads `len` bytes from `offset`, or fewer at the end of the file.
     fn read_at(&self, offset: u64, len: usize) -> impl Future<Output = io::Result<Vec<u8>>> + Send;
 
-    /// Writes all of `data` at `offset`; a gap reads as zeros.
+    /// Writes all of `data` at `offset`. Any gap after the previous end of the file reads as zeros.
     fn write_at(&self, offset: u64, data: Vec<u8>) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Writes all of `data` at the end, and answers where it begins.
+    /// Writes all of `data` at the end of the file, and returns the offset at which it starts.
     fn append(&self, data: Vec<u8>) -> impl Future<Output = io::Result<u64>> + Send;
 
-    /// Cuts the file to `len`, or extends it with zeros.
+    /// Truncates the file to `len`, or extends it with zeros.
     fn truncate(&self, len: u64) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Extends the file to `len` with zeros whose blocks are reserved: writing there needs no more space. A file
-    /// that is longer stays as it is. `StorageFull` when there is no room.
+    /// Extends the file to `len` with zeros and reserves their blocks, so that writing there needs
+    /// no more space. A longer file is unchanged. Fails with `StorageFull` if there is not enough
+    /// space.
     fn allocate(&self, len: u64) -> impl Future<Output = io::Result<()>> + Send;
 
     /// Makes every completed write durable, with the length needed to read it back.
     fn sync_data(&self) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// The file's length.
+    /// Returns the file's length.
     fn len(&self) -> impl Future<Output = io::Result<u64>> + Send;
 
-    /// A read-only view of the file's current contents, paged in on demand. Later changes to the file do not affect it.
-    /// Returns `None` if the environment cannot provide one; read the file instead.
+    /// Returns a read-only view of the file's current contents, paged in on demand. Later changes
+    /// to the file do not affect it. Returns `None` if the environment cannot provide one; read the
+    /// file instead.
     fn map(&self) -> impl Future<Output = io::Result<Option<Mapped>>> + Send {
         std::future::ready(Ok(None))
     }

@@ -1,6 +1,8 @@
-//! Faults at the ends of HTTP/2 connections: a server that sends its clients away, a client that drops its calls or reads nothing.
+//! Faults at the ends of HTTP/2 connections, such as a server that drains its connections, or a
+//! client that cancels its calls or stops reading.
 //!
-//! Whoever speaks HTTP/2 for a process lists its connections and calls here, and is told what becomes of them.
+//! A process's HTTP/2 implementation registers its connections and calls here, and polls them for
+//! faults.
 
 use crate::LocalInstant;
 use std::{
@@ -10,40 +12,40 @@ use std::{
     time::Duration,
 };
 
-/// What goes wrong with the HTTP/2 connections of one host, at its own end.
+/// The HTTP/2 connections and calls of one host, and the faults that apply to them.
 #[derive(Debug, Default)]
 pub struct Http2(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    listed: u64,
-    /// The connections that it accepted.
+    last_id: u64,
+    /// The connections that the host has accepted.
     accepted: BTreeMap<u64, Entry>,
-    /// The calls that it made, until their answers are read.
+    /// The calls that the host has made, until their responses have been read.
     calls: BTreeMap<u64, Entry>,
-    /// How many streams a connection may have, by each fault that says so.
+    /// The stream limit of each active fault that sets one.
     limits: Vec<u32>,
-    /// How many faults keep it from reading answers.
-    unread: u32,
+    /// The number of faults that stop the host from reading responses.
+    read_stops: u32,
 }
 
 #[derive(Debug)]
 struct Entry {
     since: LocalInstant,
-    /// How many streams it may have, where a fault says so.
+    /// The stream limit that was in force when this entry was registered.
     limit: Option<u32>,
-    is_over: bool,
+    is_ended: bool,
     waker: Option<Waker>,
 }
 
 impl Entry {
-    fn ends(&mut self) -> Option<Waker> {
-        self.is_over = true;
+    fn end(&mut self) -> Option<Waker> {
+        self.is_ended = true;
         self.waker.take()
     }
 }
 
-/// A connection that was accepted, or a call that was made, as long as it lasts.
+/// The registration of an accepted connection or an outgoing call. Dropping it removes the entry.
 #[derive(Debug)]
 pub struct Listed {
     http2: Arc<Http2>,
@@ -60,13 +62,13 @@ impl State {
         }
     }
 
-    /// Connections of this kind take no new call. Whom to wake.
-    fn drain(&mut self, which: impl Fn(&Entry) -> bool) -> (usize, Vec<Waker>) {
+    /// Drains the connections that match `filter`. Returns their number and the wakers to wake.
+    fn drain(&mut self, filter: impl Fn(&Entry) -> bool) -> (usize, Vec<Waker>) {
         let drained: Vec<_> = self
             .accepted
             .values_mut()
-            .filter(|one| !one.is_over && which(one))
-            .map(Entry::ends)
+            .filter(|entry| !entry.is_ended && filter(entry))
+            .map(Entry::end)
             .collect();
         (drained.len(), drained.into_iter().flatten().collect())
     }
@@ -78,19 +80,19 @@ fn wake(wakers: Vec<Waker>) {
 
 impl Http2 {
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().expect("nothing panics under this lock")
+        self.0.lock().expect("this mutex is never poisoned")
     }
 
-    fn list(self: &Arc<Self>, since: LocalInstant, is_call: bool) -> Listed {
+    fn register(self: &Arc<Self>, since: LocalInstant, is_call: bool) -> Listed {
         let mut state = self.lock();
-        state.listed += 1;
-        let (id, limit) = (state.listed, state.limits.iter().min().copied());
+        state.last_id += 1;
+        let (id, limit) = (state.last_id, state.limits.iter().min().copied());
         state.entries(is_call).insert(
             id,
             Entry {
                 since,
                 limit,
-                is_over: false,
+                is_ended: false,
                 waker: None,
             },
         );
@@ -101,38 +103,40 @@ impl Http2 {
         }
     }
 
-    /// A connection is accepted now.
+    /// Registers a connection that was accepted at `now`.
     pub fn accepts(self: &Arc<Self>, now: LocalInstant) -> Listed {
-        self.list(now, false)
+        self.register(now, false)
     }
 
-    /// A call is made now.
+    /// Registers a call that was made at `now`.
     pub fn calls(self: &Arc<Self>, now: LocalInstant) -> Listed {
-        self.list(now, true)
+        self.register(now, true)
     }
 
-    /// Connections that are this old take no new call, and end with the last that they are in. How many there are.
+    /// Drains the connections that are at least `age` old, and returns their number. A drained
+    /// connection takes no new calls, and closes when its last call ends.
     pub fn drain(&self, now: LocalInstant, age: Duration) -> usize {
-        let (count, wakers) = self.lock().drain(|one| now.since(one.since) >= age);
+        let (count, wakers) = self.lock().drain(|entry| now.since(entry.since) >= age);
         wake(wakers);
         count
     }
 
-    /// Every call is dropped. How many there are.
+    /// Cancels all calls, and returns their number.
     pub fn cancel(&self) -> usize {
         let calls: Vec<_> = self
             .lock()
             .calls
             .values_mut()
-            .filter(|call| !call.is_over)
-            .map(Entry::ends)
+            .filter(|call| !call.is_ended)
+            .map(Entry::end)
             .collect();
         let count = calls.len();
         wake(calls.into_iter().flatten().collect());
         count
     }
 
-    /// New connections may have so many streams at a time; those that stand are drained, so that there are new ones.
+    /// Limits new connections to `streams` concurrent streams. Existing connections are drained, so
+    /// that clients reconnect.
     pub fn limit(&self, streams: u32) {
         let mut state = self.lock();
         state.limits.push(streams);
@@ -141,27 +145,28 @@ impl Http2 {
         wake(wakers);
     }
 
-    /// Takes that back; connections that were told of it are drained.
+    /// Reverts one [`Http2::limit`], and drains the connections that were accepted under a limit.
     pub fn unlimit(&self, streams: u32) {
         let mut state = self.lock();
         let Some(at) = state.limits.iter().position(|limit| *limit == streams) else {
             return;
         };
         state.limits.remove(at);
-        let (_, wakers) = state.drain(|one| one.limit.is_some());
+        let (_, wakers) = state.drain(|entry| entry.limit.is_some());
         drop(state);
         wake(wakers);
     }
 
-    /// Answers are left unread, once more than before.
+    /// Stops the host from reading responses. Calls are counted, so each must be reverted
+    /// separately.
     pub fn stop_reading(&self) {
-        self.lock().unread += 1;
+        self.lock().read_stops += 1;
     }
 
-    /// Takes that back.
+    /// Reverts one [`Http2::stop_reading`].
     pub fn read_on(&self) {
         let mut state = self.lock();
-        state.unread = state.unread.saturating_sub(1);
+        state.read_stops = state.read_stops.saturating_sub(1);
         let wakers = state
             .calls
             .values_mut()
@@ -171,11 +176,11 @@ impl Http2 {
         wake(wakers);
     }
 
-    /// Takes everything back.
+    /// Reverts all stream limits, and resumes reading.
     pub fn heal(&self) {
         let (limits, unread) = {
             let state = self.lock();
-            (state.limits.clone(), state.unread)
+            (state.limits.clone(), state.read_stops)
         };
         limits.into_iter().for_each(|limit| self.unlimit(limit));
         (0..unread).for_each(|_| self.read_on());
@@ -183,18 +188,18 @@ impl Http2 {
 }
 
 impl Listed {
-    /// How many streams it may have at a time, where a fault says so.
+    /// Returns the connection's limit on concurrent streams, if a fault has set one.
     pub fn limit(&self) -> Option<u32> {
         self.http2.lock().entries(self.is_call).get(&self.id)?.limit
     }
 
-    /// Ends once a fault drains the connection, or drops the call.
+    /// Polls until a fault drains the connection or cancels the call.
     pub fn poll_over(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut state = self.http2.lock();
         let Some(entry) = state.entries(self.is_call).get_mut(&self.id) else {
             return Poll::Pending;
         };
-        if entry.is_over {
+        if entry.is_ended {
             return Poll::Ready(());
         }
         if !entry
@@ -207,9 +212,10 @@ impl Listed {
         Poll::Pending
     }
 
-    /// Whether the answer is to be left unread for now. [`Listed::poll_over`] wakes when that changes, too.
+    /// Returns whether a fault currently stops the host from reading responses. The waker passed to
+    /// [`Listed::poll_over`] is also woken when reading resumes.
     pub fn is_left_unread(&self) -> bool {
-        self.http2.lock().unread > 0
+        self.http2.lock().read_stops > 0
     }
 }
 
@@ -223,14 +229,14 @@ impl Drop for Listed {
 mod tests {
     use super::*;
 
-    fn is_over(listed: &Listed) -> bool {
-        listed
+    fn is_over(registration: &Listed) -> bool {
+        registration
             .poll_over(&mut Context::from_waker(Waker::noop()))
             .is_ready()
     }
 
     #[test]
-    fn connections_are_drained_by_age_and_calls_dropped() {
+    fn drains_connections_by_age_and_cancels_calls() {
         let http2 = Arc::new(Http2::default());
         let (old, call) = (http2.accepts(LocalInstant(0)), http2.calls(LocalInstant(0)));
         let young = http2.accepts(LocalInstant(900));
@@ -248,12 +254,12 @@ mod tests {
         assert_eq!(
             http2.drain(LocalInstant(9_000), Duration::ZERO),
             0,
-            "who is gone is not counted"
+            "a dropped connection must not be counted"
         );
     }
 
     #[test]
-    fn limits_hold_for_new_connections_and_end_with_them() {
+    fn stream_limits_apply_to_new_connections_until_healed() {
         let http2 = Arc::new(Http2::default());
         let before = http2.accepts(LocalInstant(0));
         http2.limit(3);

@@ -1,13 +1,41 @@
-//! The ports that a system under test is written against.
+//! I/O traits that let the same service run in a simulation and in production.
 //!
-//! A service is generic over one type, [`Env`]: its clock, its timers, its tasks, its randomness,
-//! and (as instances, handed to it at boot) its [`Net`] and its [`Disk`]. Two families implement
-//! them: [`real`] over tokio, kernel sockets and kernel files, and the simulated machine of
-//! `squall-machine`. One suite, [`conformance`], runs against both.
+//! A service is generic over one type, [`Env`], which provides its clocks, timers, tasks and
+//! randomness. It receives a [`Net`] and a [`Disk`] when it starts. There are two implementations:
+//! [`real`] uses tokio with kernel sockets and files, and `squall-machine` simulates everything.
+//! The [`conformance`] suite runs against both.
 //!
-//! What this crate is not: an async runtime, a mock, or a place for policy. It holds no state but the list of [`Http2`].
+//! This crate is not an async runtime. Its only state is the registry in [`Http2`].
 //!
-//! **Architecture Invariant:** nothing here names madsim or gRPC.
+//! # Example
+//!
+//! ```
+//! use squall_env::real::{RealDisk, TokioEnv};
+//! use squall_env::{Disk, Env, Failpoint, File, OpenMode};
+//! use std::io;
+//!
+//! /// Appends a record durably, and returns its offset.
+//! async fn append<E: Env>(disk: &E::Disk, record: &[u8]) -> io::Result<u64> {
+//!     let file = disk.open("log", OpenMode::OrCreate).await?;
+//!     let offset = file.append(record.to_vec()).await?;
+//!     // A simulation can crash the node here. In production this does nothing.
+//!     E::failpoint(Failpoint("before-sync")).await?;
+//!     file.sync_data().await?;
+//!     disk.sync_dir("").await?;
+//!     Ok(offset)
+//! }
+//!
+//! #[tokio::main(flavor = "current_thread")]
+//! async fn main() -> io::Result<()> {
+//!     let dir = tempfile::tempdir()?;
+//!     let disk = RealDisk::open(dir.path())?;
+//!     assert_eq!(append::<TokioEnv>(&disk, b"first").await?, 0);
+//!     assert_eq!(append::<TokioEnv>(&disk, b"second").await?, 5);
+//!     Ok(())
+//! }
+//! ```
+//!
+//! **Architecture Invariant:** this crate depends on neither madsim nor gRPC.
 
 pub mod conformance;
 mod disk;
@@ -26,23 +54,24 @@ pub use time::{LocalInstant, WallTime};
 
 use std::{future::Future, io, net::SocketAddr, sync::Arc, time::Duration};
 
-/// A bug that can be planted in a system: its name. A site asks `E::bug(..)`.
+/// The name of a planted bug. Code checks for the bug with [`Env::bug`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bug(pub &'static str);
 
-/// A named seam of a system's code, at which a fault may strike: its name. A site awaits
-/// `E::failpoint(..)`.
+/// The name of a location in a service's code where a fault can be injected. Code marks the
+/// location with [`Env::failpoint`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Failpoint(pub &'static str);
 
-/// Everything that a node may ask of the machine it runs on.
+/// The environment of a node: its clocks, timers, tasks and randomness, and the types of its
+/// network and disk. See the [crate documentation](crate) for an example.
 ///
-/// The functions take no `self`: they are resolved from the running task, because openraft's
-/// `AsyncRuntime` and its `Instant::now` take none either. Implementors are zero-sized markers.
+/// The functions take no `self` and find their node from the running task, because openraft's
+/// `AsyncRuntime` and `Instant::now` take none either. Implementors are zero-sized marker types.
 pub trait Env: Sized + Send + Sync + 'static {
     /// A timer on the node's own monotonic clock.
     type Sleep: Future<Output = ()> + Send + Sync + Unpin + 'static;
-    /// Awaits a spawned task. Dropping it detaches the task.
+    /// A handle that awaits a spawned task. Dropping it detaches the task.
     type JoinHandle<T: Send + 'static>: Future<Output = Result<T, JoinError>>
         + Send
         + Unpin
@@ -52,32 +81,34 @@ pub trait Env: Sized + Send + Sync + 'static {
     /// The disk this environment's nodes write to.
     type Disk: Disk;
 
-    /// The node's monotonic clock, in nanoseconds since an arbitrary start.
+    /// Returns the time on the node's monotonic clock.
     fn now() -> LocalInstant;
 
-    /// The node's wall clock. It may jump either way.
+    /// Returns the time on the node's wall clock, which may jump in either direction.
     fn wall_now() -> WallTime;
 
     /// Completes once the node's monotonic clock has reached `deadline`.
     fn sleep_until(deadline: LocalInstant) -> Self::Sleep;
 
-    /// Runs `future` as a task of this node; it ends with the node.
+    /// Spawns `future` as a task of this node. The task ends when the node's process does.
     fn spawn<F>(future: F) -> Self::JoinHandle<F::Output>
     where
         F: Future + Send + 'static,
         F::Output: Send + 'static;
 
-    /// A fresh generator, seeded from the node's own stream.
+    /// Returns a new random number generator. In a simulation it is seeded from the node's own
+    /// stream.
     fn rng() -> rand_chacha::ChaCha8Rng;
 
-    /// Is this planted bug switched on? A constant `false` outside a simulation, so that the real
-    /// server compiles the broken branch out.
+    /// Returns whether a planted bug is enabled. Outside a simulation this is a constant `false`,
+    /// so the broken branch is compiled out.
     #[inline(always)]
     fn bug(_bug: impl Into<Bug>) -> bool {
         false
     }
 
-    /// Execution passes one of the system's named seams: a fault may be armed there. Nothing outside a simulation.
+    /// Marks a failpoint. If a fault has armed it, this may delay, return an error, or pause or
+    /// kill the process. Outside a simulation it does nothing.
     #[inline(always)]
     fn failpoint(
         _point: impl Into<Failpoint> + Send,
@@ -85,14 +116,16 @@ pub trait Env: Sized + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// Whether a request to this address, which may safely happen twice, is to be sent once more over another
-    /// connection. A constant `false` outside a simulation.
+    /// Returns whether a fault duplicates the next request to this address. If so, the caller
+    /// resends the request over another connection. Call this only for requests that are safe to
+    /// repeat. Outside a simulation it is a constant `false`.
     #[inline(always)]
     fn sends_twice(_to: SocketAddr) -> bool {
         false
     }
 
-    /// Where this host's HTTP/2 connections and calls are listed, if faults may come to them. Nowhere outside a simulation.
+    /// Returns this host's registry of HTTP/2 connections and calls, or `None` unless this is a
+    /// simulation with HTTP/2 faults.
     #[inline(always)]
     fn http2() -> Option<Arc<Http2>> {
         None

@@ -1,7 +1,8 @@
 //! Memory-maps the contents of a real file without relying on the file staying unchanged.
 //!
-//! Mapping a named file is unsound: any later write changes memory behind a `&[u8]`, and a truncation raises SIGBUS. So this maps an
-//! unnamed copy that nothing else can open. File systems with reflinks share the copy's blocks with the original.
+//! Mapping a named file is unsound: any later write changes memory behind a `&[u8]`, and a
+//! truncation raises SIGBUS. So this maps an unnamed copy that nothing else can open. File systems
+//! with reflinks share the copy's blocks with the original.
 
 #![allow(unsafe_code, reason = "memory mapping")]
 
@@ -28,14 +29,15 @@ pub(crate) fn map_copy(file: &File, dir: &Path) -> io::Result<Mapped> {
     )?);
     let mut offset = 0;
     while copy_file_range(file, Some(&mut offset), &copy, None, 1 << 30)? > 0 {}
-    // SAFETY: the copy has no name, `O_EXCL` prevents linking it, and its only descriptor is closed when this function returns.
-    // Nothing can write to it or truncate it.
+    // SAFETY: the copy has no name, `O_EXCL` prevents linking it, and its only descriptor is closed
+    // when this function returns. Nothing can write to it or truncate it.
     let map = Arc::new(unsafe { Mmap::map(&copy) }?);
     let bytes = Bytes::from_owner(Shared(map.clone()));
-    // SAFETY: this is a shared mapping of an immutable file, so dropped pages are read back unchanged. A failure only costs memory.
+    // SAFETY: this is a shared mapping of an immutable file, so dropped pages are read back
+    // unchanged. A failure only costs memory.
     let give_back = move || drop(unsafe { map.unchecked_advise(UncheckedAdvice::DontNeed) });
     Ok(Mapped {
         bytes,
-        give_back: Arc::new(give_back),
+        release_pages: Arc::new(give_back),
     })
 }

@@ -1,4 +1,4 @@
-//! The real machine: tokio, kernel sockets, kernel files, `fdatasync`.
+//! The production implementation of [`Env`]: tokio, kernel sockets, kernel files and `fdatasync`.
 
 use crate::{
     Disk, Env, File, JoinError, Listener, LocalInstant, Mapped, Net, OpenMode, WallTime, mapping,
@@ -18,7 +18,7 @@ use std::{
 };
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-/// The marker of the real machine.
+/// The [`Env`] that uses tokio and the real kernel.
 #[derive(Clone, Copy, Debug)]
 pub struct TokioEnv;
 
@@ -27,7 +27,7 @@ fn origin() -> tokio::time::Instant {
     *ORIGIN.get_or_init(tokio::time::Instant::now)
 }
 
-/// A tokio timer. Boxed, since openraft wants it `Unpin`.
+/// A tokio timer. It is boxed because openraft requires `Unpin`.
 pub struct RealSleep(Pin<Box<tokio::time::Sleep>>);
 
 impl Future for RealSleep {
@@ -60,7 +60,8 @@ impl Env for TokioEnv {
     type Disk = RealDisk;
 
     fn now() -> LocalInstant {
-        // One second of head start, so that subtracting a little from an early instant stays exact.
+        // Start at one second, so that subtracting a short duration from an early instant does not
+        // saturate.
         LocalInstant(
             1_000_000_000 + u64::try_from(origin().elapsed().as_nanos()).unwrap_or(u64::MAX),
         )
@@ -96,12 +97,12 @@ impl Env for TokioEnv {
 
     fn rng() -> ChaCha8Rng {
         ChaCha8Rng::try_from_rng(&mut rand::rngs::SysRng)
-            .expect("the operating system gives randomness")
+            .expect("failed to get a random seed from the operating system")
     }
 }
 
-/// So many connections may wait to be accepted; the kernel may allow fewer. Whoever finds no place tries again after a second: with the usual
-/// 128, that happens whenever many clients come at once.
+/// The size of the accept queue, which the kernel may reduce. A client that finds the queue full
+/// retries after a second. With the usual 128, that happens whenever many clients connect at once.
 const BACKLOG: u32 = 4096;
 
 /// Kernel TCP.
@@ -118,7 +119,7 @@ impl Net for RealNet {
         } else {
             TcpSocket::new_v6()
         }?;
-        // As `TcpListener::bind` does it: a server that starts again finds its port in TIME_WAIT.
+        // Like `TcpListener::bind`, allow a restarted server to bind a port that is in TIME_WAIT.
         socket.set_reuseaddr(true)?;
         socket.bind(addr)?;
         let listener = socket.listen(BACKLOG)?;
@@ -163,16 +164,19 @@ impl Listener for RealListener {
 #[derive(Clone, Debug)]
 pub struct RealDisk {
     root: Arc<PathBuf>,
-    /// Held while anybody has this disk: two processes on one directory would destroy it.
+    /// The directory's lock, held until the last clone is dropped. Two processes on one directory
+    /// would corrupt it.
     _lock: Arc<fs::File>,
 }
 
-/// The file that says that a directory is in use; its lock goes with the process.
+/// The name of the directory's lock file. The lock is released when the process exits.
 const LOCK: &str = "lock";
 
 impl RealDisk {
-    /// The disk rooted at `root`, which is made if it is not there. It is the only one there: an error of kind
-    /// `ResourceBusy` says that another process has it.
+    /// Opens and locks the directory `root`, creating it if necessary.
+    ///
+    /// # Errors
+    /// `ResourceBusy` if the directory is already locked, or any error from creating or opening it.
     pub fn open(root: &Path) -> io::Result<RealDisk> {
         create_dir_durably(root)?;
         let lock = fs::OpenOptions::new()
@@ -198,14 +202,14 @@ impl RealDisk {
     }
 }
 
-/// Makes a directory and its parents, and syncs the entry of each in its own parent.
+/// Creates a directory and its parents, and syncs the entry of each in its own parent.
 fn create_dir_durably(path: &Path) -> io::Result<()> {
     fs::create_dir_all(path)?;
     let mut at = path.canonicalize()?;
     while let Some(parent) = at.parent() {
         match fs::File::open(parent).and_then(|dir| dir.sync_all()) {
             Ok(()) => {}
-            // Not ours to sync, so not ours to have made.
+            // This process cannot have created an entry in a directory that it cannot sync.
             Err(e)
                 if matches!(
                     e.kind(),
@@ -297,10 +301,12 @@ impl Disk for RealDisk {
     }
 }
 
-/// Up to so many bytes are written by whoever asks.
-const AT_ONCE: usize = 64 << 10;
+/// The size in bytes of the largest write that runs on the calling thread instead of the blocking
+/// pool.
+const INLINE_WRITE_MAX: usize = 64 << 10;
 
-/// An open kernel file. The end is kept under a lock, so that concurrent appends do not overlap.
+/// An open kernel file. Its length is tracked under a lock, so that concurrent appends do not
+/// overlap.
 pub struct RealFile {
     file: Arc<fs::File>,
     end: Arc<Mutex<u64>>,
@@ -317,7 +323,7 @@ impl RealFile {
         blocking(move || {
             work(
                 &file,
-                &mut end.lock().expect("no writer panics while it holds the end"),
+                &mut end.lock().expect("this mutex is never poisoned"),
             )
         })
         .await
@@ -353,14 +359,11 @@ impl File for RealFile {
             }
             Ok(())
         };
-        // The kernel copies a little in less time than it takes to wake another thread for it.
-        match data_len <= AT_ONCE {
+        // A small write takes less time than waking another thread.
+        match data_len <= INLINE_WRITE_MAX {
             true => write(
                 &self.file,
-                &mut self
-                    .end
-                    .lock()
-                    .expect("no writer panics while it holds the end"),
+                &mut self.end.lock().expect("this mutex is never poisoned"),
             ),
             false => self.with(write).await,
         }
@@ -407,7 +410,8 @@ impl File for RealFile {
 
     async fn map(&self) -> io::Result<Option<Mapped>> {
         let (file, dir) = (self.file.clone(), self.path.with_file_name("."));
-        // Without space or `O_TMPFILE` there is no mapping. The caller then reads the file, which reports any error of the file itself.
+        // Without space or `O_TMPFILE` there is no mapping. The caller then reads the file, which
+        // reports any error of the file itself.
         blocking(move || Ok(mapping::map_copy(&file, &dir).ok())).await
     }
 }

@@ -1,4 +1,4 @@
-//! What any task needs beside its future: the way it ended, and a deadline around it.
+//! Join errors and timeouts.
 
 use crate::{Env, LocalInstant};
 use std::{
@@ -9,10 +9,10 @@ use std::{
     time::Duration,
 };
 
-/// A joined task did not return: it panicked, or its node is gone.
+/// The reason why a task did not return a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JoinError {
-    /// The task was dropped before its end.
+    /// The task was dropped before it completed.
     Cancelled,
     /// The task panicked.
     Panicked,
@@ -29,7 +29,7 @@ impl fmt::Display for JoinError {
 
 impl std::error::Error for JoinError {}
 
-/// The deadline came first.
+/// The error of a [`Timeout`] whose deadline has passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Elapsed;
 
@@ -41,7 +41,8 @@ impl fmt::Display for Elapsed {
 
 impl std::error::Error for Elapsed {}
 
-/// A future with a deadline on the node's monotonic clock. Nameable, as openraft's trait wants it.
+/// A future with a deadline on the node's monotonic clock. It is a named type because openraft's
+/// runtime trait needs one.
 pub struct Timeout<E: Env, F> {
     future: Pin<Box<F>>,
     sleep: E::Sleep,

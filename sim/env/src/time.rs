@@ -5,14 +5,14 @@ use std::{
     time::Duration,
 };
 
-/// A point on one node's monotonic clock: nanoseconds since an arbitrary start.
+/// A point on one node's monotonic clock, in nanoseconds since an arbitrary origin.
 ///
-/// Never comparable across nodes, nor across incarnations of one.
+/// Never compare instants from different nodes, or from different boots of one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LocalInstant(pub u64);
 
 impl LocalInstant {
-    /// `self - earlier`, zero when `earlier` is later.
+    /// Returns the time since `earlier`, or zero if `earlier` is later than `self`.
     pub fn since(self, earlier: LocalInstant) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -38,6 +38,6 @@ impl Sub<Duration> for LocalInstant {
     }
 }
 
-/// A node's wall clock: nanoseconds since the Unix epoch, as that node believes.
+/// A reading of a node's wall clock, in nanoseconds since the Unix epoch. The clock may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WallTime(pub i64);

@@ -1,12 +1,13 @@
-//! The conformance suite on the real machine: kernel sockets, kernel files.
+//! Runs the conformance suite against kernel sockets and files.
 
 use squall_env::{
     conformance::{self, NetBed},
     real::{RealDisk, RealNet, TokioEnv},
 };
 
-/// The returned socket is bound but does not listen. It keeps the closed port from being assigned to another test.
-fn bed() -> (NetBed<RealNet>, tokio::net::TcpSocket) {
+/// The returned socket is bound but does not listen. It keeps the closed port from being assigned
+/// to another test.
+fn fixture() -> (NetBed<RealNet>, tokio::net::TcpSocket) {
     let addr = "127.0.0.1:0".parse().unwrap();
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.bind(addr).unwrap();
@@ -24,8 +25,8 @@ macro_rules! on_sockets {
     ($($case:ident),*) => {$(
         #[tokio::test]
         async fn $case() {
-            let (bed, _reserved) = bed();
-            conformance::$case::<TokioEnv>(bed).await
+            let (fixture, _reserved) = fixture();
+            conformance::$case::<TokioEnv>(fixture).await
         }
     )*};
 }

@@ -1,4 +1,4 @@
-//! Why a run ended without a verdict.
+//! The reasons for which a run ends without a verdict.
 
 use std::{cell::RefCell, fmt};
 
@@ -12,11 +12,11 @@ pub enum AbortKind {
     NoProgress,
 }
 
-/// A run that the simulator could not continue. It says nothing about the correctness of the service.
+/// A run that the simulator could not continue. This is not a verdict on the service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Abort {
-    /// Its class.
+    /// The class of the abort.
     pub kind: AbortKind,
     /// The host, the cause and the fix.
     pub message: String,
@@ -36,7 +36,8 @@ thread_local! {
     static LAST: RefCell<Option<Abort>> = const { RefCell::new(None) };
 }
 
-/// Returns why the last run that this thread started was aborted, if it was. That run's error has the same message as text.
+/// Takes the abort of the last run that this thread started, or returns `None` if that run was not
+/// aborted. The run's own error holds the same message as a `String`.
 pub fn take_abort() -> Option<Abort> {
     LAST.take()
 }

@@ -1,4 +1,4 @@
-//! The ports of `squall-env`, implemented by the simulated machine.
+//! The simulated implementation of [`Env`].
 
 use crate::{
     clock::SimSleep,
@@ -10,7 +10,8 @@ use squall_effect::Strike;
 use squall_env::{Bug, Env, Failpoint, Http2, LocalInstant, WallTime};
 use std::{future::Future, io, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
 
-/// The marker of the simulated machine.
+/// The [`Env`] of the simulated machine. Its clocks, timers, tasks and random numbers are those of
+/// the simulated process that calls it.
 #[derive(Clone, Copy, Debug)]
 pub struct SimEnv;
 
@@ -55,17 +56,17 @@ impl Env for SimEnv {
     }
 
     async fn failpoint(point: impl Into<Failpoint> + Send) -> io::Result<()> {
-        let Some((strike, over)) = Process::current().hit_failpoint(point.into()) else {
+        let Some((strike, disarmed)) = Process::current().hit_failpoint(point.into()) else {
             return Ok(());
         };
         match strike {
-            // Until then, or until the fault is over.
+            // The delay ends early if the failpoint is disarmed.
             Strike::Delay(by) => {
-                let (mut held, mut over) = (
+                let (mut held, mut disarmed) = (
                     SimEnv::sleep_until(SimEnv::now() + by),
-                    std::pin::pin!(over.notified()),
+                    std::pin::pin!(disarmed.notified()),
                 );
-                std::future::poll_fn(|cx| match over.as_mut().poll(cx) {
+                std::future::poll_fn(|cx| match disarmed.as_mut().poll(cx) {
                     Poll::Ready(()) => Poll::Ready(()),
                     Poll::Pending => std::pin::Pin::new(&mut held).poll(cx),
                 })
@@ -73,7 +74,7 @@ impl Env for SimEnv {
                 Ok(())
             }
             Strike::Error(errno) => Err(io::Error::from_raw_os_error(errno.number())),
-            // A paused process goes on from here.
+            // A paused process continues from here when it is resumed.
             Strike::Pause(_) => {
                 SimEnv::sleep(Duration::ZERO).await;
                 Ok(())
@@ -85,7 +86,7 @@ impl Env for SimEnv {
     fn sends_twice(to: SocketAddr) -> bool {
         let process = Process::current();
         let (_, mut state) = process.machine().lock();
-        state.net.sends_twice(process.host, to)
+        state.net.should_duplicate(process.host, to)
     }
     fn http2() -> Option<Arc<Http2>> {
         let process = Process::try_current()?;

@@ -1,11 +1,11 @@
-//! Failpoints: what happens to a process when it comes to a seam of its code, and who asks for it.
+//! Arms failpoints, and applies their actions to a process that reaches one.
 
 use crate::{
+    armed_failpoint::{ArmedFailpoint, Hit},
     ids::HostId,
     machine::Machine,
     process::Process,
     queue::TimerEvent,
-    trap::{Hit, Trap},
 };
 use squall_effect::{Armed, PowerLoss, Strike};
 use squall_env::Failpoint;
@@ -16,50 +16,51 @@ use tokio::sync::Notify;
 impl Machine {
     /// Arms a failpoint on a host.
     pub fn arm(&self, host: HostId, fault: &FaultRef, armed: Armed) {
-        let trap = Trap {
+        let failpoint = ArmedFailpoint {
             fault: fault.clone(),
             armed,
             passes: 0,
-            struck: 0,
-            over: Arc::default(),
+            hits: 0,
+            disarmed: Arc::default(),
         };
-        self.lock().1.hosts[host.0].traps.push(trap);
+        self.lock().1.hosts[host.0].failpoints.push(failpoint);
     }
 
-    /// Disarms it; says on how many passes it struck.
+    /// Disarms a failpoint, and returns how many times it was hit.
     pub fn disarm(&self, host: HostId, fault: &FaultRef, armed: &Armed) -> u32 {
-        let traps = &mut self.lock().1.hosts[host.0].traps;
+        let traps = &mut self.lock().1.hosts[host.0].failpoints;
         let at = traps
             .iter()
-            .position(|trap| trap.fault == *fault && trap.armed == *armed);
-        let trap = at.map(|at| traps.remove(at));
-        trap.map_or(0, |trap| {
-            trap.over.notify_waiters();
-            trap.struck
+            .position(|failpoint| failpoint.fault == *fault && failpoint.armed == *armed);
+        let failpoint = at.map(|at| traps.remove(at));
+        failpoint.map_or(0, |failpoint| {
+            failpoint.disarmed.notify_waiters();
+            failpoint.hits
         })
     }
 
     /// Disarms every failpoint.
     pub fn disarm_all(&self) {
-        for trap in self
+        for failpoint in self
             .lock()
             .1
             .hosts
             .iter_mut()
-            .flat_map(|host| host.traps.drain(..))
+            .flat_map(|host| host.failpoints.drain(..))
         {
-            trap.over.notify_waiters();
+            failpoint.disarmed.notify_waiters();
         }
     }
 
-    /// What was hit since this was asked last.
+    /// Returns the failpoint hits since the last call.
     pub fn take_hits(&self) -> Vec<Hit> {
         std::mem::take(&mut self.lock().1.hits)
     }
 }
 
 impl Process {
-    /// This process comes to a seam: what happens there, if anything does, and what tells that it is over.
+    /// Handles this process reaching `point`. If the failpoint triggers, returns its action and a
+    /// `Notify` that fires when it is disarmed.
     pub(crate) fn hit_failpoint(&self, point: Failpoint) -> Option<(Strike, Arc<Notify>)> {
         if !self.is_alive() {
             return None;
@@ -67,22 +68,24 @@ impl Process {
         let machine = self.machine();
         let (now, mut guard) = machine.lock();
         let state = &mut *guard;
-        let trap = state.hosts[self.host]
-            .traps
+        let failpoint = state.hosts[self.host]
+            .failpoints
             .iter_mut()
-            .find(|trap| trap.armed.point == point.0 && trap.struck < trap.armed.times)?;
-        trap.passes += 1;
-        if trap.passes <= trap.armed.skip {
+            .find(|failpoint| {
+                failpoint.armed.point == point.0 && failpoint.hits < failpoint.armed.times
+            })?;
+        failpoint.passes += 1;
+        if failpoint.passes <= failpoint.armed.skip {
             return None;
         }
-        trap.struck += 1;
-        let (strike, fault, armed, over) = (
-            trap.armed.strike,
-            trap.fault.clone(),
-            trap.armed.clone(),
-            trap.over.clone(),
+        failpoint.hits += 1;
+        let (strike, fault, armed, disarmed) = (
+            failpoint.armed.strike,
+            failpoint.fault.clone(),
+            failpoint.armed.clone(),
+            failpoint.disarmed.clone(),
         );
-        state.hosts[self.host].was_failed |= matches!(strike, Strike::Error(_));
+        state.hosts[self.host].saw_injected_error |= matches!(strike, Strike::Error(_));
         state.observe(
             now,
             self.host,
@@ -103,11 +106,11 @@ impl Process {
                 if let Strike::Pause(_) = strike {
                     machine.pause(HostId(self.host));
                 }
-                return Some((strike, over));
+                return Some((strike, disarmed));
             }
         };
-        // It does nothing any more, from here on.
-        self.stops();
+        // The process must have no further effects before the crash event runs.
+        self.mark_dead();
         state.queue.push(
             now,
             TimerEvent::Crash {
@@ -116,6 +119,6 @@ impl Process {
                 power_loss,
             },
         );
-        Some((strike, over))
+        Some((strike, disarmed))
     }
 }

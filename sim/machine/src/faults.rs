@@ -1,4 +1,4 @@
-//! What can be done to a machine, and taken back: to its clocks, its links and listeners, its disks.
+//! Applies and reverts faults on a machine's clocks, network and disks.
 
 use crate::{
     ids::HostId,
@@ -9,7 +9,7 @@ use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
 use std::collections::BTreeMap;
 
 impl Machine {
-    /// Changes a host's clocks, now. Its timers are re-armed.
+    /// Changes a host's clocks and re-arms its timers.
     pub fn change_clock(&self, host: HostId, change: ClockChange) {
         let (now, mut state) = self.lock();
         let State {
@@ -26,39 +26,48 @@ impl Machine {
 }
 
 impl Machine {
-    /// Cuts one directed link, once more: as many heals are needed.
+    /// Cuts one directed link. Cuts are counted, so each needs its own [`Machine::heal`].
     pub fn cut(&self, from: HostId, to: HostId) {
         if from != to {
             self.lock().1.net.cut(from.0, to.0);
         }
     }
 
-    /// Takes one cut back.
+    /// Reverts one [`Machine::cut`] of a directed link.
+    ///
+    /// # Panics
+    /// If the link is not cut.
     pub fn heal(&self, from: HostId, to: HostId) {
         if from != to {
             self.lock().1.net.heal(from.0, to.0);
         }
     }
 
-    /// Takes every cut, every change of a link and every refusal back.
+    /// Reverts all cuts, link changes and connection refusals.
     pub fn heal_all_links(&self) {
         let (now, mut state) = self.lock();
-        state.net.heal_entirely();
-        state.traffic().hurry(now, |_, _| true);
+        state.net.heal_all();
+        state.traffic().expedite(now, |_, _| true);
     }
 
-    /// Makes one directed link worse, on top of what other faults do to it.
+    /// Degrades one directed link, in addition to any other changes to it.
     pub fn shape(&self, from: HostId, to: HostId, change: LinkChange) {
         self.lock().1.net.link(from.0, to.0).shape(change);
     }
 
-    /// Takes such a change back.
+    /// Reverts one [`Machine::shape`] with the same arguments.
+    ///
+    /// # Panics
+    /// If the link does not have this change.
     pub fn unshape(&self, from: HostId, to: HostId, change: LinkChange) {
         let (now, mut state) = self.lock();
         state.net.link(from.0, to.0).unshape(change);
-        // What is under way stays so; what queued up at a narrow place flows now.
+        // Segments in flight keep their arrival times, except those queued behind a bandwidth
+        // limit.
         if matches!(change, LinkChange::Bandwidth(_)) {
-            state.traffic().hurry(now, |a, b| (a, b) == (from.0, to.0));
+            state
+                .traffic()
+                .expedite(now, |a, b| (a, b) == (from.0, to.0));
         }
     }
 
@@ -67,12 +76,16 @@ impl Machine {
         self.lock().1.net.link(from.0, to.0).set_profile(profile);
     }
 
-    /// The host answers new connections with a reset, once more (or once less).
-    pub fn refuse(&self, host: HostId, more: bool) {
-        self.lock().1.net.refuse(host.0, more);
+    /// Makes a host reset new connections (`enable` is true), or reverts one such call.
+    ///
+    /// # Panics
+    /// If `enable` is false and the host is not refusing connections.
+    pub fn refuse(&self, host: HostId, enable: bool) {
+        self.lock().1.net.refuse(host.0, enable);
     }
 
-    /// Every connection between two hosts dies with a reset at both ends. Answers how many there were.
+    /// Resets every connection between two hosts at both ends, and returns the number of
+    /// connections.
     pub fn reset_connections(&self, a: HostId, b: HostId) -> usize {
         let (now, mut state) = self.lock();
         let ids = state.net.between(a.0, b.0);
@@ -84,10 +97,11 @@ impl Machine {
 }
 
 impl Machine {
-    /// Does this to the HTTP/2 connections of a host, at its own end. How many connections or calls that were, where it ends them.
+    /// Applies `change` to a host's end of its HTTP/2 connections. Returns the number of
+    /// connections drained or calls cancelled, or `None` for other changes.
     ///
     /// # Panics
-    /// Where the machine was not told that there would be such faults ([`crate::MachineConfig::http2`]).
+    /// If [`MachineConfig::http2`](crate::MachineConfig::http2) is false.
     pub fn change_http2(&self, host: HostId, change: Http2Change) -> Option<usize> {
         let (http2, now) = {
             let (now, state) = self.lock();
@@ -95,7 +109,7 @@ impl Machine {
             (
                 host.http2
                     .clone()
-                    .expect("the machine lists HTTP/2 connections"),
+                    .expect("HTTP/2 faults require `MachineConfig::http2`"),
                 host.clock.local(now),
             )
         };
@@ -110,7 +124,7 @@ impl Machine {
         None
     }
 
-    /// Takes back what is done to HTTP/2 connections.
+    /// Reverts all HTTP/2 faults.
     pub fn heal_http2(&self) {
         let all: Vec<_> = self
             .lock()
@@ -124,43 +138,45 @@ impl Machine {
 }
 
 impl Machine {
-    /// Something is wrong with this host's disk from now on; several such things add up.
+    /// Adds a fault to a host's disk. The effects of several faults are combined.
     pub fn worsen_disk(&self, host: HostId, change: DiskChange) {
-        self.lock().1.hosts[host.0].disk.worsen(change);
+        self.lock().1.hosts[host.0].disk.add_fault(change);
     }
 
-    /// Takes one of these back, and what it booked.
+    /// Removes one disk fault, along with its effect on the syncs in flight.
     pub fn mend_disk(&self, host: HostId, change: &DiskChange) {
         let (now, mut state) = self.lock();
         let State { hosts, queue, .. } = &mut *state;
-        hosts[host.0].disk.mend(queue, host.0, now, change);
+        hosts[host.0].disk.remove_fault(queue, host.0, now, change);
     }
 
-    /// Takes all of them back, and what they booked.
+    /// Removes all faults of a host's disk, along with their effects on the syncs in flight.
     pub fn mend_disk_entirely(&self, host: HostId) {
         let (now, mut state) = self.lock();
         let State { hosts, queue, .. } = &mut *state;
-        hosts[host.0].disk.mend_entirely(queue, host.0, now);
+        hosts[host.0].disk.clear_faults(queue, host.0, now);
     }
 
-    /// The files of a host that a power loss could change, and how many of their bytes.
+    /// Returns the host's files that a power loss could change, each with its number of unsynced
+    /// bytes.
     pub fn not_durable(&self, host: HostId) -> BTreeMap<String, usize> {
-        self.lock().1.hosts[host.0].disk.not_durable()
+        self.lock().1.hosts[host.0].disk.unsynced_files()
     }
 
-    /// Damages what is on a host's disk; says how, or nothing when there was nothing to damage.
+    /// Corrupts a file on a host's disk and returns a description, or `None` if there was nothing
+    /// to corrupt.
     pub fn damage_disk(&self, host: HostId, damage: &Damage) -> Option<String> {
         // Reverting writes later would also revert the damage.
         self.finish_blocking_syncs(host);
         self.lock().1.hosts[host.0].disk.damage(damage)
     }
 
-    /// An empty disk takes the place of a host's; the host must be without power.
+    /// Replaces a host's disk with an empty one. The host must be powered off.
     pub fn wipe_disk(&self, host: HostId) {
         self.lock().1.hosts[host.0].disk.wipe();
     }
 
-    /// Whether that was done to it.
+    /// Returns whether [`Machine::wipe_disk`] has been called for the host.
     pub fn was_wiped(&self, host: HostId) -> bool {
         self.lock().1.hosts[host.0].disk.wiped
     }

@@ -1,23 +1,25 @@
-//! A host of the machine: its clocks, its disk, and what runs on it.
+//! A simulated host: its clocks, its disk and its process.
 
-use crate::{clock::Clock, disk::DiskState, life::Life, trap::Trap};
+use crate::{armed_failpoint::ArmedFailpoint, boot::Boot, clock::Clock, disk::DiskState};
 use squall_env::Http2;
 use std::sync::Arc;
 
-/// A computer, which runs at most one process of ours. Its address and its power are the network's ([`crate::net::Nic`]).
+/// A computer that runs at most one process. Its address and power state are in
+/// [`crate::net::Nic`].
 pub(crate) struct Host {
     pub(crate) label: String,
-    /// How many faults hold it still.
+    /// The number of faults that currently pause the process.
     pub(crate) pauses: u32,
     pub(crate) clock: Clock,
     pub(crate) disk: DiskState,
-    /// What runs here, if something does.
-    pub(crate) life: Option<Arc<Life>>,
-    /// The failpoints that are armed here.
-    pub(crate) traps: Vec<Trap>,
-    /// Whether a fault made an access of this process fail: it may give up for that, whenever it comes to it.
-    pub(crate) was_failed: bool,
+    /// The running process, if any.
+    pub(crate) boot: Option<Arc<Boot>>,
+    /// The armed failpoints.
+    pub(crate) failpoints: Vec<ArmedFailpoint>,
+    /// True if a fault has returned an error to the current process. A later fatal exit is then
+    /// attributed to that fault.
+    pub(crate) saw_injected_error: bool,
     pub(crate) incarnations: u32,
-    /// Its HTTP/2 connections and calls, if faults may come to them.
+    /// The registry of HTTP/2 connections and calls, if HTTP/2 faults are enabled.
     pub(crate) http2: Option<Arc<Http2>>,
 }

@@ -1,4 +1,5 @@
-//! What `squall-host` needs to run ordinary code in a process: ending the process or the run from within, and helper threads.
+//! Support for `squall-host`, which runs ordinary code in a process: ending the process or the run
+//! from within, and helper threads.
 
 use crate::{abort::AbortKind, ids::HostId, process::Process, queue::TimerEvent};
 use rand_chacha::rand_core::Rng as _;
@@ -30,28 +31,32 @@ pub(crate) fn wrapped(work: impl FnOnce()) {
 }
 
 /// Returns the current process, unless it is dead.
-fn living() -> Option<Arc<Process>> {
+fn live_process() -> Option<Arc<Process>> {
     Process::try_current().filter(|process| process.is_alive())
 }
 
 impl Process {
-    /// Returns whether the calling code belongs to a process that has not been killed and has not ended.
+    /// Returns whether the calling code belongs to a process that has not been killed and has not
+    /// ended.
     pub fn current_is_alive() -> bool {
-        living().is_some()
+        live_process().is_some()
     }
 
-    /// Ends the current process as `exit(code)` does. The exit is recorded as a fatal error unless it is a clean response to a signal.
+    /// Ends the current process as `exit(code)` does. The exit is recorded as a fatal error unless
+    /// it is a clean response to a signal.
     pub fn exit(code: i32) {
-        let Some(process) = living() else { return };
+        let Some(process) = live_process() else {
+            return;
+        };
         let (machine, host) = (process.machine(), HostId(process.host));
-        let why = format!("called process::exit({code})");
+        let reason = format!("called process::exit({code})");
         if machine.node_of(host).is_none() {
-            return Process::crash(why);
+            return Process::crash(reason);
         }
         let (now, mut state) = machine.lock();
-        process.stops();
+        process.mark_dead();
         if code != 0 || !process.signals().were_sent() {
-            state.refuses_to_go_on(now, host, why);
+            state.report_fatal_exit(now, host, reason);
         }
         state.queue.push(
             now,
@@ -65,9 +70,11 @@ impl Process {
 
     /// Ends the current process as a panic with this message does.
     pub fn crash(message: String) {
-        let Some(process) = living() else { return };
+        let Some(process) = live_process() else {
+            return;
+        };
         let (now, mut state) = process.machine().lock();
-        process.stops();
+        process.mark_dead();
         state.observe(now, process.host, Observation::Panicked { message });
         state.queue.push(
             now,
@@ -79,40 +86,45 @@ impl Process {
         );
     }
 
-    /// Aborts the run as unsupported once the current poll returns. What a dead process does is ignored.
-    pub fn unsupported(why: &str) {
-        let Some(process) = living() else { return };
+    /// Aborts the run as unsupported once the current poll returns. Calls from a dead process are
+    /// ignored.
+    pub fn unsupported(reason: &str) {
+        let Some(process) = live_process() else {
+            return;
+        };
         let machine = process.machine();
-        process.stops();
+        process.mark_dead();
         machine.progress.abort(
             AbortKind::Unsupported,
             format!(
-                "{} at {}: {why}",
+                "{} at {}: {reason}",
                 machine.progress.name(process.host),
                 machine.now()
             ),
         );
     }
 
-    /// Aborts the run as unsupported and blocks this thread for good, for code that can neither return nor unwind. It does not allocate.
-    /// Outside of any process it returns.
+    /// Aborts the run as unsupported and blocks this thread forever, for code that can neither
+    /// return nor unwind. It does not allocate. Outside a simulated process it returns without
+    /// effect.
     #[allow(clippy::disallowed_methods, reason = "the simulation is over")]
-    pub fn abandon(why: Cow<'static, str>) {
+    pub fn abandon(reason: Cow<'static, str>) {
         let Some(process) = Process::try_current() else {
             return;
         };
-        process.machine().progress.abandon(why);
+        process.machine().progress.abandon(reason);
         loop {
             std::thread::sleep(Duration::from_secs(3_600));
         }
     }
 
-    /// Returns a function with which another thread runs code as part of the current process, with seeded randomness.
+    /// Returns a function with which another thread runs code as part of the current process, with
+    /// seeded randomness.
     ///
     /// That thread and the machine's must never run at the same time.
     ///
     /// # Panics
-    /// Outside of any process.
+    /// If called outside a simulated process.
     pub fn helper_thread() -> impl FnOnce(Box<dyn FnOnce()>) + Send {
         let process = Process::current();
         let (seed, logs) = (

@@ -1,16 +1,16 @@
-//! What names a part of the machine: a host, a connection, a timer.
+//! Identifiers of hosts, connections and timers.
 
 use squall_history::NodeId;
 
-/// Names a host of the machine.
+/// The identifier of a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostId(pub(crate) usize);
 
 impl HostId {
-    /// The node that this host is, on a machine with this many nodes; else which client's it is, from 1.
+    /// Returns the id of the node on this host, given the number of `nodes` in the machine.
     ///
     /// # Errors
-    /// With the client's number.
+    /// If this is a client host, returns the client's number, counted from 1.
     pub fn node(self, nodes: u32) -> Result<NodeId, u32> {
         let number = self.0 as u32 + 1;
         if number <= nodes {
@@ -21,7 +21,7 @@ impl HostId {
     }
 }
 
-/// Names a connection, or an attempt at one.
+/// The identifier of a connection or a connection attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ConnId(pub(crate) u64);
 

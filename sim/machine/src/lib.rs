@@ -1,23 +1,67 @@
-//! The simulated machine: hosts with clocks, disks and processes, and the network between them.
+//! A deterministic simulation of hosts, with their clocks, disks and processes, and the network
+//! between them.
 //!
-//! ```text
-//!   one queue of events ──► clocks: timers    net: segments    disk: syncs    process: crashes
-//!            ▲                                        │
-//!            └──────────── what they cause ───────────┘      what is seen of a host ──► the watcher
+//! [`Machine::run`] creates a machine and runs a future that controls it. That future starts
+//! processes with [`Machine::boot`] and injects faults. Code inside a process does its I/O through
+//! [`SimEnv`], [`SimNet`] and [`SimDisk`]. The crate is independent of plans and services. To
+//! record what happens, pass a [`Watcher`] to [`Machine::run_watched`].
+//!
+//! # Example
+//!
+//! A synced write survives a power loss:
+//!
+//! ```
+//! use squall_env::{Disk, File, OpenMode};
+//! use squall_history::NodeId;
+//! use squall_machine::{Machine, MachineConfig, SimDisk};
+//! use tokio::sync::oneshot;
+//!
+//! let data = Machine::run(MachineConfig::bare(1), |machine| async move {
+//!     let host = machine.node(NodeId(1));
+//!
+//!     let (done, synced) = oneshot::channel();
+//!     machine.boot(host, |_| async move {
+//!         let disk = SimDisk::current();
+//!         let file = disk.open("log", OpenMode::New).await.unwrap();
+//!         file.append(b"hello".to_vec()).await.unwrap();
+//!         file.sync_data().await.unwrap();
+//!         disk.sync_dir("").await.unwrap();
+//!         done.send(()).unwrap();
+//!         std::future::pending().await
+//!     });
+//!     synced.await.unwrap();
+//!
+//!     let power_loss = true;
+//!     machine.end_process(host, power_loss);
+//!
+//!     let (done, read) = oneshot::channel();
+//!     machine.boot(host, |_| async move {
+//!         let file = SimDisk::current().open("log", OpenMode::Existing).await.unwrap();
+//!         done.send(file.read_at(0, 100).await.unwrap()).unwrap();
+//!         Ok(())
+//!     });
+//!     read.await.unwrap()
+//! });
+//! assert_eq!(data.unwrap(), b"hello");
 //! ```
 //!
-//! It knows no plan, no service and no history: whoever wants to know what happens gives it a [`Watcher`].
+//! # Design
 //!
-//! **Architecture Invariant:** this is the only crate that names madsim. The machine never draws from
-//! a plan's random streams; what it draws comes from streams labelled by entity.
+//! One event queue drives all timers, network segments, disk syncs and crashes. Handling an event
+//! may schedule further events.
+//!
+//! **Architecture Invariant:** this is the only crate that uses madsim. The machine never draws
+//! from a plan's random streams. Each link, disk, clock and process has its own labelled stream.
 
 #[cfg(not(madsim))]
 compile_error!(
-    "Squall must be built with `--cfg madsim`. Set RUSTFLAGS=\"--cfg madsim\", or unset RUSTFLAGS and run cargo in a directory whose \
-     .cargo/config.toml has the flag"
+    "Squall must be built with `--cfg madsim`. Set RUSTFLAGS=\"--cfg madsim\", or unset RUSTFLAGS \
+     and run cargo in a directory whose .cargo/config.toml has the flag"
 );
 
 mod abort;
+mod armed_failpoint;
+mod boot;
 mod clock;
 mod disk;
 mod env;
@@ -26,7 +70,6 @@ mod faults;
 mod host;
 mod hosting;
 mod ids;
-mod life;
 mod logs;
 mod machine;
 mod net;
@@ -35,14 +78,14 @@ mod progress;
 mod queue;
 mod run;
 mod signal;
-mod signals;
+mod signal_state;
 mod syncs;
 mod tap;
-mod trap;
 mod watchdog;
 mod watcher;
 
 pub use abort::{Abort, AbortKind, take_abort};
+pub use armed_failpoint::Hit;
 pub use clock::SimSleep;
 pub use disk::{BlockingSync, DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
 pub use env::SimEnv;
@@ -57,5 +100,4 @@ pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, virtual_time};
 pub use signal::SignalListener;
 pub use tap::{DeviceEvent, Tap, Wire, WireEvent};
-pub use trap::Hit;
 pub use watcher::{Seen, Watcher};

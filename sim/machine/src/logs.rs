@@ -1,4 +1,4 @@
-//! What the software of the hosts logs by `tracing`, for a [`Tap`].
+//! Forwards the `tracing` events of simulated processes to a [`Tap`].
 
 use crate::{ids::HostId, process::Process, tap::Tap};
 use std::{
@@ -11,10 +11,10 @@ use tracing::{
     span::{Attributes, Id, Record},
 };
 
-/// Hands events to a tap. Spans are not followed.
+/// A subscriber that passes events to a tap and ignores spans.
 struct Logs(Arc<dyn Tap>);
 
-/// The message first, then the other fields.
+/// The text of an event: its message, followed by its other fields.
 #[derive(Default)]
 struct Text {
     message: String,
@@ -44,7 +44,7 @@ impl Subscriber for Logs {
     fn record_follows_from(&self, _span: &Id, _follows: &Id) {}
 
     fn event(&self, event: &Event<'_>) {
-        // What is logged on no host is the machine's own business.
+        // Events from outside a process come from the simulator itself.
         let Some(process) = Process::try_current() else {
             return;
         };

@@ -1,9 +1,10 @@
-//! The simulated machine: hosts, their clocks, disks and processes, and the network between them.
+//! The [`Machine`] type, its configuration and its state.
 //!
-//! One [`Machine`] is one run's world. All its state is behind one lock; the run is single-threaded,
-//! so the lock is never waited for, and it is never held while a task is polled or dropped.
+//! Each run has one machine, whose state is behind a single lock. A run is single-threaded, so the
+//! lock is never contended. It is never held while a task is polled or dropped.
 
 use crate::{
+    armed_failpoint::Hit,
     clock::{Clock, Timers},
     disk::{DiskProfile, DiskState},
     host::Host,
@@ -12,7 +13,6 @@ use crate::{
     progress::Progress,
     queue::Queue,
     tap::{DeviceEvent, Tap},
-    trap::Hit,
     watcher::Watcher,
 };
 use madsim::time::TimeHandle;
@@ -27,29 +27,31 @@ use std::{
     time::Duration,
 };
 
-/// What a machine is made of.
+/// The configuration of a [`Machine`].
 #[derive(Clone, Debug)]
 pub struct MachineConfig {
-    /// The key of every draw that the world makes.
+    /// The timing seed, from which all of the machine's random streams are derived.
     pub world_seed: u64,
-    /// Nodes: hosts `n1..=nN`, at 10.0.0.1 and up.
+    /// The number of node hosts. They are named `n1`, `n2`, ... and have addresses from 10.0.0.1.
     pub nodes: u32,
-    /// Client hosts: `c1..=cM`, at 10.0.1.1 and up.
+    /// The number of client hosts. They are named `c1`, `c2`, ... and have addresses from 10.0.1.1.
     pub clients: u32,
-    /// Every link, until a fault changes one.
+    /// The initial behaviour of every link.
     pub link: LinkProfile,
-    /// Every disk, until a fault changes one.
+    /// The initial behaviour of every disk.
     pub disk: DiskProfile,
-    /// The names of the planted bugs that are on.
+    /// The names of the enabled planted bugs.
     pub bugs: BTreeSet<String>,
-    /// Whether faults may come to HTTP/2 connections: those are listed then.
+    /// Enables HTTP/2 faults, by tracking each host's HTTP/2 connections and calls.
     pub http2: bool,
-    /// From this moment on, everything is drawn with another key: what comes before it is the same run.
+    /// A time and a seed. At that time, all random streams are restarted from that seed. The run is
+    /// unchanged until then.
     pub drawn_anew: Option<(SimTime, u64)>,
 }
 
 impl MachineConfig {
-    /// Three nodes and a client, for whoever has no cluster in mind: links of 1 to 10 ms, syncs of 2 ms.
+    /// Returns a configuration with three nodes, one client, link latencies of 1 to 10 ms and 2 ms
+    /// syncs.
     pub fn bare(world_seed: u64) -> MachineConfig {
         let (latency_min, latency_max, sync) = (
             Duration::from_millis(1),
@@ -77,35 +79,38 @@ impl MachineConfig {
     }
 }
 
-/// All that changes. Each part has its state, and is given the parts below it.
+/// The mutable state of a machine.
 pub(crate) struct State {
     pub(crate) queue: Queue,
     pub(crate) timers: Timers,
     pub(crate) hosts: Vec<Host>,
     pub(crate) net: Network,
-    /// The failpoints that were hit, for whoever armed them.
+    /// The failpoint hits that [`Machine::take_hits`] has not yet returned.
     pub(crate) hits: Vec<Hit>,
-    /// The key of what is drawn, and the next one.
+    /// The current timing seed. `pending_reseed` holds its replacement, if any.
     pub(crate) seed: u64,
-    drawn_anew: Option<(SimTime, u64)>,
+    pending_reseed: Option<(SimTime, u64)>,
     watcher: Arc<dyn Watcher>,
     tap: Option<Arc<dyn Tap>>,
 }
 
-/// One simulated machine.
+/// A simulated cluster of hosts and their network. Create one with [`Machine::run`]; the [crate
+/// documentation](crate) has an example.
 pub struct Machine {
     pub(crate) time: TimeHandle,
     pub(crate) config: MachineConfig,
     pub(crate) madsim: madsim::runtime::Handle,
     pub(crate) progress: Arc<Progress>,
-    /// Not std's, which costs three times as much to take. It knows no poison, hence `torn`.
+    /// A spin lock, because locking std's mutex costs three times as much. It has no poisoning, so
+    /// `poisoned` provides that.
     state: Mutex<State>,
-    /// What a process panicked with under the lock: a bug of the machine, and none of that process.
-    torn: OnceLock<String>,
+    /// The message of a panic that happened while the lock was held. That is a bug in the machine,
+    /// not in the calling process.
+    poisoned: OnceLock<String>,
 }
 
 impl Machine {
-    /// A fresh one, in the madsim runtime that runs now.
+    /// Creates a machine in the current madsim runtime.
     pub(crate) fn new(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,
@@ -116,23 +121,24 @@ impl Machine {
         for (count, subnet, letter) in [(config.nodes, 0, 'n'), (config.clients, 1, 'c')] {
             for i in 1..=count {
                 let label = format!("{letter}{i}");
-                let mut draws = stream(seed, &format!("clock {label}"));
-                // Each monotonic clock starts somewhere else: nothing may compare them.
-                let start = LocalInstant(draws.in_range(1_000_000_000..=3_600_000_000_000));
+                let mut rng = stream(seed, &format!("clock {label}"));
+                // Each monotonic clock has a different origin, so code must not compare clocks
+                // across hosts.
+                let start = LocalInstant(rng.in_range(1_000_000_000..=3_600_000_000_000));
                 let ip = IpAddr::V4(Ipv4Addr::new(
                     10,
                     0,
                     subnet,
-                    u8::try_from(i).expect("at most 255 hosts of a kind"),
+                    u8::try_from(i).expect("a machine has at most 255 nodes and 255 clients"),
                 ));
                 nics.push(Nic::new(label.clone(), ip));
                 hosts.push(Host {
                     pauses: 0,
                     clock: Clock::new(start),
                     disk: DiskState::new(config.disk.clone(), DiskState::draws(seed, &label)),
-                    life: None,
-                    traps: Vec::new(),
-                    was_failed: false,
+                    boot: None,
+                    failpoints: Vec::new(),
+                    saw_injected_error: false,
                     incarnations: 0,
                     http2: config.http2.then(Arc::default),
                     label,
@@ -150,7 +156,7 @@ impl Machine {
             watcher,
             tap,
             seed,
-            drawn_anew: config.drawn_anew,
+            pending_reseed: config.drawn_anew,
         };
         Arc::new(Machine {
             time: TimeHandle::current(),
@@ -158,11 +164,11 @@ impl Machine {
             config,
             progress,
             state: Mutex::new(state),
-            torn: OnceLock::new(),
+            poisoned: OnceLock::new(),
         })
     }
 
-    /// Virtual time since the start.
+    /// Returns the simulated time since the start of the run.
     #[inline]
     pub fn now(&self) -> SimTime {
         SimTime(self.time.elapsed().as_nanos() as u64)
@@ -173,27 +179,31 @@ impl Machine {
         (self.now(), self.state.lock())
     }
 
-    /// A process panics right now, and has not unwound yet.
+    /// Poisons the machine if its lock is held. The panic hook calls this before the process
+    /// unwinds.
     pub(crate) fn note_panic(&self, message: &str) {
         if self.state.is_locked() {
-            self.torn.get_or_init(|| message.to_string());
+            self.poisoned.get_or_init(|| message.to_string());
         }
     }
 
     /// Ends the run without a result if the machine itself has panicked.
     #[inline]
-    pub(crate) fn assert_whole(&self) {
-        if let Some(message) = self.torn.get() {
+    pub(crate) fn assert_not_poisoned(&self) {
+        if let Some(message) = self.poisoned.get() {
             panic!("under the machine's lock: {message}");
         }
     }
 
-    /// What it is made of.
+    /// Returns the machine's configuration.
     pub fn config(&self) -> &MachineConfig {
         &self.config
     }
 
-    /// The host of a node.
+    /// Returns the host of a node.
+    ///
+    /// # Panics
+    /// If the machine has no such node.
     pub fn node(&self, id: NodeId) -> HostId {
         assert!(
             id.0 >= 1 && id.0 <= self.config.nodes,
@@ -202,7 +212,10 @@ impl Machine {
         HostId(id.0 as usize - 1)
     }
 
-    /// The `i`th client host, counted from 1.
+    /// Returns the `i`th client host, counted from 1.
+    ///
+    /// # Panics
+    /// If the machine has no such client host.
     pub fn client_host(&self, i: u32) -> HostId {
         assert!(
             i >= 1 && i <= self.config.clients,
@@ -211,12 +224,13 @@ impl Machine {
         HostId((self.config.nodes + i) as usize - 1)
     }
 
-    /// An address on a host.
+    /// Returns the socket address of `port` on `host`.
     pub fn addr(&self, host: HostId, port: u16) -> SocketAddr {
         SocketAddr::new(self.lock().1.net.nics[host.0].ip, port)
     }
 
-    /// Virtual time for the supervisor: not on any node's clock.
+    /// Sleeps until simulated time `at`. Unlike a process's timers, this is not affected by clock
+    /// faults.
     pub async fn sleep_until(&self, at: SimTime) {
         let deadline = self.time.now_instant() + at.since(self.now());
         let mut sleep = Box::pin(madsim::time::sleep_until(deadline));
@@ -224,20 +238,20 @@ impl Machine {
         sleep.await;
     }
 
-    /// Now, and whether any link is cut.
+    /// Returns the simulated time, and whether any link is cut.
     pub fn now_and_cut(&self) -> (SimTime, bool) {
         let (now, state) = self.lock();
         (now, state.net.any_cut())
     }
 
-    /// The node that a host is; `None` of a client's.
+    /// Returns the node on `host`, or `None` for a client host.
     pub fn node_of(&self, host: HostId) -> Option<NodeId> {
         host.node(self.config.nodes).ok()
     }
 }
 
 impl State {
-    /// The network at work.
+    /// Borrows the network together with the event queue.
     pub(crate) fn traffic(&mut self) -> Traffic<'_> {
         Traffic {
             net: &mut self.net,
@@ -245,28 +259,28 @@ impl State {
         }
     }
 
-    /// Once its moment has come, draws everything with the next key.
-    pub(crate) fn draw_anew_when_due(&mut self, now: SimTime) {
-        let Some((_, seed)) = self.drawn_anew.take_if(|(from, _)| *from <= now) else {
+    /// Restarts all random streams from the pending seed, if its time has come.
+    pub(crate) fn reseed_if_due(&mut self, now: SimTime) {
+        let Some((_, seed)) = self.pending_reseed.take_if(|(from, _)| *from <= now) else {
             return;
         };
         self.seed = seed;
-        self.net.draw_anew(seed);
+        self.net.reseed(seed);
         for host in &mut self.hosts {
-            host.disk.draw_anew(DiskState::draws(seed, &host.label));
-            if let Some(life) = &host.life {
-                life.draw_anew(stream(
+            host.disk.reseed(DiskState::draws(seed, &host.label));
+            if let Some(boot) = &host.boot {
+                boot.reseed(stream(
                     seed,
-                    &format!("process {}/{}", host.label, life.incarnation),
+                    &format!("process {}/{}", host.label, boot.incarnation),
                 ));
             }
         }
     }
 
-    /// A process ends by itself, and says why.
-    pub(crate) fn refuses_to_go_on(&mut self, now: SimTime, host: HostId, why: String) {
-        self.observe(now, host.0, Observation::Refused { why });
-        if self.hosts[host.0].was_failed {
+    /// Reports that a process exited with a fatal error.
+    pub(crate) fn report_fatal_exit(&mut self, now: SimTime, host: HostId, reason: String) {
+        self.observe(now, host.0, Observation::Refused { why: reason });
+        if self.hosts[host.0].saw_injected_error {
             self.watcher.gave_up(host);
         }
     }
@@ -276,20 +290,21 @@ impl State {
         self.watcher.disk_read(now, HostId(host));
     }
 
-    /// Whether somebody listens.
-    pub(crate) fn is_heard(&self) -> bool {
+    /// Returns whether a tap is attached.
+    pub(crate) fn has_tap(&self) -> bool {
         self.tap.is_some()
     }
 
-    /// Tells whoever listens what a device of a host does.
-    pub(crate) fn tell(&self, at: SimTime, host: usize, what: DeviceEvent<'_>) {
+    /// Reports a disk or timer event to the tap, if there is one.
+    pub(crate) fn emit(&self, at: SimTime, host: usize, event: DeviceEvent<'_>) {
         if let Some(tap) = &self.tap {
-            tap.device(at, HostId(host), what);
+            tap.device(at, HostId(host), event);
         }
     }
 
-    /// Tells what is seen of a host.
-    pub(crate) fn observe(&mut self, now: SimTime, host: usize, saw: Observation) {
-        self.watcher.saw(now, HostId(host), saw, self.net.any_cut());
+    /// Reports an observation about a host to the watcher.
+    pub(crate) fn observe(&mut self, now: SimTime, host: usize, observation: Observation) {
+        self.watcher
+            .saw(now, HostId(host), observation, self.net.any_cut());
     }
 }

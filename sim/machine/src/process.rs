@@ -1,12 +1,12 @@
-//! Processes and their incarnations.
+//! Simulated processes.
 //!
-//! Each boot of a host is a [`Process`] with an incarnation of its own, on a madsim node of its own.
-//! Every handle (stream, file, timer, spawner) carries its process from its creation; nothing is
-//! looked up in a Drop. The process is marked dead *before* madsim's kill, and a dead process'
-//! writes, syncs and spawns do nothing. A paused process is resumed before it is killed, because
-//! madsim would drop its futures inside `kill()` on the supervisor.
+//! Each boot of a host is a [`Process`] with a new incarnation number, on its own madsim node.
+//! Every handle (stream, file, timer, spawner) stores its process when it is created, so no `Drop`
+//! depends on the current process. A process is marked dead *before* madsim kills it, after which
+//! its writes, syncs and spawns have no effect. A paused process is resumed before it is killed,
+//! because madsim would otherwise drop its futures inside `kill()`, on the supervisor's task.
 
-use crate::{ids::HostId, life::Life, machine::Machine, queue::TimerEvent, signals::Signals};
+use crate::{boot::Boot, ids::HostId, machine::Machine, queue::TimerEvent, signal_state::Signals};
 use pin_project_lite::pin_project;
 use squall_effect::PowerLoss;
 use squall_env::{Bug, JoinError};
@@ -25,41 +25,43 @@ use std::{
 };
 
 thread_local! {
-    /// The process whose task is being polled or dropped right now. It is `None` when a thread ends; a destructor would cost at each access.
+    /// The process whose task is being polled or dropped. It is `None` when the thread exits, so it
+    /// needs no destructor, which would slow down every access.
     static CURRENT: ManuallyDrop<RefCell<Option<Arc<Process>>>> = const { ManuallyDrop::new(RefCell::new(None)) };
     /// The message of the last panic inside a process, for the entry that records it.
     static LAST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Whether any machine of this program has had a planted bug. Most have none, and a service asks many times for each request.
+/// True once any machine in this OS process has had a planted bug. Most never do, and a service
+/// checks for bugs many times per request.
 static ANY_BUG: AtomicBool = AtomicBool::new(false);
 
-/// One incarnation of a host's software.
+/// A simulated process: one boot of a host.
 pub struct Process {
     machine: Arc<Machine>,
     pub(crate) host: usize,
-    /// How many processes its host has had, with this one.
+    /// The number of this boot on its host, counted from 1.
     pub incarnation: u32,
-    life: Arc<Life>,
+    boot: Arc<Boot>,
 }
 
 impl Process {
-    /// The process of the running task.
+    /// Returns the process of the running task.
     ///
     /// # Panics
-    /// Outside of any process: code of the system under test must run on a node.
+    /// If called outside a simulated process.
     pub(crate) fn current() -> Arc<Process> {
         Process::with_current(Arc::clone)
     }
 
-    /// The same, lent for a moment.
+    /// Like [`Process::current`], but passes a reference to `f` instead of cloning.
     #[inline]
-    pub(crate) fn with_current<R>(ask: impl FnOnce(&Arc<Process>) -> R) -> R {
+    pub(crate) fn with_current<R>(f: impl FnOnce(&Arc<Process>) -> R) -> R {
         CURRENT.with(|current| {
-            ask(current
+            f(current
                 .borrow()
                 .as_ref()
-                .expect("this runs outside of any simulated process: spawn it on a host"))
+                .expect("called outside a simulated process: spawn this code on a host"))
         })
     }
 
@@ -73,19 +75,20 @@ impl Process {
 
     #[inline]
     pub(crate) fn is_alive(&self) -> bool {
-        self.life.is_alive()
+        self.boot.is_alive()
     }
 
     pub(crate) fn signals(&self) -> &Signals {
-        &self.life.signals
+        &self.boot.signals
     }
 
-    /// It does nothing any more; its end is due.
-    pub(crate) fn stops(&self) {
-        self.life.ends();
+    /// Marks the process as dead, so that it has no further effects before its crash event runs.
+    pub(crate) fn mark_dead(&self) {
+        self.boot.mark_dead();
     }
 
-    /// Whether a planted bug is on for the running task. Outside of any process, none is.
+    /// Returns whether a planted bug is enabled for the running task. Always false outside a
+    /// process.
     #[inline]
     pub(crate) fn has_bug(bug: impl Into<Bug>) -> bool {
         ANY_BUG.load(Ordering::Relaxed) && Process::is_planted(bug.into())
@@ -96,8 +99,9 @@ impl Process {
         Process::try_current().is_some_and(|process| process.machine.config.bugs.contains(bug.0))
     }
 
-    /// The process of the running task comes to a place that has a name. Outside of any, nothing.
-    pub fn reaches(place: &str) {
+    /// Records that the current process has reached the named location in its code. Does nothing
+    /// outside a simulated process.
+    pub fn reaches(location: &str) {
         let Some(process) = Process::try_current().filter(|process| process.is_alive()) else {
             return;
         };
@@ -106,39 +110,43 @@ impl Process {
             now,
             process.host,
             Observation::Reached {
-                place: place.to_string(),
+                place: location.to_string(),
             },
         );
     }
 
     pub(crate) fn fork_rng(&self) -> rand_chacha::ChaCha8Rng {
-        self.life.fork_rng()
+        self.boot.fork_rng()
     }
 
-    /// Runs `future` as a task of this process. A dead process starts nothing.
+    /// Spawns `future` as a task of this process. If the process is dead, the future never runs.
     pub fn spawn<F>(self: &Arc<Self>, future: F) -> SimJoin<F::Output>
     where
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        // In a box, what stands around a task is compiled once for each output, not once for each future; and its state stays where it is.
+        // Boxing compiles the task wrapper once per output type rather than once per future, and
+        // avoids moving the future's state.
         let future: Pin<Box<dyn Future<Output = F::Output> + Send>> = Box::pin(future);
         let scoped = Scoped {
             process: self.clone(),
             lent: Some(self.clone()),
             future: Some(future),
         };
-        SimJoin(self.is_alive().then(|| self.life.node.spawn(scoped)))
+        SimJoin(self.is_alive().then(|| self.boot.node.spawn(scoped)))
     }
 
-    /// Its main future runs; when that ends, so does it.
-    fn lives(self: &Arc<Self>, main: Pin<Box<dyn Future<Output = Result<(), String>> + Send>>) {
+    /// Spawns the main future. The process exits when that future completes.
+    fn spawn_main(
+        self: &Arc<Self>,
+        main: Pin<Box<dyn Future<Output = Result<(), String>> + Send>>,
+    ) {
         let (machine, host, incarnation) = (self.machine.clone(), self.host, self.incarnation);
         drop(self.spawn(async move {
             let ended = main.await;
             let (now, mut state) = machine.lock();
-            if let Err(why) = ended {
-                state.refuses_to_go_on(now, HostId(host), why);
+            if let Err(reason) = ended {
+                state.report_fatal_exit(now, HostId(host), reason);
             }
             state.queue.push(
                 now,
@@ -156,7 +164,7 @@ impl Process {
     }
 }
 
-/// Swaps this with the current process.
+/// Swaps `other` with the current process.
 #[inline(always)]
 fn exchange(other: &mut Option<Arc<Process>>) {
     CURRENT.with(|current| std::mem::swap(&mut *current.borrow_mut(), other));
@@ -172,10 +180,12 @@ impl Drop for Entered {
 }
 
 pin_project! {
-    /// A task's future with its process around it: polled and dropped in its scope, its panics caught.
+    /// A task's future, which is polled and dropped with its process as the current one. Panics are
+    /// caught.
     struct Scoped<F: Future> {
         process: Arc<Process>,
-        // The same once more: it is the current one during each poll, without a clone.
+        // A second reference to `process`, which is swapped into `CURRENT` for each poll to avoid a
+        // clone.
         lent: Option<Arc<Process>>,
         #[pin]
         future: Option<F>,
@@ -219,7 +229,7 @@ impl<F: Future> Future for Scoped<F> {
     }
 }
 
-/// Awaits a task of a process; never ends when the process is dead.
+/// A handle that awaits a task of a process. It never completes if the process is dead.
 pub struct SimJoin<T>(Option<madsim::task::JoinHandle<Result<T, JoinError>>>);
 
 impl<T> Future for SimJoin<T> {
@@ -243,12 +253,13 @@ fn panic_text(payload: &(dyn std::any::Any + Send)) -> String {
     text.unwrap_or("a panic without a message").to_string()
 }
 
-/// What a process panicked with of late that nobody has made anything of yet: a runtime within the process may have caught the panic.
+/// Takes the message of the latest unreported panic in a process. A runtime inside the process uses
+/// this after catching a panic.
 pub fn take_panic() -> Option<String> {
     LAST_PANIC.take()
 }
 
-/// Panics inside a process are entries of the history, not noise on the terminal.
+/// Installs a hook that saves panics inside a process for the history instead of printing them.
 pub(crate) fn install_panic_hook() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -257,15 +268,16 @@ pub(crate) fn install_panic_hook() {
             let Some(process) = Process::try_current() else {
                 return before(info);
             };
-            let place = info.location().map(|l| {
-                // The path as the compiler saw it may hold the builder's home; the file's name will do.
+            let location = info.location().map(|l| {
+                // The full path may contain the builder's home directory, so use only the file
+                // name.
                 let file = l.file().rsplit('/').next().unwrap_or_default();
                 format!(" at {file}:{}", l.line())
             });
             let message = format!(
                 "{}{}",
                 panic_text(info.payload()),
-                place.unwrap_or_default()
+                location.unwrap_or_default()
             );
             process.machine.note_panic(&message);
             LAST_PANIC.set(Some(message));
@@ -274,33 +286,39 @@ pub(crate) fn install_panic_hook() {
 }
 
 impl Machine {
-    /// Gives a host power (if it has none) and starts a process on it that runs `main`.
-    /// A process whose main future ends is gone.
+    /// Powers on a host and starts a process that runs `main`. Returns the process's incarnation
+    /// number.
+    ///
+    /// The process exits when the future completes. An `Err` is reported as a fatal exit.
     ///
     /// # Panics
-    /// When a process runs there already.
+    /// If the host already runs a process.
     pub fn boot<F>(self: &Arc<Self>, host: HostId, main: impl FnOnce(Arc<Process>) -> F) -> u32
     where
         F: Future<Output = Result<(), String>> + Send + 'static,
     {
-        let process = self.begin(host);
+        let process = self.create_process(host);
         let main = {
             let _entered = process.enter();
             main(process.clone())
         };
-        process.lives(Box::pin(main));
+        process.spawn_main(Box::pin(main));
         process.incarnation
     }
 
-    fn begin(self: &Arc<Self>, host: HostId) -> Arc<Process> {
+    fn create_process(self: &Arc<Self>, host: HostId) -> Arc<Process> {
         ANY_BUG.fetch_or(!self.config.bugs.is_empty(), Ordering::Relaxed);
         let (label, incarnation) = {
             let (now, mut state) = self.lock();
             state.net.nics[host.0].powered = true;
             let entry = &mut state.hosts[host.0];
-            assert!(entry.life.is_none(), "{} runs already", entry.label);
+            assert!(
+                entry.boot.is_none(),
+                "cannot boot {}: it is already running",
+                entry.label
+            );
             entry.incarnations += 1;
-            entry.was_failed = false;
+            entry.saw_injected_error = false;
             let data = if entry.disk.is_empty() {
                 BootData::Empty
             } else {
@@ -316,112 +334,120 @@ impl Machine {
             .name(format!("{label}/{incarnation}"))
             .build();
         let seed = self.lock().1.seed;
-        let life = Arc::new(Life::new(
+        let boot = Arc::new(Boot::new(
             incarnation,
             node,
             stream(seed, &format!("process {label}/{incarnation}")),
         ));
-        self.lock().1.hosts[host.0].life = Some(life.clone());
+        self.lock().1.hosts[host.0].boot = Some(boot.clone());
         Arc::new(Process {
             machine: self.clone(),
             host: host.0,
             incarnation,
-            life,
+            boot,
         })
     }
 
-    /// Gives a host power: without a process, its kernel refuses connections.
+    /// Powers on a host. Until a process listens there, its kernel refuses connections.
     pub fn power_on(&self, host: HostId) {
         self.lock().1.net.nics[host.0].powered = true;
     }
 
-    /// The process that runs on a host, if one does.
+    /// Returns the process that runs on a host, if any.
     pub fn process(self: &Arc<Self>, host: HostId) -> Option<Arc<Process>> {
-        let life = self.lock().1.hosts[host.0].life.clone()?;
+        let boot = self.lock().1.hosts[host.0].boot.clone()?;
         Some(Arc::new(Process {
             machine: self.clone(),
             host: host.0,
-            incarnation: life.incarnation,
-            life,
+            incarnation: boot.incarnation,
+            boot,
         }))
     }
 
-    /// Which of its processes runs on a host, from 1, if one does.
+    /// Returns the incarnation number of the process on a host, counted from 1, or `None` if no
+    /// process runs there.
     pub fn incarnation(&self, host: HostId) -> Option<u32> {
         self.lock().1.hosts[host.0]
-            .life
+            .boot
             .as_ref()
-            .map(|life| life.incarnation)
+            .map(|boot| boot.incarnation)
     }
 
-    /// Whether a process runs on this host (paused or not).
+    /// Returns whether the host has a process, paused or not.
     pub fn is_running(&self, host: HostId) -> bool {
-        self.lock().1.hosts[host.0].life.is_some()
+        self.lock().1.hosts[host.0].boot.is_some()
     }
 
-    /// SIGKILL (`power_loss: false`): the kernel lives on, resets the process' connections, keeps its
-    /// page cache. Power loss: silence on every connection, and unsynced writes are lost, kept or torn.
-    /// True when a process ended by it.
+    /// Kills the process on a host. Returns false if there was none.
+    ///
+    /// If `power_loss` is false, this is SIGKILL: the kernel closes the process's connections and
+    /// keeps its page cache. If it is true, all connections go silent, and each unsynced write is
+    /// kept, lost or torn.
     pub fn end_process(&self, host: HostId, power_loss: bool) -> bool {
         self.end(host, power_loss.then_some(PowerLoss::Chance))
     }
 
-    /// The same; a power loss may have one fate for everything that was not synced.
+    /// Like [`Machine::end_process`], but `power_loss` also selects what happens to unsynced
+    /// writes.
     pub fn end(&self, host: HostId, power_loss: Option<PowerLoss>) -> bool {
-        let (fate, power_loss) = (power_loss, power_loss.is_some());
-        let life = {
+        let (loss_mode, power_loss) = (power_loss, power_loss.is_some());
+        let boot = {
             let (now, mut guard) = self.lock();
             let state = &mut *guard;
             state.interrupt_blocking_syncs(host.0);
             let entry = &mut state.hosts[host.0];
-            if let Some(fate) = fate {
+            if let Some(loss_mode) = loss_mode {
                 state.net.nics[host.0].powered = false;
-                let files = entry.disk.power_loss(fate);
+                let files = entry.disk.power_loss(loss_mode);
                 if !files.is_empty() {
                     state.observe(now, host.0, Observation::Lost { files });
                 }
             }
             let entry = &mut state.hosts[host.0];
-            let Some(life) = entry.life.take() else {
-                // Nothing runs, but the kernel may still be delivering for what ran: not without power.
+            let Some(boot) = entry.boot.take() else {
+                // The kernel may still be delivering data for an earlier process. A power loss
+                // stops that.
                 if power_loss {
-                    state.traffic().process_sockets_die(now, host.0, 0, true);
+                    state.traffic().close_process_sockets(now, host.0, 0, true);
                 }
                 return false;
             };
             if std::mem::take(&mut entry.pauses) > 0 {
-                self.madsim.resume(life.node.id());
+                self.madsim.resume(boot.node.id());
             }
-            life.ends();
+            boot.mark_dead();
             state
                 .traffic()
-                .process_sockets_die(now, host.0, life.incarnation, power_loss);
+                .close_process_sockets(now, host.0, boot.incarnation, power_loss);
             state.observe(now, host.0, Observation::Stopped);
-            life
+            boot
         };
-        self.madsim.kill(life.node.id());
+        self.madsim.kill(boot.node.id());
         true
     }
 
-    /// SIGSTOP, once more than before: tasks stop, timers and packets queue up. False when nothing runs.
+    /// Pauses the process on a host, like SIGSTOP. Its timers and incoming data queue up. Pauses
+    /// are counted, so each needs its own [`Machine::resume`]. Returns false if there is no
+    /// process.
     pub fn pause(&self, host: HostId) -> bool {
         let (_, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
-        let Some(life) = &entry.life else {
+        let Some(boot) = &entry.boot else {
             return false;
         };
         entry.pauses += 1;
         if entry.pauses == 1 {
-            self.madsim.pause(life.node.id());
+            self.madsim.pause(boot.node.id());
         }
         true
     }
 
-    /// Takes one pause back: SIGCONT with the last. False when the process was not paused.
+    /// Reverts one pause, and resumes the process if that was the last one. Returns false if the
+    /// process was not paused.
     pub fn resume(&self, host: HostId) -> bool {
         let (_, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
-        let Some(life) = &entry.life else {
+        let Some(boot) = &entry.boot else {
             return false;
         };
         if entry.pauses == 0 {
@@ -431,24 +457,25 @@ impl Machine {
         if entry.pauses > 0 {
             return true;
         }
-        self.madsim.resume(life.node.id());
+        self.madsim.resume(boot.node.id());
         drop(state);
         self.end_by_signal(host);
         true
     }
 
-    /// SIGCONT, however often it was paused.
+    /// Resumes the process on a host, however many times it was paused.
     pub fn resume_entirely(&self, host: HostId) {
         while self.resume(host) {}
     }
 
-    /// A process ended by itself, or panicked.
+    /// Ends a process that exited, panicked or hit a fatal failpoint, unless it has already been
+    /// killed.
     pub(crate) fn crashed(&self, host: HostId, incarnation: u32, power_loss: Option<PowerLoss>) {
-        let runs = self.lock().1.hosts[host.0]
-            .life
+        let is_current = self.lock().1.hosts[host.0]
+            .boot
             .as_ref()
-            .is_some_and(|life| life.incarnation == incarnation);
-        if runs {
+            .is_some_and(|boot| boot.incarnation == incarnation);
+        if is_current {
             self.finish_blocking_syncs(host);
             self.end(host, power_loss);
         }
@@ -456,7 +483,7 @@ impl Machine {
 
     fn panicked(&self, process: &Process, message: String) {
         let (now, mut state) = self.lock();
-        process.stops();
+        process.mark_dead();
         state.observe(now, process.host, Observation::Panicked { message });
         state.queue.push(
             now,

@@ -1,4 +1,5 @@
-//! The state that a run shares with its watchdog, and the detection of tasks that keep each other busy while no time passes.
+//! The state that a run shares with its watchdog, and the detection of tasks that keep each other
+//! busy while no time passes.
 
 use crate::{
     abort::{Abort, AbortKind},
@@ -19,15 +20,17 @@ use std::{
 
 /// The clock is sampled once in this many polls.
 const SAMPLE: u64 = 64;
-/// Polls alone advance the clock by under 100 ns each. If more than this passes between two samples, the machine has waited for something.
+/// Polls alone advance the clock by under 100 ns each. If more than this passes between two
+/// samples, the machine has waited for something.
 const WAITED: Duration = Duration::from_micros(32);
-/// How many polls without a wait count as one second of the watchdog's limit.
+/// The number of polls without a wait that count as one second of the watchdog's limit.
 const POLLS_PER_SECOND: f64 = 100_000.0;
-/// The hosts of this many final samples are named in the error.
+/// The number of final samples whose hosts are named in the error message.
 const NAMED_SAMPLES: u64 = 256;
 const NO_HOST: usize = usize::MAX;
 
-/// The progress of one run. Only one thread of a run executes at a time, so the counters need no read-modify-write operations.
+/// The progress of one run. Only one thread of a run executes at a time, so the counters need no
+/// read-modify-write operations.
 pub(crate) struct Progress {
     nodes: u32,
     polls: AtomicU64,
@@ -55,7 +58,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Progress {
-    /// `limit` is the watchdog's; `None` disables the detection.
+    /// Creates the state for a run. `limit` is the watchdog's limit, and `None` disables the
+    /// detection.
     pub(crate) fn new(nodes: u32, limit: Option<Duration>) -> Progress {
         Progress {
             nodes,
@@ -106,9 +110,10 @@ impl Progress {
         if busy.samples > self.busy_samples_max {
             let hosts: Vec<String> = busy.hosts.iter().map(|host| self.name(*host)).collect();
             let message = format!(
-                "{} at {now}: tasks were polled {} times without ever waiting for simulated time. Either a task yields or retries in a loop \
-                 without sleeping, or the scenario's latencies and think times are all close to zero. Add a sleep or a latency, or raise \
-                 SQUALL_WATCHDOG",
+                "{} at {now}: tasks were polled {} times without ever waiting for simulated time. \
+                 Either a task yields or retries in a loop without sleeping, or the scenario's \
+                 latencies and think times are all close to zero. Add a sleep or a latency, or \
+                 raise SQUALL_WATCHDOG",
                 hosts.join(", "),
                 busy.samples * SAMPLE,
             );

@@ -1,29 +1,30 @@
-//! The one event queue: ordered by (time, sequence), cancellable, driven by one task.
+//! The machine's event queue. Events are ordered by time and sequence number, and can be cancelled.
 //!
 //! ```text
-//!   push(at, due) ──► [ (t1,s1) (t1,s2) (t5,s3) ... ] ──► pump: one madsim Sleep, re-armed with reset()
+//! push(at, event) ──► [ (t1,s1) (t1,s2) (t5,s3) ... ] ──► pump task
 //! ```
 //!
-//! Time jumps from event to event; nothing polls on a tick. The work is done in the pump's task,
-//! never in a timer's waker.
+//! The pump task sleeps on a single madsim timer, which it resets to the next event, so time jumps
+//! from event to event. Events are handled in that task, never in a timer's waker.
 
 use crate::ids::{ConnId, TimerId};
 use squall_effect::PowerLoss;
 use squall_history::SimTime;
 use std::{cmp::Reverse, collections::BinaryHeap, task::Waker};
 
-/// Where an event stands in the queue: by its moment, then in the order of their making.
+/// The position of an event in the queue. Keys are ordered by time, then by insertion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Key(u128);
 
 impl Key {
-    /// The moment is the upper half; the sequence and the slot share the lower one. So keys are compared without a branch.
+    /// The width of the slot index. The time fills the upper half of a key, and the sequence number
+    /// and the slot share the lower half, so that comparing keys needs no branch.
     const SLOT_BITS: u32 = 24;
 
     fn new(at: SimTime, sequence: u64, slot: usize) -> Key {
         assert!(
             slot >> Key::SLOT_BITS == 0 && sequence >> (64 - Key::SLOT_BITS) == 0,
-            "too many events: {sequence}, {slot} at once"
+            "the event queue overflowed: {sequence} events in total, {slot} pending"
         );
         Key(u128::from(at.0) << 64 | u128::from(sequence << Key::SLOT_BITS | slot as u64))
     }
@@ -36,13 +37,15 @@ impl Key {
         self.0 as u64 >> Key::SLOT_BITS
     }
 
-    /// Which slot has the event, as long as it is of this sequence.
+    /// Returns the index of the event's slot. The slot may have been reused, so compare the
+    /// sequence number too.
     fn slot(self) -> usize {
         self.0 as usize % (1 << Key::SLOT_BITS)
     }
 }
 
-/// What is due. An end of a connection is 0 (it connected) or 1 (it accepted).
+/// An event in the queue. In a connection, `end` is 0 for the side that connected and 1 for the
+/// side that accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimerEvent {
     /// A node-local timer.
@@ -51,7 +54,7 @@ pub(crate) enum TimerEvent {
     Arrival { conn: ConnId, end: usize },
     /// `end` retransmits what was not delivered.
     Retransmit { conn: ConnId, end: usize },
-    /// `end` asks again for an acknowledgement that was lost.
+    /// `end` probes for an acknowledgement that was lost.
     AckProbe { conn: ConnId, end: usize },
     /// The keepalive timer of `end` is due.
     Keepalive { conn: ConnId, end: usize },
@@ -59,13 +62,13 @@ pub(crate) enum TimerEvent {
     Reset { conn: ConnId, end: usize },
     /// A SYN reaches its target.
     Syn { conn: ConnId },
-    /// The answer to a SYN reaches the connecting host.
-    SynAnswer { conn: ConnId, accepted: bool },
-    /// A SYN that was not answered is sent again.
+    /// The response to a SYN reaches the connecting host.
+    SynResponse { conn: ConnId, accepted: bool },
+    /// A SYN that got no response is resent.
     SynRetry { conn: ConnId },
     /// A disk finished a sync.
     Synced { host: usize, ticket: u64 },
-    /// A process panicked, ended, or came to where it is to die: it dies now.
+    /// A process dies, because it panicked, exited, received a signal or hit a fatal failpoint.
     Crash {
         host: usize,
         incarnation: u32,
@@ -75,25 +78,25 @@ pub(crate) enum TimerEvent {
 
 #[derive(Default)]
 pub(crate) struct Queue {
-    /// The place of one that was taken back stays until its turn comes.
+    /// The keys, earliest first. A cancelled event's key stays here until it reaches the front.
     order: BinaryHeap<Reverse<Key>>,
     slots: Vec<Option<(u64, TimerEvent)>>,
     free: Vec<usize>,
     next: u64,
-    /// The time that the pump's timer is set to; `SimTime::MAX` when it is not.
+    /// The time that the pump's timer is set to, if it is set.
     armed: Option<SimTime>,
     pump: Option<Waker>,
 }
 
 impl Queue {
-    pub(crate) fn push(&mut self, at: SimTime, due: TimerEvent) -> Key {
+    pub(crate) fn push(&mut self, at: SimTime, event: TimerEvent) -> Key {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() - 1
         });
         let key = Key::new(at, self.next, slot);
         self.next += 1;
-        self.slots[slot] = Some((key.sequence(), due));
+        self.slots[slot] = Some((key.sequence(), event));
         self.order.push(Reverse(key));
         if self.armed.is_none_or(|armed| at < armed)
             && let Some(pump) = self.pump.take()
@@ -103,26 +106,26 @@ impl Queue {
         key
     }
 
-    /// Takes an event back. False when it has happened already.
+    /// Cancels an event. Returns false if it has already fired or been cancelled.
     pub(crate) fn cancel(&mut self, key: Key) -> bool {
         self.take(key).is_some()
     }
 
     fn take(&mut self, key: Key) -> Option<TimerEvent> {
-        let (_, due) =
+        let (_, event) =
             self.slots[key.slot()].take_if(|(sequence, _)| *sequence == key.sequence())?;
         self.free.push(key.slot());
-        Some(due)
+        Some(event)
     }
 
-    /// The next event that is due at `now`.
+    /// Removes and returns the earliest event that is due at `now`.
     pub(crate) fn pop(&mut self, now: SimTime) -> Option<TimerEvent> {
         let key = self.first().filter(|key| key.at() <= now)?;
         self.order.pop();
         self.take(key)
     }
 
-    /// The place of the next event.
+    /// Returns the key of the earliest event, discarding the keys of cancelled ones.
     fn first(&mut self) -> Option<Key> {
         loop {
             let Reverse(key) = *self.order.peek()?;
@@ -133,7 +136,7 @@ impl Queue {
         }
     }
 
-    /// When the pump must run next, if its timer is not set to that or an earlier moment already.
+    /// Returns the time to set the pump's timer to, or `None` if the timer need not change.
     #[inline]
     pub(crate) fn rearm(&mut self, now: SimTime, pump: &Waker) -> Option<SimTime> {
         self.pump.get_or_insert_with(|| pump.clone());
@@ -156,39 +159,43 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_come_in_order_of_time_then_of_their_making() {
+    fn pops_events_by_time_then_insertion_order() {
         let mut queue = Queue::default();
-        let due = |host| TimerEvent::Crash {
+        let event = |host| TimerEvent::Crash {
             host,
             incarnation: 1,
             power_loss: None,
         };
-        queue.push(SimTime(5), due(1));
-        let gone = queue.push(SimTime(3), due(2));
-        queue.push(SimTime(3), due(3));
-        assert!(queue.cancel(gone) && !queue.cancel(gone));
+        queue.push(SimTime(5), event(1));
+        let cancelled = queue.push(SimTime(3), event(2));
+        queue.push(SimTime(3), event(3));
+        assert!(queue.cancel(cancelled) && !queue.cancel(cancelled));
         assert_eq!(queue.pop(SimTime(2)), None);
-        assert_eq!(queue.pop(SimTime(9)), Some(due(3)));
-        assert_eq!(queue.pop(SimTime(9)), Some(due(1)));
+        assert_eq!(queue.pop(SimTime(9)), Some(event(3)));
+        assert_eq!(queue.pop(SimTime(9)), Some(event(1)));
         assert_eq!(queue.pop(SimTime(9)), None);
     }
 
     #[test]
-    fn whoever_was_taken_back_is_not_mistaken_for_the_next_in_its_slot() {
+    fn cancelled_key_does_not_match_reused_slot() {
         let mut queue = Queue::default();
-        let due = |host| TimerEvent::Crash {
+        let event = |host| TimerEvent::Crash {
             host,
             incarnation: 1,
             power_loss: None,
         };
-        let gone = queue.push(SimTime(3), due(1));
-        assert!(queue.cancel(gone));
-        let next = queue.push(SimTime(7), due(2));
+        let cancelled = queue.push(SimTime(3), event(1));
+        assert!(queue.cancel(cancelled));
+        let next = queue.push(SimTime(7), event(2));
         assert_eq!(
-            (gone.slot(), queue.cancel(gone), queue.pop(SimTime(5))),
+            (
+                cancelled.slot(),
+                queue.cancel(cancelled),
+                queue.pop(SimTime(5))
+            ),
             (next.slot(), false, None)
         );
-        assert_eq!(queue.pop(SimTime(7)), Some(due(2)));
+        assert_eq!(queue.pop(SimTime(7)), Some(event(2)));
         assert!(!queue.cancel(next));
     }
 }

@@ -1,4 +1,5 @@
-//! The life of a machine: its thread, its runtime, the pump that makes events happen, and its end.
+//! Runs a machine: its thread, its madsim runtime, the pump task that handles events, and its
+//! shutdown.
 
 use crate::{
     abort, hosting,
@@ -22,35 +23,40 @@ use std::{
     time::Duration,
 };
 
-/// This thread's CPU clock: for measuring, never for deciding. Not to be read inside a simulation.
+/// Returns this thread's CPU clock. Use it only for measurements, and never inside a simulation.
 pub fn cpu_clock() -> cpu_time::ThreadTime {
     cpu_time::ThreadTime::now()
 }
 
-/// In a simulation, what its clocks show to code that is no node's: the monotonic one, and the wall clock since 1970. `None` elsewhere.
+/// Returns the simulation's monotonic time and its wall time since the Unix epoch, for code that
+/// runs outside any host. Returns `None` outside a simulation.
 pub fn virtual_time() -> Option<(Duration, Duration)> {
-    // What is monotonic begins somewhere: a program may go back from it for a while.
-    const BEGINS: Duration = Duration::from_secs(86_400);
+    // A non-zero origin lets programs subtract durations from an early instant.
+    const MONOTONIC_START: Duration = Duration::from_secs(86_400);
     let time = madsim::time::TimeHandle::try_current()?;
     let wall = time
         .now_time()
         .duration_since(std::time::SystemTime::UNIX_EPOCH)
         .unwrap_or_default();
-    Some((BEGINS + time.elapsed(), wall))
+    Some((MONOTONIC_START + time.elapsed(), wall))
 }
 
-/// Nobody panics with the result in his hands.
-const UNTORN: &str = "a result is there, or is not";
+const NOT_POISONED: &str = "this mutex is never poisoned";
 
-/// What a machine is for: it does not leave its thread once it has begun.
+/// The function that controls a machine. Its future stays on the machine's thread, so it need not
+/// be `Send`.
 type Body = dyn FnOnce(Arc<Machine>) -> Pin<Box<dyn Future<Output = ()>>> + Send;
 
 impl Machine {
-    /// Runs `body` with a fresh machine, on a fresh OS thread: the keys of std's hash maps are per
-    /// thread, and must come from the run's own seed.
+    /// Runs `body` with a new machine, and returns its output. See the [crate documentation](crate)
+    /// for an example.
+    ///
+    /// Each run has its own OS thread, because the keys of std's hash maps are per thread and must
+    /// come from the run's seed.
     ///
     /// # Errors
-    /// With the panic of `body`, or with a `String` if the run is aborted (see [`take_abort`](crate::take_abort)).
+    /// Returns the panic payload if `body` panics, or a `String` if the run is aborted (see
+    /// [`take_abort`](crate::take_abort)).
     pub fn run<T, F>(
         config: MachineConfig,
         body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
@@ -62,10 +68,11 @@ impl Machine {
         Machine::run_watched(config, Arc::new(Seen::default()), body).map(|(result, _)| result)
     }
 
-    /// The same, while somebody is told what happens; with the CPU time that it took.
+    /// Like [`Machine::run`], but reports observations to `watcher`, and also returns the CPU time
+    /// used.
     ///
     /// # Errors
-    /// As [`Machine::run`].
+    /// The same as for [`Machine::run`].
     pub fn run_watched<T, F>(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,
@@ -76,20 +83,20 @@ impl Machine {
         F: Future<Output = T> + 'static,
     {
         let result = Arc::new(Mutex::new(None));
-        let told = result.clone();
+        let slot = result.clone();
         let cpu = Machine::run_body(
             config,
             watcher,
             Box::new(|machine| {
                 let body = body(machine);
-                Box::pin(async move { *told.lock().expect(UNTORN) = Some(body.await) })
+                Box::pin(async move { *slot.lock().expect(NOT_POISONED) = Some(body.await) })
             }),
         )?;
-        let result = result.lock().expect(UNTORN).take();
-        Ok((result.expect("its body has ended"), cpu))
+        let result = result.lock().expect(NOT_POISONED).take();
+        Ok((result.expect("the body must have completed"), cpu))
     }
 
-    /// The same of any body: compiled once.
+    /// Runs a type-erased body, so that this code is compiled only once.
     fn run_body(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,
@@ -109,7 +116,7 @@ impl Machine {
             hosting::wrapped(|| Machine::simulate(config, watcher, shared, body));
             cpu.elapsed()
         });
-        let thread = thread.expect("the operating system gives a thread");
+        let thread = thread.expect("failed to spawn the simulation thread");
         // A thread that is stuck cannot be stopped, so it is left behind.
         let (ended, abort) = match watchdog::supervise(&progress, &finished, limit) {
             Ok(()) => (thread.join(), progress.aborted().cloned()),
@@ -149,31 +156,31 @@ impl Machine {
             })
             .await;
             machine.power_off().await;
-            machine.assert_whole();
+            machine.assert_not_poisoned();
             pump.abort();
         });
     }
 
-    /// The task that makes events happen.
+    /// Handles events as they become due. This task runs for the whole simulation.
     async fn pump(machine: Arc<Machine>) {
         let mut sleep = Box::pin(madsim::time::sleep(Duration::ZERO));
         poll_fn::<(), _>(|cx| {
             loop {
-                machine.assert_whole();
+                machine.assert_not_poisoned();
                 let mut crashes = Vec::new();
                 let rearm = {
                     let (now, mut state) = machine.lock();
-                    state.draw_anew_when_due(now);
-                    while let Some(due) = state.queue.pop(now) {
+                    state.reseed_if_due(now);
+                    while let Some(event) = state.queue.pop(now) {
                         if let TimerEvent::Crash {
                             host,
                             incarnation,
                             power_loss,
-                        } = due
+                        } = event
                         {
                             crashes.push((host, incarnation, power_loss));
                         } else {
-                            state.happen(now, due);
+                            state.handle_event(now, event);
                         }
                     }
                     state.queue.rearm(now, cx.waker()).map(|at| at.since(now))
@@ -194,7 +201,8 @@ impl Machine {
         .await;
     }
 
-    /// Ends every process and lets the executor drop their tasks, so that a run leaves nothing behind.
+    /// Ends every process and lets the executor drop their tasks, so that a run leaves nothing
+    /// behind.
     async fn power_off(&self) {
         let hosts = self.lock().1.hosts.len();
         for host in 0..hosts {
@@ -205,11 +213,11 @@ impl Machine {
 }
 
 impl State {
-    fn happen(&mut self, now: SimTime, due: TimerEvent) {
-        match due {
+    fn handle_event(&mut self, now: SimTime, event: TimerEvent) {
+        match event {
             TimerEvent::Timer(id) => {
                 if let Some((host, set)) = self.timers.fire(id) {
-                    self.tell(now, host, DeviceEvent::Rings(set));
+                    self.emit(now, host, DeviceEvent::Rings(set));
                 }
             }
             TimerEvent::Arrival { conn, end } => self.traffic().segments_arrive(now, conn, end),
@@ -217,8 +225,8 @@ impl State {
             TimerEvent::AckProbe { conn, end } => self.traffic().ack_probe(now, conn, end),
             TimerEvent::Reset { conn, end } => self.traffic().reset_arrives(now, conn, end),
             TimerEvent::Syn { conn } => self.traffic().syn_arrives(now, conn),
-            TimerEvent::SynAnswer { conn, accepted } => {
-                self.traffic().syn_answer_arrives(now, conn, accepted)
+            TimerEvent::SynResponse { conn, accepted } => {
+                self.traffic().syn_response_arrives(now, conn, accepted)
             }
             TimerEvent::SynRetry { conn } => self.traffic().syn_retry(now, conn),
             TimerEvent::Keepalive { conn, end } => self.traffic().keepalive_due(now, conn, end),

@@ -1,4 +1,5 @@
-//! Signals that ask a process to end. One that listens goes on, and ends in its own way; any other ends at once.
+//! Termination signals. A process that listens for a signal handles it itself. Any other process
+//! dies at once.
 
 use crate::{ids::HostId, machine::Machine, process::Process, queue::TimerEvent};
 use squall_effect::Signal;
@@ -8,7 +9,8 @@ use std::{
     task::{Context, Poll},
 };
 
-/// Listens for one signal. Those that come before it is asked again count as one, as on Linux.
+/// A listener for one signal. As on Linux, signals that arrive between two polls are merged into
+/// one.
 pub struct SignalListener {
     process: Arc<Process>,
     number: i32,
@@ -16,11 +18,11 @@ pub struct SignalListener {
 }
 
 impl SignalListener {
-    /// Listens for the signal of this number (15 is SIGTERM), on behalf of the process that runs. From now on it does not end that process,
-    /// even when the listener is gone.
+    /// Listens for a signal (15 is SIGTERM) in the current process. From now on that signal does
+    /// not kill the process, even after the listener is dropped.
     ///
     /// # Panics
-    /// Outside of any simulated process.
+    /// If called outside a simulated process.
     pub fn new(number: i32) -> SignalListener {
         let process = Process::current();
         let seen = process.signals().listen(number);
@@ -31,7 +33,7 @@ impl SignalListener {
         }
     }
 
-    /// Whether the signal came since the last time.
+    /// Polls for a signal that has arrived since the last one was received.
     pub fn poll_recv(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         self.process
             .signals()
@@ -39,14 +41,14 @@ impl SignalListener {
             .map(|sent| self.seen = sent)
     }
 
-    /// Waits until it comes.
+    /// Waits for the next signal.
     pub async fn recv(&mut self) {
         poll_fn(|cx| self.poll_recv(cx)).await;
     }
 }
 
 impl Machine {
-    /// Sends a signal to what runs on a host. False when nothing does.
+    /// Sends a signal to the process on a host. Returns false if there is no process.
     pub fn signal(self: &Arc<Self>, host: HostId, signal: Signal) -> bool {
         let Some(process) = self.process(host) else {
             return false;
@@ -56,24 +58,25 @@ impl Machine {
         true
     }
 
-    /// Whether what runs on a host was sent a signal: it may be about to end.
+    /// Returns whether the process on a host has been sent a signal, and so may be about to exit.
     pub fn was_signalled(self: &Arc<Self>, host: HostId) -> bool {
         self.process(host)
             .is_some_and(|process| process.signals().were_sent())
     }
 
-    /// A process that does not listen ends, unless it is stopped: then it ends when it goes on.
+    /// Kills the host's process if it has an unhandled signal. A paused process dies when it is
+    /// resumed.
     pub(crate) fn end_by_signal(&self, host: HostId) {
         let (now, mut state) = self.lock();
         let entry = &state.hosts[host.0];
-        let Some(life) = entry
-            .life
+        let Some(boot) = entry
+            .boot
             .as_ref()
-            .filter(|life| entry.pauses == 0 && life.signals.end_it())
+            .filter(|boot| entry.pauses == 0 && boot.signals.has_unhandled())
         else {
             return;
         };
-        let incarnation = life.incarnation;
+        let incarnation = boot.incarnation;
         state.queue.push(
             now,
             TimerEvent::Crash {

@@ -1,4 +1,5 @@
-//! Completes syncs, and interrupts the blocking syncs of a process that dies. Both affect the host's disk and its network.
+//! Completes syncs, and interrupts the blocking syncs of a process that dies. Both affect the
+//! host's disk and its network.
 
 use crate::{
     ids::HostId,
@@ -13,7 +14,7 @@ impl State {
         let disk = &mut self.hosts[host].disk;
         let (damaged, failed) = (disk.sync_done(ticket), disk.has_failed(ticket));
         let was_blocking = disk.unblock(ticket);
-        self.tell(now, host, DeviceEvent::Synced { ticket, failed });
+        self.emit(now, host, DeviceEvent::Synced { ticket, failed });
         if damaged {
             self.observe(
                 now,
@@ -28,7 +29,8 @@ impl State {
         }
     }
 
-    /// Undoes what the host's process did after starting a blocking sync that is still in flight: it dies inside that call.
+    /// Undoes what the host's process did after starting a blocking sync that is still in flight:
+    /// it dies inside that call.
     pub(crate) fn interrupt_blocking_syncs(&mut self, host: usize) {
         self.hosts[host]
             .disk
@@ -38,11 +40,15 @@ impl State {
 }
 
 impl Machine {
-    /// Completes the host's blocking syncs now. An exit, a panic or a failpoint that follows them in program order must not undo them.
+    /// Completes the host's blocking syncs now. An exit, a panic or a failpoint that follows them
+    /// in program order must not undo them.
     pub(crate) fn finish_blocking_syncs(&self, host: HostId) {
         let (now, mut guard) = self.lock();
         let state = &mut *guard;
-        for ticket in state.hosts[host.0].disk.unbook_blocking(&mut state.queue) {
+        for ticket in state.hosts[host.0]
+            .disk
+            .unschedule_blocking(&mut state.queue)
+        {
             state.sync_completed(now, host.0, ticket);
         }
     }

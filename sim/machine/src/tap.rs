@@ -1,76 +1,80 @@
-//! Who listens to what goes over the wires of a machine, to its disks and timers, and to what its software logs.
+//! The [`Tap`] trait, which observes a machine's network traffic, syncs, timers and logs.
 
 use crate::ids::HostId;
 use squall_history::SimTime;
 use std::io;
 
-/// Something that happens on a connection.
+/// An event on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WireEvent<'b> {
-    /// A host begins to connect.
+    /// A host starts to connect.
     Connects,
-    /// The connection stands.
+    /// The connection is established.
     Connected,
-    /// These bytes were given to the network.
+    /// These bytes were sent.
     Sent(&'b [u8]),
-    /// So many more bytes have reached the other host.
+    /// This many more bytes have reached the other host.
     Arrived(usize),
-    /// Nothing got through: what is on its way is sent again later.
+    /// Delivery failed, and the data in flight will be retransmitted.
     HeldUp,
-    /// This end says nothing more: it closed the connection in good order, or gave it up for this reason.
+    /// This end will send no more. It holds `None` for an orderly close, or the error that ended
+    /// the connection.
     Closed(Option<io::ErrorKind>),
 }
 
-/// A connection, and what happened on it.
+/// A [`WireEvent`] with its time and its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wire<'b> {
-    /// When.
+    /// The simulated time of the event.
     pub at: SimTime,
-    /// Which connection: each one of a machine has a number of its own.
+    /// The connection's id, which is unique within a machine.
     pub conn: u64,
-    /// The end that this is about: 0 connected, 1 accepted.
+    /// The end at which the event happened: 0 connected, and 1 accepted.
     pub end: usize,
-    /// That end's host.
+    /// The host of that end.
     pub from: HostId,
-    /// The other end's.
+    /// The host of the other end.
     pub to: HostId,
-    /// What happened.
+    /// The event.
     pub what: WireEvent<'b>,
 }
 
-/// What a device of a host does for its software.
+/// An event on a host's disk or clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeviceEvent<'n> {
-    /// This file or directory is to become durable; the request has this number on its host.
+    /// A sync of a file or directory was requested.
     Syncs {
-        /// The number.
+        /// The sync's id, which is unique within its host.
         ticket: u64,
-        /// Its name; a directory's ends in a slash.
+        /// The path being synced. A directory's path ends in a slash.
         what: &'n str,
     },
-    /// The request with this number is done.
+    /// A sync completed.
     Synced {
-        /// The number.
+        /// The sync's id, as in [`DeviceEvent::Syncs`].
         ticket: u64,
-        /// Whether it failed.
+        /// True if the sync failed.
         failed: bool,
     },
-    /// A timer that was set at this moment is due.
+    /// A timer fired. The value is the time at which it was started.
     Rings(SimTime),
 }
 
-/// Listens. Whether somebody does changes nothing in a run. It is called under the machine's lock: it must not ask the machine anything.
+/// An observer of a machine's low-level activity. Attaching a tap does not change the run.
+///
+/// Its methods are called while the machine is locked, so they must not call into the machine.
 pub trait Tap: Send + Sync {
-    /// This happened on a connection.
+    /// Receives an event on a connection.
     fn wire(&self, wire: Wire<'_>);
 
-    /// This happened on a device of a host.
-    fn device(&self, at: SimTime, host: HostId, what: DeviceEvent<'_>);
+    /// Receives an event on a host's disk or clock.
+    fn device(&self, at: SimTime, host: HostId, event: DeviceEvent<'_>);
 
-    /// The software of a host logged this, by `tracing`, at this level: `INFO`, `WARN`, `ERROR`.
+    /// Receives a `tracing` event from a host's process. `level` is `INFO`, `WARN` or `ERROR`.
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String);
 
-    /// Whether it wants [`Tap::log`] calls. If not, the `tracing` subscriber of the simulated software is left alone.
+    /// Returns whether to call [`Tap::log`]. If false, the simulated software's `tracing`
+    /// subscriber is left in place.
     fn wants_logs(&self) -> bool {
         true
     }

@@ -1,6 +1,8 @@
-//! Detects a run whose thread never returns from a poll. It runs on the thread that started the run.
+//! Detects a run whose thread never returns from a poll. It runs on the thread that started the
+//! run.
 //!
-//! It measures CPU time and counts samples instead of reading a clock, so a loaded or suspended machine or a debugger does not trigger it.
+//! It measures CPU time and counts samples instead of reading a clock, so a loaded or suspended
+//! machine or a debugger does not trigger it.
 
 use crate::{
     abort::{Abort, AbortKind},
@@ -20,7 +22,8 @@ const CLOCK_TICK: Duration = Duration::from_millis(10);
 /// Code outside of tasks, such as hashing the final state, gets this many times the limit.
 const OUTSIDE_FACTOR: u32 = 4;
 
-/// Returns the CPU time that one poll may take, from `SQUALL_WATCHDOG`. `None` disables the watchdog.
+/// Returns the CPU time that one poll may take, from `SQUALL_WATCHDOG`. `None` disables the
+/// watchdog.
 ///
 /// # Errors
 /// If the variable is not a number of seconds.
@@ -34,12 +37,14 @@ pub(crate) fn limit() -> Result<Option<Duration>, String> {
     {
         Some(limit) => Ok(Some(limit).filter(|limit| !limit.is_zero())),
         None => Err(format!(
-            "SQUALL_WATCHDOG is {text:?}: set it to a number of seconds, or to 0 to disable the watchdog"
+            "SQUALL_WATCHDOG is {text:?}: set it to a number of seconds, or to 0 to disable the \
+             watchdog"
         )),
     }
 }
 
-/// Waits until the sender of `finished` is dropped. Returns an error if the run's thread will never get there.
+/// Waits until the sender of `finished` is dropped. Returns an error if the run's thread will never
+/// get there.
 pub(crate) fn supervise(
     progress: &Progress,
     finished: &Receiver<()>,
@@ -87,7 +92,7 @@ pub(crate) fn supervise(
 struct Stall {
     position: (u64, Option<usize>),
     cpu_at_start: Option<Duration>,
-    /// The ticks at which no thread could have ended the wait.
+    /// The time spent in ticks at which every thread was asleep.
     blocked: Duration,
 }
 
@@ -106,16 +111,19 @@ impl Stall {
         };
         if cpu.saturating_sub(*self.cpu_at_start.get_or_insert(cpu)) >= allowed {
             return Some(format!(
-                "ran for {allowed:?} of CPU time without yielding. This is usually an endless loop, or a busy wait for something that only \
-                 another task can do. Add an `.await` that sleeps; if the computation really takes this long, raise SQUALL_WATCHDOG (seconds)"
+                "ran for {allowed:?} of CPU time without yielding. This is usually an endless \
+                 loop, or a busy wait for something that only another task can do. Add an \
+                 `.await` that sleeps; if the computation really takes this long, raise \
+                 SQUALL_WATCHDOG (seconds)"
             ));
         }
         if all_threads_sleep() == Some(true) {
             self.blocked += TICK;
         }
         (self.blocked >= (limit / 2).max(5 * TICK)).then(|| {
-            "blocked its thread, and nothing can wake it. This is usually a deadlock: a std or parking_lot lock held across an `.await` or \
-             locked twice, or a blocking wait for another task. Release the lock earlier, or use the async types of tokio::sync"
+            "blocked its thread, and nothing can wake it. This is usually a deadlock: a std or \
+             parking_lot lock held across an `.await` or locked twice, or a blocking wait for \
+             another task. Release the lock earlier, or use the async types of tokio::sync"
                 .to_string()
         })
     }
@@ -124,7 +132,8 @@ impl Stall {
 /// Returns whether a thread sleeps, and its CPU time.
 fn status(thread: &Path) -> Option<(bool, Duration)> {
     let stat = fs::read_to_string(thread.join("stat")).ok()?;
-    // The fields after the thread's name, which may contain anything: the state, and 11 and 12 places on the user and system time.
+    // Skip the thread's name, which may contain anything. Field 0 is then the state, and fields 11
+    // and 12 are the user and system time.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
     let ticks = |index: usize| fields.get(index)?.parse::<u32>().ok();
     Some((
@@ -133,7 +142,8 @@ fn status(thread: &Path) -> Option<(bool, Duration)> {
     ))
 }
 
-/// Returns whether all other threads sleep. A running one may be a checker that the run waits for, and one that writes waits for a pager.
+/// Returns whether all other threads sleep. A running one may be a checker that the run waits for,
+/// and one that writes waits for a pager.
 fn all_threads_sleep() -> Option<bool> {
     const WRITE_SYSCALLS: [&str; 2] = ["1", "20"];
     let own = fs::read_link("/proc/thread-self").ok()?;

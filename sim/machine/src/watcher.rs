@@ -1,45 +1,49 @@
-//! Who is told what is seen of the hosts of a machine.
+//! The [`Watcher`] trait, which receives observations about a machine's hosts.
 
 use crate::{ids::HostId, tap::Tap};
 use squall_history::{Observation, SimTime};
 use std::sync::{Arc, Mutex};
 
-/// Is told what happens, when it does. It is called under the machine's lock: it must not ask the machine anything.
+/// A receiver of observations about hosts, such as boots, panics and lost data.
+///
+/// Its methods are called while the machine is locked, so they must not call into the machine.
 pub trait Watcher: Send + Sync {
-    /// This was seen of a host. `any_cut`: whether any link is cut.
-    fn saw(&self, at: SimTime, host: HostId, saw: Observation, any_cut: bool);
+    /// Receives an observation about `host`. `any_cut` is true if any link is cut at that time.
+    fn saw(&self, at: SimTime, host: HostId, observation: Observation, any_cut: bool);
 
-    /// The process of a host gave up, for an error that a fault had made.
+    /// Reports that the process on `host` exited with a fatal error after a fault had returned an
+    /// error to it.
     fn gave_up(&self, _host: HostId) {}
 
-    /// The process on `host` read stored data: a file's contents, a directory listing, or the size of a file that it looked up.
+    /// Reports that the process on `host` read stored data: a file's contents, a directory listing,
+    /// or the size of a file that it looked up.
     fn disk_read(&self, _at: SimTime, _host: HostId) {}
 
-    /// Who listens to the wires and the logs, if somebody does. It is asked once, when the machine is made.
+    /// Returns the tap to attach, if any. It is called once, when the machine is created.
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         None
     }
 }
 
-/// A watcher that remembers what it was told.
+/// A [`Watcher`] that stores all observations.
 #[derive(Default)]
 pub struct Seen(Mutex<Vec<(SimTime, HostId, Observation)>>);
 
 impl Seen {
-    /// All of it by now.
+    /// Returns all observations so far.
     ///
     /// # Panics
-    /// When another thread panicked while it was told something.
+    /// If another thread panicked while recording an observation.
     pub fn all(&self) -> Vec<(SimTime, HostId, Observation)> {
-        self.0.lock().expect("no panic under this lock").clone()
+        self.0.lock().expect("this mutex is never poisoned").clone()
     }
 }
 
 impl Watcher for Seen {
-    fn saw(&self, at: SimTime, host: HostId, saw: Observation, _any_cut: bool) {
+    fn saw(&self, at: SimTime, host: HostId, observation: Observation, _any_cut: bool) {
         self.0
             .lock()
-            .expect("no panic under this lock")
-            .push((at, host, saw));
+            .expect("this mutex is never poisoned")
+            .push((at, host, observation));
     }
 }

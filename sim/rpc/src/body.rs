@@ -1,4 +1,4 @@
-//! The two bodies of a call on its HTTP/2 stream: what comes in, and what goes out.
+//! The incoming and outgoing bodies of a call on its HTTP/2 stream.
 
 use bytes::Bytes;
 use h2::{Reason, RecvStream, SendStream};
@@ -9,11 +9,11 @@ use std::{
 };
 use tonic::{Code, Status, body::Body};
 
-/// What the other end sends.
+/// The body that the peer sends.
 pub(crate) struct Incoming {
     stream: RecvStream,
-    /// Whether its data is read, so that only trailers may come.
-    is_read: bool,
+    /// True once all data has been read, so that only trailers can follow.
+    is_data_read: bool,
     /// Whether the trailers have been read. A reset after them does not affect the call.
     is_complete: bool,
 }
@@ -22,7 +22,7 @@ impl Incoming {
     pub(crate) fn new(stream: RecvStream) -> Incoming {
         Incoming {
             stream,
-            is_read: false,
+            is_data_read: false,
             is_complete: false,
         }
     }
@@ -36,15 +36,15 @@ impl http_body::Body for Incoming {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        if !self.is_read {
+        if !self.is_data_read {
             match ready!(self.stream.poll_data(cx)) {
                 Some(Ok(data)) => {
-                    // Of a stream that is over already, nothing more is let in.
+                    // This fails only if the stream has ended, in which case no capacity is needed.
                     let _ = self.stream.flow_control().release_capacity(data.len());
                     return Poll::Ready(Some(Ok(Frame::data(data))));
                 }
                 Some(Err(error)) => return Poll::Ready(Some(Err(status_of(&error)))),
-                None => self.is_read = true,
+                None => self.is_data_read = true,
             }
         }
         if self.is_complete {
@@ -60,10 +60,11 @@ impl http_body::Body for Incoming {
     }
 }
 
-/// The status of a call whose stream was reset or whose connection failed, as in "gRPC over HTTP2", section "Errors".
+/// Returns the status of a call whose stream was reset or whose connection failed, as in "gRPC over
+/// HTTP2", section "Errors".
 ///
-/// A reset before the end of the stream is an error whatever its code, including `NO_ERROR`. Any failure of the whole connection,
-/// including GOAWAY, is `Unavailable`.
+/// A reset before the end of the stream is an error whatever its code, including `NO_ERROR`. Any
+/// failure of the whole connection, including GOAWAY, is `Unavailable`.
 pub(crate) fn status_of(error: &h2::Error) -> Status {
     let code = match error.reason().filter(|_| !error.is_go_away()) {
         None => return Status::unavailable(error.to_string()),
@@ -76,13 +77,14 @@ pub(crate) fn status_of(error: &h2::Error) -> Status {
     Status::new(code, format!("h2 protocol error: {error}"))
 }
 
-/// What this end sends.
+/// The body that this end sends.
 pub(crate) struct Outgoing {
     body: Body,
     stream: SendStream<Bytes>,
-    /// What is to be sent next, once it is known whether it is the last.
+    /// The next chunk, held back until it is known whether it is the last.
     chunk: Option<Bytes>,
-    /// The first chunk need not wait for room: h2 keeps it.
+    /// True until the first chunk is sent. That chunk does not wait for capacity, because h2
+    /// buffers it.
     is_first: bool,
 }
 
@@ -96,15 +98,17 @@ impl Outgoing {
         }
     }
 
-    /// Hands over what there is. Ready once that is everything, or nobody wants more.
+    /// Sends the available frames. Returns `Ready` once the body is complete or the stream has been
+    /// reset.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         loop {
             if !self.is_first && self.chunk.as_ref().is_some_and(|chunk| !chunk.is_empty()) {
-                // To be given room would wake whoever waits for a reset, which is this task, and it runs.
+                // Use a no-op waker. Otherwise, gaining capacity would needlessly wake this task,
+                // which is already running.
                 if self
                     .stream
                     .poll_reset(&mut Context::from_waker(Waker::noop()))
-                    .is_ready()
+                    .is_data_ready()
                 {
                     return Poll::Ready(());
                 }
@@ -119,7 +123,7 @@ impl Outgoing {
             let is_last = matches!(next, Poll::Ready(None));
             if let Some(chunk) = self.chunk.take().or_else(|| is_last.then(Bytes::new)) {
                 self.is_first = false;
-                // An error here is that of the call, too.
+                // The call sees this error too, so it need not be reported here.
                 if self.stream.send_data(chunk, is_last).is_err() {
                     return Poll::Ready(());
                 }
@@ -138,7 +142,7 @@ impl Outgoing {
                     return Poll::Ready(());
                 }
                 Poll::Ready(None) => return Poll::Ready(()),
-                // The other end may want no more.
+                // Also wake up if the peer resets the stream.
                 Poll::Pending => return self.stream.poll_reset(cx).map(drop),
             }
         }
@@ -153,7 +157,7 @@ impl Outgoing {
         }
     }
 
-    /// The rest will not come.
+    /// Resets the stream without sending the rest of the body.
     pub(crate) fn cancel(&mut self) {
         self.stream.send_reset(Reason::CANCEL);
     }

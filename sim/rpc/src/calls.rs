@@ -1,4 +1,4 @@
-//! Somebody may be told of the calls that a server answers.
+//! A hook that observes the calls that a server handles.
 
 use bytes::Bytes;
 use http::HeaderMap;
@@ -14,71 +14,75 @@ use std::{
 };
 use tonic::{Code, Status, body::Body};
 
-/// Is told of each call when it comes, and how it ended. A method is `package.Service/Method`.
+/// An observer of the start and end of each call. Methods are named `package.Service/Method`.
 pub trait CallObserver: Send + Sync + 'static {
-    /// A call has come, with these headers. Whether its end is to be told, too.
+    /// Reports that a call has arrived. Return true to have [`CallObserver::ended`] called for it.
     fn began(&self, method: &str, headers: &HeaderMap) -> bool;
-    /// It has ended. A client that went away first has cancelled it.
+    /// Reports that a call has ended. The code is `Cancelled` if the client went away first.
     fn ended(&self, method: &str, code: Code);
 }
 
-/// Who is told, if anybody.
+/// An optional [`CallObserver`].
 #[derive(Clone, Default)]
 pub struct Calls(pub Option<Arc<dyn CallObserver>>);
 
 impl fmt::Debug for Calls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.0.is_some() {
-            "Calls(told)"
+            "Calls(Some(..))"
         } else {
-            "Calls(not told)"
+            "Calls(None)"
         })
     }
 }
 
-/// A call that somebody is told the end of.
-pub(crate) struct Call {
+/// A call whose end must be reported to the observer.
+pub(crate) struct ObservedCall {
     observer: Arc<dyn CallObserver>,
     method: String,
-    over: bool,
+    is_finished: bool,
     /// Set when the deadline expires while the response is being sent.
     pub(crate) expired: Arc<AtomicBool>,
 }
 
 impl Calls {
-    pub(crate) fn began(&self, path: &str, headers: &HeaderMap) -> Option<Call> {
+    pub(crate) fn began(&self, path: &str, headers: &HeaderMap) -> Option<ObservedCall> {
         let observer = self.0.as_ref()?;
         let method = path.strip_prefix('/').unwrap_or(path);
-        observer.began(method, headers).then(|| Call {
+        observer.began(method, headers).then(|| ObservedCall {
             observer: observer.clone(),
             method: method.to_string(),
-            over: false,
+            is_finished: false,
             expired: Arc::default(),
         })
     }
 }
 
-impl Call {
-    fn ends(&mut self, code: Code) {
-        if !std::mem::replace(&mut self.over, true) {
+impl ObservedCall {
+    fn finish(&mut self, code: Code) {
+        if !std::mem::replace(&mut self.is_finished, true) {
             self.observer.ended(&self.method, code);
         }
     }
 
-    /// The answer, which tells how it ends: in its head, or behind its body.
-    pub(crate) fn answered(mut self, answer: http::Response<Body>) -> http::Response<Body> {
-        if let Some(status) = Status::from_header_map(answer.headers()) {
-            self.ends(status.code());
-            return answer;
+    /// Reports the response's status if it is in the headers. Otherwise wraps the body, to report
+    /// the status from the trailers.
+    pub(crate) fn observe_response(
+        mut self,
+        response: http::Response<Body>,
+    ) -> http::Response<Body> {
+        if let Some(status) = Status::from_header_map(response.headers()) {
+            self.finish(status.code());
+            return response;
         }
-        answer.map(|body| Body::new(Counted { body, call: self }))
+        response.map(|body| Body::new(ObservedBody { body, call: self }))
     }
 }
 
-impl Drop for Call {
+impl Drop for ObservedCall {
     fn drop(&mut self) {
         let expired = self.expired.load(Ordering::Relaxed);
-        self.ends(if expired {
+        self.finish(if expired {
             Code::DeadlineExceeded
         } else {
             Code::Cancelled
@@ -86,13 +90,13 @@ impl Drop for Call {
     }
 }
 
-/// A body whose trailers are read on their way.
-struct Counted {
+/// A response body that reports the status in its trailers.
+struct ObservedBody {
     body: Body,
-    call: Call,
+    call: ObservedCall,
 }
 
-impl http_body::Body for Counted {
+impl http_body::Body for ObservedBody {
     type Data = Bytes;
     type Error = Status;
 
@@ -104,11 +108,11 @@ impl http_body::Body for Counted {
         match &frame {
             Some(Ok(frame)) => {
                 if let Some(status) = frame.trailers_ref().and_then(Status::from_header_map) {
-                    self.call.ends(status.code());
+                    self.call.finish(status.code());
                 }
             }
-            Some(Err(status)) => self.call.ends(status.code()),
-            None => self.call.ends(Code::Ok),
+            Some(Err(status)) => self.call.finish(status.code()),
+            None => self.call.finish(Code::Ok),
         }
         Poll::Ready(frame)
     }

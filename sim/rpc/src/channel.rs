@@ -1,13 +1,13 @@
-//! A long-lived connection to one address, dialled again with backoff when it dies.
+//! A long-lived connection to one address, which reconnects with backoff after a failure.
 //!
-//! A request's `grpc-timeout` is the deadline of the whole call. The channel's default deadline only limits the time until the response
-//! begins, because some responses are endless streams. Such a limit is sent in a header of its own, so that the server enforces it
-//! without ending the stream.
-//! HTTP/2 pings find out a dead peer.
+//! A request's `grpc-timeout` is the deadline of the whole call. The channel's default deadline
+//! only limits the time until the response begins, because some responses are endless streams. That
+//! limit is sent in a separate header, so that the server enforces it without ending the stream.
+//! HTTP/2 pings detect a dead peer.
 
 use crate::{
     body::status_of,
-    connection::Requests,
+    connection::RequestSender,
     deadline, format_timeout,
     options::{ChannelOptions, set_user_timeout},
     outcome::never_sent,
@@ -30,22 +30,22 @@ use tokio::sync::Mutex;
 use tonic::{Code, Status, body::Body};
 
 struct Link {
-    requests: Option<Requests>,
+    requests: Option<RequestSender>,
     failures: u32,
     not_before: LocalInstant,
 }
 
-/// A client's handle on one server. Clones share the connection.
+/// A client's channel to one server. Clones share the connection.
 pub struct Channel<E: Env> {
     net: E::Net,
     addr: SocketAddr,
-    /// The same, as requests name it.
+    /// `addr` as the authority of a request URI.
     authority: Authority,
     options: Arc<ChannelOptions>,
     link: Arc<Mutex<Link>>,
-    /// Where its calls are listed, if faults may come to them.
+    /// The registry of this host's calls, if HTTP/2 faults are enabled.
     http2: Option<Arc<Http2>>,
-    /// What goes with every request of this handle, beside the options' header.
+    /// A header that this handle adds to every request, in addition to the one in the options.
     header: Option<(http::HeaderName, http::HeaderValue)>,
     /// Set when this handle or a clone of it passes a request to a connection.
     sent: Option<Arc<AtomicBool>>,
@@ -69,7 +69,7 @@ impl<E: Env> Clone for Channel<E> {
 }
 
 impl<E: Env> Channel<E> {
-    /// A channel to `addr`; nothing is dialled before the first call.
+    /// Creates a channel to `addr`. It does not connect until the first call.
     pub fn new(net: E::Net, addr: SocketAddr, options: ChannelOptions) -> Self {
         let link = Link {
             requests: None,
@@ -79,7 +79,7 @@ impl<E: Env> Channel<E> {
         let authority = addr
             .to_string()
             .parse()
-            .expect("an address is an authority");
+            .expect("a socket address is a valid URI authority");
         Channel {
             net,
             addr,
@@ -92,7 +92,7 @@ impl<E: Env> Channel<E> {
         }
     }
 
-    /// A handle on the same connection whose requests have this header, too.
+    /// Returns a handle on the same connection that adds this header to its requests.
     pub fn with_header(&self, name: http::HeaderName, value: http::HeaderValue) -> Self {
         Channel {
             header: Some((name, value)),
@@ -100,7 +100,8 @@ impl<E: Env> Channel<E> {
         }
     }
 
-    /// A handle on the same connection that sets `sent` whenever it passes a request to the connection.
+    /// Returns a handle on the same connection that sets `sent` whenever it passes a request to the
+    /// connection.
     pub fn flagging_sends(&self, sent: Arc<AtomicBool>) -> Self {
         Channel {
             sent: Some(sent),
@@ -108,20 +109,20 @@ impl<E: Env> Channel<E> {
         }
     }
 
-    /// The address that it talks to.
+    /// Returns the server's address.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// The connection that stands, if one does and nobody is dialling.
-    fn standing(&self) -> Option<Requests> {
+    /// Returns the open connection, or `None` if there is none or another call is connecting.
+    fn current_connection(&self) -> Option<RequestSender> {
         let mut link = self.link.try_lock().ok()?;
         link.requests.take_if(|requests| requests.is_closed());
         link.requests.clone()
     }
 
-    /// A connection that takes requests: the one that stands, or a new one.
-    async fn ready(&self) -> Result<Requests, String> {
+    /// Returns the open connection, connecting first if necessary.
+    async fn ready(&self) -> Result<RequestSender, String> {
         let mut link = self.link.lock().await;
         link.requests.take_if(|requests| requests.is_closed());
         if let Some(requests) = &link.requests {
@@ -141,16 +142,16 @@ impl<E: Env> Channel<E> {
                 link.requests = Some(requests.clone());
                 Ok(requests)
             }
-            Err(why) => {
+            Err(reason) => {
                 let wait = self.options.backoff_min * 2u32.saturating_pow(link.failures.min(10));
                 link.failures += 1;
                 link.not_before = E::now() + wait.min(self.options.backoff_max);
-                Err(format!("cannot connect to {}: {why}", self.addr))
+                Err(format!("cannot connect to {}: {reason}", self.addr))
             }
         }
     }
 
-    async fn dial(&self) -> Result<Requests, String> {
+    async fn dial(&self) -> Result<RequestSender, String> {
         let stream = self
             .net
             .connect(self.addr)
@@ -158,7 +159,7 @@ impl<E: Env> Channel<E> {
             .map_err(|e| e.kind().to_string())?;
         set_user_timeout::<E::Net>(&stream, self.options.ping_timeout)
             .map_err(|e| e.to_string())?;
-        Requests::over::<E>(stream, self.options.clone())
+        RequestSender::handshake::<E>(stream, self.options.clone())
             .await
             .map_err(|e| e.to_string())
     }
@@ -175,16 +176,16 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
         let channel = self.clone();
-        let asked = request
+        let requested = request
             .headers()
             .get(&deadline::HEADER)
             .and_then(|v| v.to_str().ok())
             .and_then(parse_timeout);
-        let limit = asked.or(channel.options.default_deadline);
-        if let (None, Some(limit)) = (asked, limit) {
+        let limit = requested.or(channel.options.default_deadline);
+        if let (None, Some(limit)) = (requested, limit) {
             let value = format_timeout(limit)
                 .parse()
-                .expect("digits and a letter make a header value");
+                .expect("a formatted timeout is a valid header value");
             request
                 .headers_mut()
                 .insert(&deadline::RESPONSE_HEADER, value);
@@ -199,7 +200,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
             request.headers_mut().insert(name, value.clone());
         }
         let deadline = limit.map(|limit| E::now() + limit);
-        let whole = asked
+        let whole = requested
             .and(deadline)
             .filter(|_| channel.options.whole_answers);
         Box::pin(async move {
@@ -212,14 +213,15 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 http::Uri::from_parts(uri).map_err(|e| Status::internal(e.to_string()))?;
             *request.version_mut() = http::Version::HTTP_2;
 
-            let ready = match channel.standing() {
+            let ready = match channel.current_connection() {
                 Some(requests) => Some(Ok(requests)),
-                // Boxed: it is rare, and would make the future of each call large.
+                // Connecting is rare, so its future is boxed to keep the future of every call
+                // small.
                 None => Box::pin(within::<E, _>(deadline, channel.ready())).await,
             };
             let requests = match ready {
                 Some(Ok(requests)) => requests,
-                Some(Err(why)) => return Err(never_sent(Code::Unavailable, why)),
+                Some(Err(reason)) => return Err(never_sent(Code::Unavailable, reason)),
                 None => {
                     return Err(never_sent(
                         Code::DeadlineExceeded,
@@ -231,7 +233,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 sent.store(true, Ordering::Relaxed);
             }
             let call = channel.http2.as_ref().map(|http2| http2.calls(E::now()));
-            let answer = match &call {
+            let response = match &call {
                 None => within::<E, _>(deadline, requests.send::<E>(request)).await,
                 Some(call) => Box::pin(within::<E, _>(
                     deadline,
@@ -240,8 +242,8 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 .await
                 .transpose()?,
             };
-            match answer {
-                Some(Ok(answer)) => Ok(answer.map(|body| Reply::new(body, whole, call))),
+            match response {
+                Some(Ok(response)) => Ok(response.map(|body| Reply::new(body, whole, call))),
                 Some(Err(e)) => Err(status_of(&e)),
                 None => Err(Status::deadline_exceeded(format!(
                     "no answer from {} in time",
@@ -252,7 +254,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
     }
 }
 
-/// `None` when the deadline came first.
+/// Runs `future`, or returns `None` if the deadline passes first.
 async fn within<E: Env, F: Future>(deadline: Option<LocalInstant>, future: F) -> Option<F::Output> {
     match deadline {
         Some(deadline) => timeout_at::<E, _>(deadline, future).await.ok(),
@@ -260,7 +262,7 @@ async fn within<E: Env, F: Future>(deadline: Option<LocalInstant>, future: F) ->
     }
 }
 
-/// An error if a fault drops the call first.
+/// Runs `future`, or returns an error if a fault cancels the call first.
 async fn unless_dropped<F: Future>(call: &Listed, future: F) -> Result<F::Output, Status> {
     let mut future = std::pin::pin!(future);
     poll_fn(|cx| {

@@ -1,12 +1,12 @@
 //! The client's end of an HTTP/2 connection.
 //!
-//! By h2, without hyper's client, which sends a request's head first, and its body once that is gone: two packets for a few bytes, and two
-//! tasks more for each call.
+//! This uses h2 directly. hyper's client sends a request's headers and body separately, which costs
+//! two packets for a few bytes and two extra tasks per call.
 
 use crate::{
     body::{Incoming, Outgoing},
+    keepalive::{ActivityStream, Keepalive},
     options::ChannelOptions,
-    silence::{Heard, Silence},
 };
 use bytes::Bytes;
 use h2::client::{self, SendRequest};
@@ -22,23 +22,24 @@ use std::{
 use tokio::sync::oneshot;
 use tonic::{Status, body::Body};
 
-/// So many calls may be open before the server has said how many it takes.
+/// The number of calls that may be open before the server's SETTINGS frame arrives.
 const STREAMS_BEFORE_SETTINGS: usize = 100;
-/// How long the headers of an answer may be together.
+/// The maximum total size of a response's headers, in bytes.
 const HEADERS_MAX: u32 = 16 << 10;
 const CONNECTION_WINDOW: u32 = 4 << 20;
 
-/// Takes requests for one connection, which ends with the last clone and the last call.
+/// A handle that sends requests on one connection. The connection closes when all clones are
+/// dropped and all calls have ended.
 #[derive(Clone)]
-pub(crate) struct Requests(SendRequest<Bytes>);
+pub(crate) struct RequestSender(SendRequest<Bytes>);
 
-impl Requests {
-    /// Speaks HTTP/2 over this stream.
-    pub(crate) async fn over<E: Env>(
+impl RequestSender {
+    /// Performs the HTTP/2 handshake on `stream`, and spawns the task that drives the connection.
+    pub(crate) async fn handshake<E: Env>(
         stream: impl ByteStream,
         options: Arc<ChannelOptions>,
     ) -> Result<Self, h2::Error> {
-        let (stream, heard) = Heard::<E, _>::new(stream);
+        let (stream, last_received) = ActivityStream::<E, _>::new(stream);
         let handshake = client::Builder::new()
             .initial_max_send_streams(STREAMS_BEFORE_SETTINGS)
             .initial_window_size(options.window)
@@ -47,16 +48,24 @@ impl Requests {
             .enable_push(false)
             .handshake(stream);
         let (requests, mut connection) = handshake.await?;
-        let pings = connection.ping_pong().expect("nobody else has taken it");
-        let silence = Silence::new(heard, pings, options.ping_after, options.ping_timeout);
+        let pings = connection
+            .ping_pong()
+            .expect("the ping handle is taken only once");
+        let keepalive = Keepalive::new(
+            last_received,
+            pings,
+            options.ping_after,
+            options.ping_timeout,
+        );
         drop(E::spawn(Driver::<E, _> {
             connection,
-            silence,
+            keepalive,
         }));
-        Ok(Requests(requests))
+        Ok(RequestSender(requests))
     }
 
-    /// Whether it takes no more of them: the connection is gone, or the server sent its clients away.
+    /// Returns whether the connection accepts no more requests, because it failed or the server
+    /// sent GOAWAY.
     pub(crate) fn is_closed(&mut self) -> bool {
         matches!(
             self.0.poll_ready(&mut Context::from_waker(Waker::noop())),
@@ -64,20 +73,22 @@ impl Requests {
         )
     }
 
-    /// Sends a request, and waits until its answer begins. Whoever drops this, or the answer, cancels the call.
+    /// Sends a request and waits for the response headers. Dropping this future or the response
+    /// cancels the call.
     pub(crate) async fn send<E: Env>(
         mut self,
         request: http::Request<Body>,
-    ) -> Result<http::Response<Answer>, h2::Error> {
+    ) -> Result<http::Response<ResponseBody>, h2::Error> {
         std::future::poll_fn(|cx| self.0.poll_ready(cx)).await?;
         let (head, body) = request.into_parts();
-        let (answered, stream) = self
+        let (pending_response, stream) = self
             .0
             .send_request(http::Request::from_parts(head, ()), false)?;
         let mut upload = Outgoing::new(body, stream);
-        // A message that is there already goes with the head, and is all there is to most calls.
-        let over = std::future::poll_fn(|cx| Poll::Ready(upload.poll(cx).is_ready())).await;
-        let uploading = (!over).then(|| {
+        // Send any message that is already available with the headers. For most calls that is the
+        // whole request.
+        let is_uploaded = std::future::poll_fn(|cx| Poll::Ready(upload.poll(cx).is_ready())).await;
+        let uploading = (!is_uploaded).then(|| {
             let (uploading, mut cancelled) = oneshot::channel::<Infallible>();
             drop(E::spawn(std::future::poll_fn(move |cx| {
                 if upload.poll(cx).is_ready() {
@@ -89,21 +100,21 @@ impl Requests {
             })));
             uploading
         });
-        Ok(answered.await?.map(|stream| Answer {
+        Ok(pending_response.await?.map(|stream| ResponseBody {
             body: Incoming::new(stream),
             _uploading: uploading,
         }))
     }
 }
 
-/// The body of an answer.
-pub(crate) struct Answer {
+/// The body of a response.
+pub(crate) struct ResponseBody {
     body: Incoming,
-    /// The request's upload ends with this.
+    /// Dropping this cancels the upload of the request body.
     _uploading: Option<oneshot::Sender<Infallible>>,
 }
 
-impl Answer {
+impl ResponseBody {
     pub(crate) fn poll_frame(
         &mut self,
         cx: &mut Context<'_>,
@@ -116,20 +127,20 @@ impl Answer {
     }
 }
 
-/// Reads and writes for all calls of a connection, and finds out a dead peer.
+/// The task that does the I/O for all calls on a connection and detects a dead peer.
 struct Driver<E: Env, S> {
-    connection: client::Connection<Heard<E, S>, Bytes>,
-    silence: Silence<E>,
+    connection: client::Connection<ActivityStream<E, S>, Bytes>,
+    keepalive: Keepalive<E>,
 }
 
 impl<E: Env, S: ByteStream> Future for Driver<E, S> {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        if self.silence.poll(cx).is_ready() {
+        if self.keepalive.poll(cx).is_ready() {
             return Poll::Ready(());
         }
-        // How it ended is seen by the calls that were on it.
+        // The calls on the connection see its error, so it can be ignored here.
         Pin::new(&mut self.connection).poll(cx).map(drop)
     }
 }

@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-/// The header's name.
+/// The name of the `grpc-timeout` header.
 pub const GRPC_TIMEOUT: &str = "grpc-timeout";
-/// The same, parsed once.
+/// [`GRPC_TIMEOUT`] as a parsed header name.
 pub(crate) static HEADER: http::HeaderName = http::HeaderName::from_static(GRPC_TIMEOUT);
 
-/// Like `grpc-timeout`, but limits only the time until the response headers. A stream may stay open after it.
+/// Like `grpc-timeout`, but limits only the time until the response headers. A stream may stay open
+/// after it.
 pub(crate) static RESPONSE_HEADER: http::HeaderName =
     http::HeaderName::from_static("squall-response-timeout");
 
-/// Reads a header value; `None` when it is not of the protocol's form.
+/// Parses a `grpc-timeout` value, or returns `None` if it is malformed.
 pub fn parse_timeout(value: &str) -> Option<Duration> {
     let (digits, unit) = value.split_at_checked(value.len().checked_sub(1)?)?;
     if digits.is_empty() || digits.len() > 8 || !digits.bytes().all(|b| b.is_ascii_digit()) {
@@ -29,7 +30,7 @@ pub fn parse_timeout(value: &str) -> Option<Duration> {
     })
 }
 
-/// Writes a header value, in the finest unit that eight digits allow.
+/// Formats a `grpc-timeout` value in the finest unit that fits in eight digits, rounding up.
 pub fn format_timeout(timeout: Duration) -> String {
     let nanos = timeout.as_nanos();
     for (unit, size) in [
@@ -52,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_read_as_the_protocol_says() {
+    fn parses_grpc_timeout_values() {
         for (value, expect) in [
             ("5S", Some(Duration::from_secs(5))),
             ("250m", Some(Duration::from_millis(250))),
@@ -70,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back_never_shorter() {
+    fn formatted_timeout_round_trips_without_shrinking() {
         for nanos in [
             0,
             1,
@@ -80,7 +81,8 @@ mod tests {
             86_400_000_000_000,
         ] {
             let timeout = Duration::from_nanos(nanos);
-            let back = parse_timeout(&format_timeout(timeout)).expect("our own form");
+            let back =
+                parse_timeout(&format_timeout(timeout)).expect("a formatted timeout must parse");
             assert!(
                 back >= timeout && back <= timeout + timeout / 1000,
                 "{timeout:?} became {back:?}"

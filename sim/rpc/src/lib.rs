@@ -1,22 +1,25 @@
-//! gRPC over the byte streams of an [`Env`](squall_env::Env): real tonic services, HTTP/2 by h2,
-//! our own channel, serve loop, deadlines and timers.
+//! gRPC clients and servers over the byte streams of an [`Env`](squall_env::Env).
 //!
-//! The bytes on the simulated wire are therefore the bytes of production. What this crate is not: a
-//! load balancer, or TLS.
+//! [`Channel`] is the client's transport, and [`serve`] runs a server for a set of [`Routes`].
+//! [`outcome::classify`] decides whether a failed request can have taken effect.
+//!
+//! Services are real tonic services and HTTP/2 comes from h2, so a simulation sends the same bytes
+//! as production. Only connection management, deadlines and timers are implemented here. There is
+//! no load balancing and no TLS.
 
 mod body;
 mod calls;
 mod channel;
 mod connection;
 mod deadline;
+mod keepalive;
 mod options;
 pub mod outcome;
 mod reply;
 mod routes;
-mod served;
 mod server;
+mod server_connection;
 mod shutdown;
-mod silence;
 pub mod stubs;
 
 pub use calls::{CallObserver, Calls};

@@ -1,13 +1,15 @@
-//! How a client's channel behaves, and a server.
+//! Options for channels and servers.
 
 use crate::{calls::Calls, shutdown::Shutdown};
 use squall_env::Net;
 use std::{io, time::Duration};
 
-/// How long sent data may stay unacknowledged, unless the ping timeout is longer. This is gRPC's default.
+/// The time for which sent data may stay unacknowledged, unless the ping timeout is longer. This is
+/// gRPC's default.
 const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Limits how long the kernel retransmits. Linux's default is 15 minutes, and it continues after the socket is closed.
+/// Limits how long the kernel retransmits. Linux's default is 15 minutes, and it continues after
+/// the socket is closed.
 pub(crate) fn set_user_timeout<N: Net>(
     stream: &N::Stream,
     ping_timeout: Duration,
@@ -21,27 +23,31 @@ pub(crate) fn set_user_timeout<N: Net>(
     }
 }
 
-/// How a channel behaves.
+/// The options of a [`Channel`](crate::Channel).
 #[derive(Clone, Debug)]
 pub struct ChannelOptions {
-    /// Within which time the answer begins to a call that brings no deadline. `None`: such a call may wait for ever.
+    /// The time within which the response must begin if the request has no timeout. With `None`,
+    /// such a call may wait forever.
     pub default_deadline: Option<Duration>,
-    /// Whether a request's timeout covers the whole call. If false, it only limits the time until the response begins, and is not sent
-    /// as `grpc-timeout`. Use that for long-lived streams whose timeout is meant for opening them.
+    /// Whether a request's timeout covers the whole call. If false, it only limits the time until
+    /// the response begins, and is not sent as `grpc-timeout`. Use that for long-lived streams
+    /// whose timeout is meant for opening them.
     pub whole_answers: bool,
-    /// How long a dial may take.
+    /// The timeout for establishing a connection.
     pub dial_timeout: Duration,
-    /// The wait after the first failed dial; doubles up to `backoff_max`.
+    /// The delay after the first failed connection attempt. It doubles with each failure, up to
+    /// `backoff_max`.
     pub backoff_min: Duration,
-    /// The longest wait between dials.
+    /// The longest delay between connection attempts.
     pub backoff_max: Duration,
-    /// A ping is sent when nothing was heard for this long.
+    /// The time without incoming data after which a ping is sent.
     pub ping_after: Duration,
-    /// The connection is given up when a ping is not answered within this time.
+    /// The time to wait for the response to a ping before closing the connection.
     pub ping_timeout: Duration,
-    /// A header that goes with every request.
+    /// A header to add to every request.
     pub header: Option<(http::HeaderName, http::HeaderValue)>,
-    /// So many bytes of an answer may be on their way or unread; then the server waits.
+    /// The HTTP/2 stream window: the number of bytes of a response that may be in flight or unread
+    /// before the server must wait.
     pub window: u32,
 }
 
@@ -61,23 +67,23 @@ impl Default for ChannelOptions {
     }
 }
 
-/// How a server behaves.
+/// The options of [`serve`](crate::serve).
 #[derive(Clone, Debug)]
 pub struct ServerOptions {
-    /// The longest that a request may ask for; also the time in which the response must begin if it asks for none.
-    /// `None`: no deadline but the client's.
+    /// The upper limit on a request's timeout. If a request has no timeout, its response must begin
+    /// within this time. With `None`, only the client's timeout applies.
     pub deadline_max: Option<Duration>,
-    /// A ping is sent when nothing was heard for this long, so that half-open connections end.
+    /// The time without incoming data after which a ping is sent, to detect half-open connections.
     pub ping_after: Duration,
-    /// The connection is given up when a ping is not answered within this time.
+    /// The time to wait for the response to a ping before closing the connection.
     pub ping_timeout: Duration,
-    /// How many connections are served at a time; further ones are closed at once.
+    /// The maximum number of open connections. Further ones are closed at once.
     pub connections_max: usize,
-    /// Who says when it stops.
+    /// The handle that shuts the server down gracefully.
     pub stopping: Shutdown,
-    /// How many calls of one connection are served at a time; further ones wait at the client.
+    /// The maximum number of concurrent calls on one connection. Further ones wait at the client.
     pub streams_max: u32,
-    /// Who is told of each call.
+    /// The observer of the server's calls, if any.
     pub calls: Calls,
 }
 

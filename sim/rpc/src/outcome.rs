@@ -1,13 +1,15 @@
-//! Which error is definite. The root of every verdict: one function, a row for each case.
+//! Classifies failed requests as definite or unknown. Every verdict depends on this.
 //!
-//! A *definite* failure certainly did not happen and never will. Everything else is *unknown*: the
-//! operation may have happened, or happen later. Calling an unknown one definite is how a harness
-//! raises false alarms; calling a definite one unknown only makes it see less.
+//! After a *definite* failure, the operation has not taken effect and never will. Any other failure
+//! is *unknown*: the operation may have taken effect, or may do so later. Treating an unknown
+//! failure as definite causes false alarms, whereas the opposite error only makes the checkers less
+//! sensitive.
 
 use std::fmt;
 use tonic::{Code, Status};
 
-/// The request never left this host. The source of such a [`Status`]; it does not travel, so a server cannot claim it.
+/// The error source of a [`Status`] whose request never left this host. Error sources are not sent
+/// over the network, so a server cannot forge it.
 #[derive(Debug)]
 pub struct NeverSent(());
 
@@ -19,37 +21,41 @@ impl fmt::Display for NeverSent {
 
 impl std::error::Error for NeverSent {}
 
-/// For whoever knows that a request never left this host: no connection stood, say.
+/// Returns a status for a request that never left this host, for example because there was no
+/// connection.
 pub fn never_sent(code: Code, message: String) -> Status {
     let mut status = Status::new(code, message);
     status.set_source(std::sync::Arc::new(NeverSent(())));
     status
 }
 
-/// What a failed request says about its effect.
+/// The classification of a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
-    /// It did not happen, and never will.
+    /// The request has not taken effect and never will.
     Definite,
-    /// Nobody knows.
+    /// The request may have taken effect, or may do so later.
     Unknown,
 }
 
-/// How a service refuses. Handed in by whoever knows the service.
+/// The statuses with which a particular service rejects requests.
 #[derive(Clone, Copy, Debug)]
 pub struct Refusals {
-    /// The messages by which it says that it did not propose a request.
+    /// The codes and exact messages that mean that the service did not propose the request for
+    /// replication.
     pub before_proposing: &'static [(Code, &'static str)],
-    /// How the messages begin by which it refuses what it would refuse again, without having proposed it.
+    /// The codes and message prefixes of permanent rejections. The request was not proposed, and a
+    /// retry would be rejected too.
     pub for_good: &'static [(Code, &'static str)],
-    /// How its own messages begin: what does not is a library's.
+    /// The prefix of the service's own messages. Any other message comes from a library.
     pub own: &'static str,
-    /// Whether a node that says so is there, and another one would say the same.
+    /// Returns whether a status shows that the node is up and that any other node would respond in
+    /// the same way.
     pub everywhere: fn(&Status) -> bool,
 }
 
 impl Refusals {
-    /// Of a service that says nothing of its own.
+    /// The rules for a service that has no rejection messages of its own.
     pub const NONE: Refusals = Refusals {
         before_proposing: &[],
         for_good: &[],
@@ -57,48 +63,51 @@ impl Refusals {
         everywhere: |_| false,
     };
 
-    /// Whether it would be refused again, however often it is asked.
+    /// Returns whether `status` is a permanent rejection, so that retrying is pointless.
     pub fn is_for_good(&self, status: &Status) -> bool {
         let by_code = matches!(
             status.code(),
             Code::OutOfRange | Code::InvalidArgument | Code::NotFound | Code::Unimplemented
         );
-        self.names_for_good(status) || (by_code && classify(status, self) == Certainty::Definite)
+        self.matches_permanent(status) || (by_code && classify(status, self) == Certainty::Definite)
     }
 
-    fn names_for_good(&self, status: &Status) -> bool {
-        self.for_good.iter().any(|(code, beginning)| {
-            status.code() == *code && status.message().starts_with(beginning)
-        })
+    fn matches_permanent(&self, status: &Status) -> bool {
+        self.for_good
+            .iter()
+            .any(|(code, prefix)| status.code() == *code && status.message().starts_with(prefix))
     }
 }
 
-/// The one place that decides.
-pub fn classify(status: &Status, refusals: &Refusals) -> Certainty {
+/// Decides whether a request that failed with `status` can have taken effect.
+pub fn classify(status: &Status, rules: &Refusals) -> Certainty {
     let source = std::error::Error::source(status);
     if source.is_some_and(|s| s.is::<NeverSent>()) {
         return Certainty::Definite;
     }
     let names =
         |(code, message): &(Code, &str)| status.code() == *code && status.message() == *message;
-    if refusals.before_proposing.iter().any(names) || refusals.names_for_good(status) {
+    if rules.before_proposing.iter().any(names) || rules.matches_permanent(status) {
         return Certainty::Definite;
     }
     match status.code() {
-        // tonic's own words for an answer that is too long to decode: the request was served.
-        Code::OutOfRange if !status.message().starts_with(refusals.own) => Certainty::Unknown,
-        // Refused by validation, which comes before anything is proposed.
+        // tonic returns this for a response that is too long to decode, so the request was
+        // executed.
+        Code::OutOfRange if !status.message().starts_with(rules.own) => Certainty::Unknown,
+        // These come from validation, which happens before anything is proposed.
         Code::InvalidArgument | Code::Unimplemented | Code::OutOfRange | Code::NotFound => {
             Certainty::Definite
         }
-        // The client's or the server's deadline: the proposal may be in the log already.
+        // When either side's deadline passes, the proposal may already be in the log.
         Code::DeadlineExceeded => Certainty::Unknown,
-        // A reset, a GOAWAY, a connection that died: the request was on the wire. (A stream refused
-        // before processing, RFC 9113 8.7, would be definite. Nothing here tells it apart yet.)
+        // After a reset, a GOAWAY or a failed connection, the request may have been received. A
+        // stream that was refused before processing (RFC 9113, section 8.7) would be definite, but
+        // is not distinguished here.
         Code::Unavailable | Code::Cancelled => Certainty::Unknown,
-        // tonic's word for an HTTP/2 or body error in the middle of an answer.
+        // tonic returns these for an HTTP/2 or body error in the middle of a response.
         Code::Unknown | Code::Internal => Certainty::Unknown,
-        // No server of ours sends these for an operation; whoever does has said nothing certain.
+        // The built-in servers do not return these for operations, and they guarantee nothing in
+        // general.
         Code::FailedPrecondition
         | Code::ResourceExhausted
         | Code::AlreadyExists
@@ -114,18 +123,18 @@ pub fn classify(status: &Status, refusals: &Refusals) -> Certainty {
 mod tests {
     use super::*;
 
-    const OURS: Refusals = Refusals {
+    const RULES: Refusals = Refusals {
         before_proposing: &[
-            (Code::FailedPrecondition, "ours: not leader"),
-            (Code::Unavailable, "ours: no leader"),
+            (Code::FailedPrecondition, "svc: not leader"),
+            (Code::Unavailable, "svc: no leader"),
         ],
-        for_good: &[(Code::FailedPrecondition, "ours: too many keys")],
-        own: "ours:",
+        for_good: &[(Code::FailedPrecondition, "svc: too many keys")],
+        own: "svc:",
         everywhere: |_| false,
     };
 
     #[test]
-    fn only_what_certainly_did_not_happen_is_definite() {
+    fn failure_is_definite_only_if_request_had_no_effect() {
         for (status, expect) in [
             (
                 never_sent(Code::Unavailable, "refused".into()),
@@ -136,12 +145,12 @@ mod tests {
                 Certainty::Definite,
             ),
             (
-                Status::failed_precondition("ours: not leader"),
+                Status::failed_precondition("svc: not leader"),
                 Certainty::Definite,
             ),
-            (Status::unavailable("ours: no leader"), Certainty::Definite),
+            (Status::unavailable("svc: no leader"), Certainty::Definite),
             (
-                Status::invalid_argument("ours: key is not provided"),
+                Status::invalid_argument("svc: key is not provided"),
                 Certainty::Definite,
             ),
             (Status::unavailable("connection reset"), Certainty::Unknown),
@@ -150,23 +159,23 @@ mod tests {
                 Certainty::Unknown,
             ),
             (
-                Status::deadline_exceeded("ours: no leader"),
+                Status::deadline_exceeded("svc: no leader"),
                 Certainty::Unknown,
             ),
             (
-                Status::failed_precondition("ours: something else"),
+                Status::failed_precondition("svc: something else"),
                 Certainty::Unknown,
             ),
             (
-                Status::failed_precondition("ours: too many keys: 9"),
+                Status::failed_precondition("svc: too many keys: 9"),
                 Certainty::Definite,
             ),
             (
-                Status::unavailable("ours: too many keys: 9"),
+                Status::unavailable("svc: too many keys: 9"),
                 Certainty::Unknown,
             ),
             (
-                Status::out_of_range("ours: the past is gone"),
+                Status::out_of_range("svc: the past is gone"),
                 Certainty::Definite,
             ),
             (
@@ -176,23 +185,23 @@ mod tests {
             (Status::unknown("h2 protocol error"), Certainty::Unknown),
             (Status::internal("?"), Certainty::Unknown),
         ] {
-            assert_eq!(classify(&status, &OURS), expect, "{status:?}");
+            assert_eq!(classify(&status, &RULES), expect, "{status:?}");
         }
     }
 
     #[test]
-    fn what_would_be_refused_again_is_not_asked_again() {
+    fn recognizes_permanent_rejections() {
         for (status, expect) in [
-            (Status::failed_precondition("ours: too many keys: 9"), true),
-            (Status::invalid_argument("ours: key is not provided"), true),
-            (Status::failed_precondition("ours: not leader"), false),
+            (Status::failed_precondition("svc: too many keys: 9"), true),
+            (Status::invalid_argument("svc: key is not provided"), true),
+            (Status::failed_precondition("svc: not leader"), false),
             (
                 Status::out_of_range("decoded message length too large"),
                 false,
             ),
-            (Status::unavailable("ours: no leader"), false),
+            (Status::unavailable("svc: no leader"), false),
         ] {
-            assert_eq!(OURS.is_for_good(&status), expect, "{status:?}");
+            assert_eq!(RULES.is_for_good(&status), expect, "{status:?}");
         }
     }
 }

@@ -1,6 +1,6 @@
-//! The rest of a call once its answer has begun: the body, under the call's deadline.
+//! The response body that a channel returns, which enforces the call's deadline.
 
-use crate::connection::Answer;
+use crate::connection::ResponseBody;
 use bytes::Bytes;
 use http_body::{Body, Frame};
 use squall_env::{Env, Listed, LocalInstant};
@@ -11,26 +11,30 @@ use std::{
 };
 use tonic::Status;
 
-/// A part of an answer, or why there are no more.
-type Part = Result<Frame<Bytes>, Status>;
+/// A frame of a response body, or the error that ended the body.
+type FrameResult = Result<Frame<Bytes>, Status>;
 
-/// The body of an answer. It ends with the deadline that its call was given, and with the call if a fault drops that.
+/// The body of a response. It fails if the call's deadline passes or a fault cancels the call.
 pub struct Reply<E: Env> {
-    /// `None` once it was given up: the stream is reset then.
-    body: Option<Answer>,
+    /// `None` after the call is aborted. Dropping the body resets the stream.
+    body: Option<ResponseBody>,
     deadline: Option<LocalInstant>,
-    /// Set when the body is waited for.
+    /// The deadline's timer, which starts when the body first has to wait.
     timer: Option<E::Sleep>,
     call: Option<Listed>,
 }
 
-/// What a client says that drops a call.
+/// Returns the status of a call that a fault cancelled on the client.
 pub(crate) fn dropped() -> Status {
     Status::cancelled("the client dropped the call")
 }
 
 impl<E: Env> Reply<E> {
-    pub(crate) fn new(body: Answer, deadline: Option<LocalInstant>, call: Option<Listed>) -> Self {
+    pub(crate) fn new(
+        body: ResponseBody,
+        deadline: Option<LocalInstant>,
+        call: Option<Listed>,
+    ) -> Self {
         Reply {
             body: Some(body),
             deadline,
@@ -39,9 +43,9 @@ impl<E: Env> Reply<E> {
         }
     }
 
-    fn gives_up(&mut self, why: Status) -> Poll<Option<Part>> {
+    fn abort(&mut self, reason: Status) -> Poll<Option<FrameResult>> {
         self.body = None;
-        Poll::Ready(Some(Err(why)))
+        Poll::Ready(Some(Err(reason)))
     }
 }
 
@@ -49,11 +53,11 @@ impl<E: Env> Body for Reply<E> {
     type Data = Bytes;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Part>> {
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<FrameResult>> {
         let mut is_read = true;
         if let Some(call) = &self.call {
             if self.body.is_some() && call.poll_over(cx).is_ready() {
-                return self.gives_up(dropped());
+                return self.abort(dropped());
             }
             is_read = !call.is_left_unread();
         }
@@ -68,7 +72,7 @@ impl<E: Env> Body for Reply<E> {
         };
         let timer = self.timer.get_or_insert_with(|| E::sleep_until(deadline));
         match Pin::new(timer).poll(cx) {
-            Poll::Ready(()) => self.gives_up(Status::deadline_exceeded(
+            Poll::Ready(()) => self.abort(Status::deadline_exceeded(
                 "the answer began, and did not end in time",
             )),
             Poll::Pending => Poll::Pending,
@@ -76,6 +80,6 @@ impl<E: Env> Body for Reply<E> {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.body.as_ref().is_none_or(Answer::is_end_stream)
+        self.body.as_ref().is_none_or(ResponseBody::is_end_stream)
     }
 }

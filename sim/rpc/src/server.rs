@@ -1,18 +1,21 @@
-//! The serve loop.
+//! The server's accept loop.
 
 use crate::{
     options::{ServerOptions, set_user_timeout},
     routes::Routes,
-    served,
+    server_connection,
 };
 use squall_env::{Env, Listener};
 use std::time::Duration;
 
-/// How often accepting may fail in a row, with a pause after each failure.
+/// The number of consecutive `accept` failures that are retried, each after a pause.
 const ACCEPT_FAILURES_MAX: u32 = 100;
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Serves `routes` on `listener` until it is dropped, or its accept fails.
+/// Serves `routes` on `listener` until this future is dropped.
+///
+/// # Errors
+/// Returns the last error if `accept` keeps failing.
 pub async fn serve<E: Env>(
     mut listener: <E::Net as squall_env::Net>::Listener,
     routes: Routes,
@@ -22,7 +25,7 @@ pub async fn serve<E: Env>(
     loop {
         let stream = match listener.accept().await {
             Ok((stream, _peer)) => stream,
-            // A connection that died in the queue, or no file descriptors left: it passes, or does not.
+            // Errors such as an aborted connection or a lack of file descriptors may be transient.
             Err(e) if failures >= ACCEPT_FAILURES_MAX => return Err(e),
             Err(_) => {
                 failures += 1;
@@ -34,14 +37,14 @@ pub async fn serve<E: Env>(
         if set_user_timeout::<E::Net>(&stream, options.ping_timeout).is_err() {
             continue;
         }
-        // Refused at the door: those who are in are not to suffer.
-        let Some(place) = options.stopping.place(options.connections_max) else {
+        // Close connections over the limit at once, to protect the existing ones.
+        let Some(permit) = options.stopping.try_acquire(options.connections_max) else {
             continue;
         };
         let (routes, options) = (routes.clone(), options.clone());
         drop(E::spawn(async move {
-            let _place = place;
-            served::connection::<E>(stream, routes, options).await;
+            let _permit = permit;
+            server_connection::connection::<E>(stream, routes, options).await;
         }));
     }
 }

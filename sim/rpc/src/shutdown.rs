@@ -1,5 +1,5 @@
-//! Word to the connections of a server that it stops: each takes no new call, and ends with the last that it
-//! is in.
+//! Graceful shutdown of a server. Each connection stops taking calls, and closes when its last call
+//! ends.
 
 use squall_env::{Env, timeout};
 use std::{
@@ -14,7 +14,8 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// Shared by a server and whoever stops it.
+/// A handle for shutting a server down. Put one clone in the server's options, and call
+/// [`Shutdown::stop`] on another.
 #[derive(Clone, Debug, Default)]
 pub struct Shutdown {
     inner: Arc<Inner>,
@@ -24,11 +25,11 @@ pub struct Shutdown {
 struct Inner {
     is_requested: AtomicBool,
     notify: Notify,
-    /// How many connections there are.
+    /// The number of open connections.
     connections: AtomicUsize,
 }
 
-/// Stands for one connection.
+/// A permit for one open connection.
 pub(crate) struct ConnectionPermit(Arc<Inner>);
 
 impl Drop for ConnectionPermit {
@@ -38,14 +39,15 @@ impl Drop for ConnectionPermit {
 }
 
 impl Shutdown {
-    /// One connection more, if there are not as many as that already.
-    pub(crate) fn place(&self, connections_max: usize) -> Option<ConnectionPermit> {
-        let place = ConnectionPermit(self.inner.clone());
+    /// Returns a permit for a new connection, or `None` if `connections_max` are already open.
+    pub(crate) fn try_acquire(&self, connections_max: usize) -> Option<ConnectionPermit> {
+        let permit = ConnectionPermit(self.inner.clone());
         let before = self.inner.connections.fetch_add(1, Ordering::Relaxed);
-        (before < connections_max).then_some(place)
+        (before < connections_max).then_some(permit)
     }
 
-    /// Ends once the server is to stop. A connection polls this at each message, so a poll without news takes no lock.
+    /// Completes once shutdown is requested. A connection polls this for every message, so repeated
+    /// polls avoid taking a lock.
     pub(crate) async fn requested(&self) {
         let mut notified = pin!(self.inner.notify.notified());
         let mut registered = Waker::noop().clone();
@@ -62,8 +64,9 @@ impl Shutdown {
         .await;
     }
 
-    /// Requests the stop, and waits for the connections to end, but no longer than this: streams that never end are cut.
-    pub async fn stop<E: Env>(&self, patience: Duration) {
+    /// Requests shutdown, and waits at most `grace` for the connections to close. The limit is
+    /// needed because some streams never end.
+    pub async fn stop<E: Env>(&self, grace: Duration) {
         self.inner.is_requested.store(true, Ordering::Relaxed);
         self.inner.notify.notify_waiters();
         let ended = async {
@@ -71,6 +74,6 @@ impl Shutdown {
                 E::sleep(Duration::from_millis(10)).await;
             }
         };
-        let _ = timeout::<E, _>(patience, ended).await;
+        let _ = timeout::<E, _>(grace, ended).await;
     }
 }

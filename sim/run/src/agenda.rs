@@ -1,32 +1,32 @@
-//! What is to come, in order of time.
+//! The schedule of a run's faults and their follow-up effects.
 
-use crate::holds::{Firing, starts};
+use crate::holds::{Firing, started_party};
 use squall_effect::{Effect, Party, Span};
 use squall_history::{Event, FaultRef, SimTime};
 use squall_scenario::{PlannedFault, Start, Wait};
 use std::{collections::BTreeMap, time::Duration};
 
-/// What a run has in store.
+/// A scheduled action.
 pub(crate) enum Action {
-    /// A fault begins; the party is whom the event was about that it waited for.
+    /// Starts a fault. The party is the subject of the event that triggered it, if any.
     Fire(PlannedFault, Option<Party>),
-    /// Something that a fault which began does later.
-    Then(Firing, FaultRef, Effect),
+    /// Applies a later effect of a fault that has already started.
+    FollowUp(Firing, FaultRef, Effect),
 }
 
 /// A fault that waits for an event.
 struct Waiting {
     fault: PlannedFault,
     wait: Wait,
-    /// How often the event happened since the last firing.
+    /// The number of matching events since the last firing.
     seen: u32,
-    /// How many firings are left.
+    /// The number of remaining firings.
     left: u32,
-    /// A start that would overlap its own fault waits until then.
+    /// The earliest time for the next firing, so that the fault never overlaps itself.
     free_at: SimTime,
 }
 
-/// What is to come.
+/// The pending actions in order of time, and the faults that wait for an event.
 #[derive(Default)]
 pub(crate) struct Agenda {
     actions: BTreeMap<(SimTime, u64), Action>,
@@ -35,12 +35,12 @@ pub(crate) struct Agenda {
 }
 
 impl Agenda {
-    /// Of these faults.
-    pub(crate) fn of(faults: &[PlannedFault]) -> Agenda {
+    /// Creates the schedule for a plan's faults.
+    pub(crate) fn new(faults: &[PlannedFault]) -> Agenda {
         let mut agenda = Agenda::default();
         for fault in faults.iter().cloned() {
             match fault.start {
-                Start::At(at) => agenda.put(SimTime(0) + at, Action::Fire(fault, None)),
+                Start::At(at) => agenda.schedule(SimTime(0) + at, Action::Fire(fault, None)),
                 Start::On(wait) => {
                     agenda.waiting.push(Waiting {
                         fault,
@@ -55,35 +55,35 @@ impl Agenda {
         agenda
     }
 
-    pub(crate) fn put(&mut self, at: SimTime, action: Action) {
+    pub(crate) fn schedule(&mut self, at: SimTime, action: Action) {
         self.ordinal += 1;
         self.actions.insert((at, self.ordinal), action);
     }
 
-    /// The first action, if it is due.
-    pub(crate) fn take(&mut self, now: SimTime) -> Option<Action> {
+    /// Removes and returns the first action, if it is due.
+    pub(crate) fn pop_due(&mut self, now: SimTime) -> Option<Action> {
         let first = self.actions.first_entry()?;
         (first.key().0 <= now).then(|| first.remove())
     }
 
-    /// Whether this firing starts that process later.
-    pub(crate) fn boots(&self, firing: Firing, party: Party) -> bool {
-        let is_it = |action: &Action| matches!(action, Action::Then(by, _, effect) if *by == firing && starts(effect) == Some(party));
-        self.actions.values().any(is_it)
+    /// Returns whether `firing` has a scheduled effect that starts the process of `party`.
+    pub(crate) fn will_start(&self, firing: Firing, party: Party) -> bool {
+        let is_start = |action: &Action| matches!(action, Action::FollowUp(by, _, effect) if *by == firing && started_party(effect) == Some(party));
+        self.actions.values().any(is_start)
     }
 
-    /// When the next action is due.
+    /// Returns the time of the next action.
     pub(crate) fn next(&self) -> Option<SimTime> {
         self.actions.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// The events that some fault waits for.
+    /// Returns the events that faults are waiting for.
     pub(crate) fn awaited(&self) -> impl Iterator<Item = Event> + '_ {
         self.waiting.iter().map(|waiting| waiting.wait.event)
     }
 
-    /// An event happened: the faults that it makes due are put in.
-    pub(crate) fn happened(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
+    /// Counts an event, and schedules the faults that it triggers.
+    pub(crate) fn on_event(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
         let within = |span: &Span| SimTime(0) + span.min <= at && at < SimTime(0) + span.max;
         let mut due = Vec::new();
         for waiting in &mut self.waiting {
@@ -102,7 +102,7 @@ impl Agenda {
             }
         }
         due.into_iter()
-            .for_each(|(start, action)| self.put(start, action));
+            .for_each(|(start, action)| self.schedule(start, action));
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
         let text = format!(
             "format: 1\nname: x\nduration: 9s\nworkloads: [{{ notes: {{}} }}]\nfaults:\n{faults}"
         );
-        Agenda::of(plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1).planned_faults())
+        Agenda::new(plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1).planned_faults())
     }
 
     fn ms(n: u64) -> SimTime {
@@ -123,12 +123,13 @@ mod tests {
     }
 
     #[test]
-    fn faults_of_one_moment_come_in_the_order_of_the_file() {
+    fn simultaneous_faults_fire_in_file_order() {
         let mut agenda = agenda(
-            "  - { id: b, at: 2s, restart: { target: n1 } }\n  - { id: a, at: 2s, restart: { target: n2 } }\n",
+            "  - { id: b, at: 2s, restart: { target: n1 } }\n  - { id: a, at: 2s, restart: { \
+             target: n2 } }\n",
         );
         assert_eq!(agenda.next(), Some(ms(2_000)));
-        assert!(agenda.take(ms(1_999)).is_none());
+        assert!(agenda.pop_due(ms(1_999)).is_none());
         let id = |action: Option<Action>| {
             if let Some(Action::Fire(fault, _)) = action {
                 fault.id
@@ -138,17 +139,17 @@ mod tests {
         };
         assert_eq!(
             (
-                id(agenda.take(ms(2_000))),
-                id(agenda.take(ms(2_000))),
-                id(agenda.take(ms(9_000)))
+                id(agenda.pop_due(ms(2_000))),
+                id(agenda.pop_due(ms(2_000))),
+                id(agenda.pop_due(ms(9_000)))
             ),
             ("b".into(), "a".into(), String::new())
         );
     }
 
-    /// It counts, keeps to its time, fires as often as it may, and never overlaps itself.
+    /// A triggered fault honours `count`, `within` and `repeat`, and never overlaps itself.
     #[test]
-    fn a_fault_that_waits_fires_at_every_so_manyth_event_within_its_time() {
+    fn triggered_fault_fires_on_every_nth_event_within_its_window() {
         let when = "when: { event: leader-changed, count: 2, after: 10ms }\n    repeat: 2\n    within: 1s..5s\n";
         let mut agenda = agenda(&format!(
             "  - id: it\n    {when}    pause: {{ target: n1, for: 500ms }}\n"
@@ -158,12 +159,12 @@ mod tests {
         for at in [
             500, 900, 1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 4_999, 5_000,
         ] {
-            agenda.happened(ms(at), Event::NodeRestarted, None);
-            agenda.happened(ms(at), Event::LeaderChanged, None);
+            agenda.on_event(ms(at), Event::NodeRestarted, None);
+            agenda.on_event(ms(at), Event::LeaderChanged, None);
             starts.extend(agenda.next().filter(|next| starts.last() != Some(next)));
-            while agenda.take(ms(20_000)).is_some() {}
+            while agenda.pop_due(ms(20_000)).is_some() {}
         }
-        // The second event of the first pair is at 1.1 s; of the second pair at 1.3 s, while it still lasts.
+        // The triggers are at 1.1 s and 1.3 s. The second firing waits until the first has ended.
         assert_eq!(starts, [ms(1_110), ms(1_611)]);
     }
 }

@@ -6,9 +6,9 @@ use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
 use squall_wire::{End, Packets};
 use std::sync::Mutex;
 
-/// Keeps what goes over the wires.
+/// A tap that records all network traffic as packets.
 pub(crate) struct Capture {
-    /// How many nodes the machine has: the other hosts are clients.
+    /// The number of node hosts. The other hosts are clients.
     nodes: u32,
     packets: Mutex<Packets>,
 }
@@ -21,9 +21,9 @@ impl Capture {
         }
     }
 
-    /// What it has kept.
+    /// Takes the packets recorded so far.
     pub(crate) fn take(&self) -> Packets {
-        std::mem::take(&mut *self.packets.lock().expect("no panic under this lock"))
+        std::mem::take(&mut *self.packets.lock().expect("this mutex is never poisoned"))
     }
 }
 
@@ -39,7 +39,7 @@ impl Tap for Capture {
             what,
         }: Wire<'_>,
     ) {
-        let mut packets = self.packets.lock().expect("no panic under this lock");
+        let mut packets = self.packets.lock().expect("this mutex is never poisoned");
         let by = if end == 0 { End::Client } else { End::Server };
         match what {
             WireEvent::Connects => {
@@ -48,9 +48,9 @@ impl Tap for Capture {
             WireEvent::Connected => packets.connected(at, conn),
             WireEvent::Sent(bytes) => packets.sent(at, conn, by, bytes),
             WireEvent::Arrived(bytes) => packets.arrived(conn, by, bytes),
-            // The stream goes on where it was.
+            // Retransmissions do not appear in the capture.
             WireEvent::HeldUp => {}
-            WireEvent::Closed(why) => packets.closed(at, conn, by, why.is_none()),
+            WireEvent::Closed(reason) => packets.closed(at, conn, by, reason.is_none()),
         }
     }
 

@@ -1,6 +1,6 @@
 //! The processes of clients, which may be killed and started again.
 
-use crate::{driver::Driver, stage::Stage};
+use crate::{context::RunContext, driver::Driver};
 use squall_effect::PowerLoss;
 use squall_history::ClientId;
 use squall_machine::SimEnv;
@@ -11,72 +11,73 @@ use std::{
 
 /// The clients of a run, each on a host of its own.
 pub(crate) struct Clients {
-    stage: Arc<Stage>,
+    context: Arc<RunContext>,
     driver: OnceLock<Driver<SimEnv>>,
 }
 
 impl Clients {
-    pub(crate) fn new(stage: Arc<Stage>) -> Clients {
+    pub(crate) fn new(context: Arc<RunContext>) -> Clients {
         Clients {
-            stage,
+            context,
             driver: OnceLock::new(),
         }
     }
 
-    /// Starts these, which are the ones that are meant from now on.
+    /// Starts the clients of `driver`, and keeps the driver for later kills and restarts.
     pub(crate) fn begin(&self, driver: Driver<SimEnv>) {
-        driver.start(self.stage.plan.planned_workloads(), |ordinal, life| {
-            self.boot(ClientId(ordinal), life)
+        driver.start(self.context.plan.planned_workloads(), |ordinal, task| {
+            self.boot(ClientId(ordinal), task)
         });
         self.driver.get_or_init(|| driver);
     }
 
-    fn boot(&self, client: ClientId, life: impl Future<Output = ()> + Send + 'static) {
-        let machine = &self.stage.machine;
+    fn boot(&self, client: ClientId, task: impl Future<Output = ()> + Send + 'static) {
+        let machine = &self.context.machine;
         machine.boot(machine.client_host(client.0), |_| async move {
-            life.await;
+            task.await;
             Ok(())
         });
     }
 
-    /// Kills one. False when it does not run.
+    /// Kills a client. Returns false if it was not running.
     pub(crate) fn end(&self, client: ClientId, power_loss: bool) -> bool {
-        let machine = &self.stage.machine;
+        let machine = &self.context.machine;
         let ran = machine.end(
             machine.client_host(client.0),
             power_loss.then_some(PowerLoss::Chance),
         );
         if let (true, Some(driver)) = (ran, self.driver.get()) {
-            driver.was_killed(client);
+            driver.on_client_killed(client);
         }
         ran
     }
 
-    /// Kills all that there are, for good.
-    pub(crate) fn leave(&self) {
+    /// Kills all clients permanently.
+    pub(crate) fn kill_all(&self) {
         let Some(driver) = self.driver.get().filter(|driver| !driver.has_ended()) else {
             return;
         };
-        (1..=self.stage.plan.clients()).for_each(|id| _ = self.end(ClientId(id), false));
-        driver.left();
+        (1..=self.context.plan.clients()).for_each(|id| _ = self.end(ClientId(id), false));
+        driver.remove_all_clients();
     }
 
-    /// Starts one, with what it was told before. False when it runs.
+    /// Restarts a client with its remaining operations. Returns false if it is already running or
+    /// was removed.
     pub(crate) fn start(&self, client: ClientId) -> bool {
         let runs = self
-            .stage
+            .context
             .machine
-            .is_running(self.stage.machine.client_host(client.0));
-        let life = self
+            .is_running(self.context.machine.client_host(client.0));
+        let task = self
             .driver
             .get()
             .filter(|_| !runs)
-            .and_then(|driver| driver.goes_on(client));
-        life.map(|life| self.boot(client, life)).is_some()
+            .and_then(|driver| driver.restart(client));
+        task.map(|task| self.boot(client, task)).is_some()
     }
 
-    /// Starts every one that was killed.
+    /// Restarts every client that was killed.
     pub(crate) fn start_all(&self) {
-        (1..=self.stage.plan.clients()).for_each(|id| _ = self.start(ClientId(id)));
+        (1..=self.context.plan.clients()).for_each(|id| _ = self.start(ClientId(id)));
     }
 }

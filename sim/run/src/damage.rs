@@ -1,6 +1,6 @@
-//! What was done to disks, and how much more may be.
+//! Tracks disk faults, and enforces the damage budget that keeps the cluster recoverable.
 
-use crate::{membership::Membership, stage::Stage};
+use crate::{context::RunContext, membership::Membership};
 use squall_effect::budget::{Budget, Voters};
 use squall_history::{DiskHealth, EntryKind, NodeId, Observation};
 use std::{
@@ -9,41 +9,42 @@ use std::{
 };
 
 pub(crate) struct Damage {
-    stage: Arc<Stage>,
+    context: Arc<RunContext>,
     membership: Arc<Membership>,
-    /// Whose disk said no at any time, and how many faults make it do so now.
+    /// For each node whose disk has ever had an error fault, the number of such faults that are
+    /// active.
     failing: Mutex<BTreeMap<NodeId, u32>>,
-    /// Whose disk was damaged.
-    destroyed: Mutex<BTreeSet<NodeId>>,
+    /// The nodes whose disk is or may be damaged.
+    damaged: Mutex<BTreeSet<NodeId>>,
 }
 
 impl Damage {
-    pub(crate) fn new(stage: Arc<Stage>, membership: Arc<Membership>) -> Damage {
+    pub(crate) fn new(context: Arc<RunContext>, membership: Arc<Membership>) -> Damage {
         Damage {
-            stage,
+            context,
             membership,
             failing: Mutex::default(),
-            destroyed: Mutex::default(),
+            damaged: Mutex::default(),
         }
     }
 
-    fn destroyed(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
-        self.destroyed.lock().expect("no panic under this lock")
+    fn damaged(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
+        self.damaged.lock().expect("this mutex is never poisoned")
     }
 
     fn failing(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
-        self.failing.lock().expect("no panic under this lock")
+        self.failing.lock().expect("this mutex is never poisoned")
     }
 
-    fn tell_disk(&self, node: NodeId, disk: DiskHealth) {
-        self.stage.record(EntryKind::Node {
+    fn record_health(&self, node: NodeId, disk: DiskHealth) {
+        self.context.record(EntryKind::Node {
             node,
             saw: Observation::Disk { disk },
         });
     }
 
-    /// One more fault makes accesses of this node's disk fail.
-    pub(crate) fn fails(&self, node: NodeId) {
+    /// Records the start of a fault that makes the node's disk return errors.
+    pub(crate) fn add_error_fault(&self, node: NodeId) {
         let first = {
             let mut failing = self.failing();
             let count = failing.entry(node).or_default();
@@ -51,12 +52,12 @@ impl Damage {
             *count == 1
         };
         if first {
-            self.tell_disk(node, DiskHealth::Failing);
+            self.record_health(node, DiskHealth::Failing);
         }
     }
 
-    /// One less does.
-    pub(crate) fn fails_no_more(&self, node: NodeId) {
+    /// Records the end of a fault that made the node's disk return errors.
+    pub(crate) fn remove_error_fault(&self, node: NodeId) {
         let last = {
             let mut failing = self.failing();
             let count = failing.entry(node).or_default();
@@ -64,64 +65,66 @@ impl Damage {
             *count == 0
         };
         if last {
-            self.tell_disk(node, DiskHealth::Sound);
+            self.record_health(node, DiskHealth::Sound);
         }
     }
 
-    /// None does any more. Whose disk said no at any time.
-    pub(crate) fn all_sound(&self) -> Vec<NodeId> {
+    /// Records the end of all error faults, and returns every node that has had one.
+    pub(crate) fn clear_error_faults(&self) -> Vec<NodeId> {
         let failing = std::mem::take(&mut *self.failing());
         failing
             .iter()
             .filter(|(_, count)| **count > 0)
-            .for_each(|(node, _)| self.tell_disk(*node, DiskHealth::Sound));
+            .for_each(|(node, _)| self.record_health(*node, DiskHealth::Sound));
         failing.into_keys().collect()
     }
 
-    /// This node's disk may have lost something; nobody knows yet.
-    pub(crate) fn may_be_damaged(&self, node: NodeId) {
-        self.destroyed().insert(node);
+    /// Counts the node's disk against the budget, although it may not have lost data yet.
+    pub(crate) fn mark_possibly_damaged(&self, node: NodeId) {
+        self.damaged().insert(node);
     }
 
-    /// This node's disk has lost something.
-    pub(crate) fn is_damaged(&self, node: NodeId) {
-        self.destroyed().insert(node);
-        self.tell_disk(node, DiskHealth::Damaged);
+    /// Records that the node's disk has lost data.
+    pub(crate) fn mark_damaged(&self, node: NodeId) {
+        self.damaged().insert(node);
+        self.record_health(node, DiskHealth::Damaged);
     }
 
-    /// Whether it has.
+    /// Returns whether the node's disk is or may be damaged.
     pub(crate) fn was_damaged(&self, node: NodeId) -> bool {
-        self.destroyed().contains(&node)
+        self.damaged().contains(&node)
     }
 
-    /// Whether this node's disk may be damaged, too.
+    /// Returns whether the budget allows damaging this node's disk.
     pub(crate) fn may_destroy(&self, node: NodeId) -> bool {
-        self.stage.plan.allow_data_loss
-            || self.by_budget(|budget| budget.may_destroy(node.0.into()))
+        self.context.plan.allow_data_loss
+            || self.with_budget(|budget| budget.may_destroy(node.0.into()))
     }
 
-    /// Whether the cluster can do without this member.
+    /// Returns whether the budget allows removing this member.
     pub(crate) fn may_shrink(&self, node: NodeId) -> bool {
-        self.stage.plan.allow_data_loss || self.by_budget(|budget| budget.may_shrink(node.0.into()))
+        self.context.plan.allow_data_loss
+            || self.with_budget(|budget| budget.may_shrink(node.0.into()))
     }
 
-    /// How many members may stay dead in the end. Whose disk is damaged may not come up: they are of those.
+    /// Returns how many members may stay down after the heal. Members with damaged disks count
+    /// against the limit, because they may fail to start.
     pub(crate) fn may_stay_dead(&self) -> usize {
-        self.by_budget(|budget| budget.may_stay_dead())
+        self.with_budget(|budget| budget.may_stay_dead())
     }
 
-    fn by_budget<T>(&self, ask: impl FnOnce(&Budget<'_>) -> T) -> T {
+    fn with_budget<T>(&self, f: impl FnOnce(&Budget<'_>) -> T) -> T {
         let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters {
             nodes.map(|id| u64::from(id.0)).collect()
         };
         let founders = ids(&mut self.membership.founders().into_iter());
-        let destroyed = self.destroyed().clone();
+        let destroyed = self.damaged().clone();
         let damaged = ids(&mut destroyed
             .into_iter()
             .filter(|id| !self.membership.has_left(*id)));
-        let leaving = self.membership.asked_to_leave();
-        ask(&Budget {
-            configurations: self.stage.recorder.configurations(&founders),
+        let leaving = self.membership.leaving_voters();
+        f(&Budget {
+            configurations: self.context.recorder.configurations(&founders),
             damaged: &damaged,
             leaving: &leaving,
         })

@@ -1,26 +1,26 @@
-//! The run of a plan, from its boot to its end.
+//! Runs a plan from boot to end.
 //!
 //! ```text
-//!   0 ───────── faults and load ───────── duration │ heal │ served again? │ final reads │ replicas settle │ end
+//! faults and load │ heal │ recovery │ final reads │ replicas converge │ end
 //! ```
 
 use crate::{
     capture::Capture,
     clients::Clients,
+    context::RunContext,
     damage::Damage,
     driver::Driver,
     faults::Faults,
-    heal::{Healer, beside},
+    heal::{Healer, with_background},
     interpreter::Interpreter,
-    membership::{Membership, newcomers},
-    otherwise::Otherwise,
+    load_factor::Tempo,
+    membership::{Membership, reserve_nodes},
+    overrides::Otherwise,
     pack::{ClientContext, Connect, Newcomer, Pack},
     quorum::QuorumMonitor,
-    recorder::{Asked, ContinueFn, Recorder},
-    service_events::Left,
+    recorder::{ContinueFn, MonitorSchedule, Recorder},
+    service_events::FinalReadPlan,
     settle::settle,
-    stage::Stage,
-    tempo::Tempo,
     timeouts,
     trace::Trace,
 };
@@ -34,34 +34,35 @@ use squall_wire::{Packets, Told};
 use std::{future::Future as _, sync::Arc, task::Poll, time::Duration};
 use tokio::sync::Notify;
 
-/// What a run gave.
+/// The result of running a plan.
 #[derive(Debug)]
 pub struct Run {
-    /// Everything that was seen.
+    /// The record of the run.
     pub history: History,
-    /// The history's digest: it identifies the run.
+    /// The history's digest, which identifies the run.
     pub digest: String,
-    /// How much virtual time it took.
+    /// The simulated duration of the run.
     pub sim: Duration,
-    /// How much CPU time, of its thread.
+    /// The CPU time that the run's thread used, plus the time to compute the digest.
     pub cpu: Duration,
-    /// Whether the history had to be cut off.
+    /// True if the history was truncated at [`HISTORY_MAX`](crate::HISTORY_MAX) entries.
     pub overflowed: bool,
-    /// Whether whoever looked on had seen enough: then the history has no end.
+    /// True if the caller stopped the run early. The history then has no `End` entry.
     pub stopped: bool,
 }
 
-/// Why a plan cannot be run.
+/// An error that prevents a plan from running to its end.
 #[derive(Debug, PartialEq, Eq)]
 pub enum RunError {
-    /// It asks for a planted bug that there is not.
+    /// The plan enables a planted bug that the pack does not have.
     NoSuchBug {
-        /// Its name.
+        /// The name in the plan.
         name: String,
-        /// Those that there are.
+        /// The names of the pack's bugs.
         known: Vec<&'static str>,
     },
-    /// The world itself panicked: a bug of the harness.
+    /// The simulator or a client panicked, or the run was aborted. This is not a verdict on the
+    /// system under test.
     Harness(String),
 }
 
@@ -76,22 +77,25 @@ impl std::fmt::Display for RunError {
                 "there is no planted bug `{name}`: {}",
                 suggest(name, known)
             ),
-            RunError::Harness(why) => write!(f, "the harness itself failed: {why}"),
+            RunError::Harness(reason) => write!(f, "the harness itself failed: {reason}"),
         }
     }
 }
 
 impl std::error::Error for RunError {}
 
-/// Runs a plan on a fresh machine.
+/// Runs a plan on a new simulated machine. The same plan and pack always produce the same history.
+///
+/// This only records the history. It does not run the checkers. See the [crate
+/// documentation](crate) for a complete example.
 ///
 /// # Errors
-/// When the plan asks for what the system does not have, or the harness itself failed.
+/// If the plan enables an unknown planted bug, or the harness itself fails.
 pub fn run(plan: &Plan, pack: Arc<dyn Pack>) -> Result<Run, RunError> {
     run_while(plan, pack, None)
 }
 
-/// What a plan's machine is made of.
+/// Returns the configuration of a plan's machine.
 fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     let known: Vec<&'static str> = pack.bugs().iter().map(|bug| bug.name).collect();
     if let Some(name) = plan
@@ -107,7 +111,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     let (network, disk) = (&plan.cluster.network, &plan.cluster.disk);
     Ok(MachineConfig {
         world_seed: plan.world_seed(),
-        nodes: plan.nodes() + newcomers(plan),
+        nodes: plan.nodes() + reserve_nodes(plan),
         clients: plan.clients(),
         link: LinkProfile {
             latency_min: network.latency.0.min,
@@ -128,69 +132,75 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     })
 }
 
-/// The same, and somebody may look on, and stop it. Whether somebody does changes nothing in the run up to there.
+/// Like [`run`], but passes new history entries to `should_continue` periodically, and stops if it
+/// returns false. The run is identical up to that point.
 ///
 /// # Errors
-/// As [`run`].
+/// The same as for [`run`].
 pub fn run_while(
     plan: &Plan,
     pack: Arc<dyn Pack>,
-    go_on: Option<ContinueFn>,
+    should_continue: Option<ContinueFn>,
 ) -> Result<Run, RunError> {
-    run_otherwise(plan, pack, Otherwise::default(), go_on)
+    run_otherwise(plan, pack, Otherwise::default(), should_continue)
 }
 
-/// The same, but for this.
+/// Like [`run_while`], with overrides applied to the plan.
 ///
 /// # Errors
-/// As [`run`].
+/// The same as for [`run`].
 pub fn run_otherwise(
     plan: &Plan,
     pack: Arc<dyn Pack>,
-    otherwise: Otherwise,
-    go_on: Option<ContinueFn>,
+    overrides: Otherwise,
+    should_continue: Option<ContinueFn>,
 ) -> Result<Run, RunError> {
     let config = MachineConfig {
-        drawn_anew: otherwise.drawn_anew,
+        drawn_anew: overrides.drawn_anew,
         ..config(plan, &*pack)?
     };
-    run_seen(
+    run_observed(
         config,
         plan,
         pack,
-        otherwise,
-        Onlooker {
-            go_on,
+        overrides,
+        RunObserver {
+            should_continue,
             ..Default::default()
         },
     )
     .map(|(run, _)| run)
 }
 
-/// A run that somebody looks on at between its phases only: at the heal, and before the final reads. It is the same run up to there.
+/// Like [`run_while`], but calls `should_continue` only at the heal and before the final reads.
 ///
 /// # Errors
-/// As [`run`].
-pub fn run_by_phases(plan: &Plan, pack: Arc<dyn Pack>, go_on: ContinueFn) -> Result<Run, RunError> {
-    let onlooker = Onlooker {
-        go_on: Some(go_on),
-        asked: Asked::BetweenPhases,
+/// The same as for [`run`].
+pub fn run_by_phases(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    should_continue: ContinueFn,
+) -> Result<Run, RunError> {
+    let observer = RunObserver {
+        should_continue: Some(should_continue),
+        schedule: MonitorSchedule::BetweenPhases,
         ..Default::default()
     };
-    run_seen(
+    run_observed(
         config(plan, &*pack)?,
         plan,
         pack,
         Otherwise::default(),
-        onlooker,
+        observer,
     )
     .map(|(run, _)| run)
 }
 
-/// The same run, and what was said over its network and logged by its hosts between two moments.
+/// Like [`run`], but also returns the messages, syncs, timers and log lines between `from` and
+/// `to`.
 ///
 /// # Errors
-/// As [`run`].
+/// The same as for [`run`].
 pub fn run_traced(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -218,12 +228,12 @@ fn traced(
 ) -> Result<(Run, Vec<Told>), RunError> {
     let config = config(plan, &*pack)?;
     let (trace, schema) = (Arc::new(Trace::new(from, to, config.nodes)), pack.schema());
-    let (run, _) = run_seen(
+    let (run, _) = run_observed(
         config,
         plan,
         pack,
         Otherwise::default(),
-        Onlooker {
+        RunObserver {
             tap: Some(trace.clone()),
             until,
             ..Default::default()
@@ -232,19 +242,19 @@ fn traced(
     Ok((run, trace.take(schema.as_ref())))
 }
 
-/// The same run, and a capture of all that went over its network.
+/// Like [`run`], but also returns a packet capture of all network traffic.
 ///
 /// # Errors
-/// As [`run`].
+/// The same as for [`run`].
 pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Packets), RunError> {
     let config = config(plan, &*pack)?;
     let capture = Arc::new(Capture::new(config.nodes));
-    let (run, _) = run_seen(
+    let (run, _) = run_observed(
         config,
         plan,
         pack,
         Otherwise::default(),
-        Onlooker {
+        RunObserver {
             tap: Some(capture.clone()),
             ..Default::default()
         },
@@ -252,13 +262,14 @@ pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Packets), 
     Ok((run, capture.take()))
 }
 
-/// What the nodes of a run hold at a moment, and the messages that are on their way.
+/// The state of the nodes at one point in a run, and the messages in flight at that point.
 pub type Inside = (Holdings, Vec<Told>);
 
-/// The same run up to a moment, what the nodes held then, and what was on its way between hosts. `None`: the run was over by then.
+/// Like [`run`], but stops at `at` and also returns a snapshot of the cluster. The snapshot is
+/// `None` if the run ended earlier.
 ///
 /// # Errors
-/// As [`run`].
+/// The same as for [`run`].
 pub fn run_to(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -267,39 +278,39 @@ pub fn run_to(
     let config = config(plan, &*pack)?;
     let trace = Arc::new(Trace::new(SimTime(0), at, config.nodes));
     let schema = pack.schema();
-    let onlooker = Onlooker {
+    let observer = RunObserver {
         tap: Some(trace.clone()),
         until: Some(at),
         ..Default::default()
     };
-    let (run, holdings) = run_seen(config, plan, pack, Otherwise::default(), onlooker)?;
+    let (run, holdings) = run_observed(config, plan, pack, Otherwise::default(), observer)?;
     Ok((
         run,
         holdings.map(|holdings| (holdings, trace.on_the_wire(schema.as_ref()))),
     ))
 }
 
-/// Who looks on at a run. It is the same run, as far as it goes.
+/// Options for observing a run. They may stop it early, but do not otherwise change it.
 #[derive(Default)]
-struct Onlooker {
-    go_on: Option<ContinueFn>,
-    asked: Asked,
+struct RunObserver {
+    should_continue: Option<ContinueFn>,
+    schedule: MonitorSchedule,
     tap: Option<Arc<dyn Tap>>,
-    /// It ends then, and the nodes are asked what they hold.
+    /// The time at which to stop the run and collect the nodes' state.
     until: Option<SimTime>,
 }
 
-fn run_seen(
+fn run_observed(
     config: MachineConfig,
     plan: &Plan,
     pack: Arc<dyn Pack>,
-    otherwise: Otherwise,
-    Onlooker {
-        go_on,
-        asked,
+    overrides: Otherwise,
+    RunObserver {
+        should_continue,
+        schedule,
         tap,
         until,
-    }: Onlooker,
+    }: RunObserver,
 ) -> Result<(Run, Option<Holdings>), RunError> {
     let recorder = Arc::new(Recorder::new(
         config.nodes,
@@ -307,20 +318,20 @@ fn run_seen(
         tap,
         pack.tracks_io(),
     ));
-    let (plan, books) = (plan.clone(), recorder.clone());
+    let (plan, run_recorder) = (plan.clone(), recorder.clone());
     let ran = Machine::run_watched(config, recorder.clone(), move |machine| async move {
-        let stage = Stage {
+        let context = RunContext {
             machine: machine.clone(),
-            recorder: books.clone(),
+            recorder: run_recorder.clone(),
             plan,
-            spared: otherwise.spared,
+            spared: overrides.spared,
         };
-        let director = Director::new(Arc::new(stage), pack);
-        go_on
+        let director = Director::new(Arc::new(context), pack);
+        should_continue
             .into_iter()
-            .for_each(|go_on| books.monitor(go_on, asked));
+            .for_each(|should_continue| run_recorder.monitor(should_continue, schedule));
         let mut whole =
-            std::pin::pin!(books.unless_stopped(director.direct(otherwise.clients_leave)));
+            std::pin::pin!(run_recorder.unless_stopped(director.direct(overrides.clients_leave)));
         let mut ends = std::pin::pin!(machine.sleep_until(until.unwrap_or(SimTime::MAX)));
         let is_cut = std::future::poll_fn(|cx| match whole.as_mut().poll(cx) {
             Poll::Ready(()) => Poll::Ready(false),
@@ -330,7 +341,7 @@ fn run_seen(
         let holdings = is_cut
             .await
             .then(|| director.interpreter.membership.holdings());
-        (books.take(), holdings, machine.now())
+        (run_recorder.take(), holdings, machine.now())
     });
     let ((recorded, holdings, sim), cpu) = ran.map_err(|panic| {
         let text = panic
@@ -339,8 +350,8 @@ fn run_seen(
             .or_else(|| panic.downcast_ref::<&str>().map(|s| s.to_string()));
         RunError::Harness(text.unwrap_or_else(|| "a panic without a message".to_string()))
     })?;
-    if let Some(why) = recorded.harness_failure {
-        return Err(RunError::Harness(why));
+    if let Some(reason) = recorded.harness_failure {
+        return Err(RunError::Harness(reason));
     }
     let digesting = cpu_clock();
     let run = Run {
@@ -355,34 +366,34 @@ fn run_seen(
 }
 
 struct Director {
-    stage: Arc<Stage>,
+    context: Arc<RunContext>,
     pack: Arc<dyn Pack>,
     interpreter: Interpreter,
 }
 
 impl Director {
-    fn new(stage: Arc<Stage>, pack: Arc<dyn Pack>) -> Director {
-        let membership = Arc::new(Membership::new(stage.clone(), pack.clone()));
-        let damage = Arc::new(Damage::new(stage.clone(), membership.clone()));
-        let clients = Clients::new(stage.clone());
+    fn new(context: Arc<RunContext>, pack: Arc<dyn Pack>) -> Director {
+        let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
+        let damage = Arc::new(Damage::new(context.clone(), membership.clone()));
+        let clients = Clients::new(context.clone());
         let interpreter = Interpreter {
-            stage: stage.clone(),
+            context: context.clone(),
             membership,
             damage,
             clients,
-            tempo: Arc::new(Tempo::default()),
+            load_factor: Arc::new(Tempo::default()),
             quorum: QuorumMonitor::default(),
         };
         Director {
-            stage,
+            context,
             pack,
             interpreter,
         }
     }
 
     async fn direct(&self, clients_leave: Option<SimTime>) {
-        if let Some(available) = &self.stage.plan.available {
-            self.stage.record(EntryKind::Available {
+        if let Some(available) = &self.context.plan.available {
+            self.context.record(EntryKind::Available {
                 max_gap: available.max_gap.as_nanos() as u64,
                 until: available.until,
             });
@@ -397,45 +408,45 @@ impl Director {
         let healer = Healer::new(&self.interpreter);
         let play = async {
             let Interpreter {
-                stage,
+                context,
                 damage,
                 quorum,
                 ..
             } = &self.interpreter;
-            beside(
+            with_background(
                 Faults::new(&self.interpreter).run(),
-                quorum.record_periods(stage, membership, damage),
+                quorum.record_periods(context, membership, damage),
             )
             .await;
             let healed = healer.heal().await;
             healer
-                .starting_again(self.after_the_heal(&healer, driver, healed))
+                .with_restarts(self.after_the_heal(&healer, driver, healed))
                 .await;
         };
         match clients_leave {
             None => play.await,
-            Some(at) => beside(play, self.clients_leave(at)).await,
+            Some(at) => with_background(play, self.clients_leave(at)).await,
         }
-        self.stage
+        self.context
             .recorder
             .io
             .iter()
             .flat_map(|io| io.findings())
-            .for_each(|event| self.stage.record(event));
-        self.stage.record(EntryKind::End);
+            .for_each(|event| self.context.record(event));
+        self.context.record(EntryKind::End);
     }
 
     async fn clients_leave(&self, at: SimTime) {
-        self.stage.machine.sleep_until(at).await;
-        self.interpreter.clients.leave();
+        self.context.machine.sleep_until(at).await;
+        self.interpreter.clients.kill_all();
     }
 
-    /// Links between zones are longer than those within one.
+    /// Adds the latency between zones to every link that crosses them.
     fn apply_zones(&self) {
-        let Some(zones) = &self.stage.plan.cluster.network.zones else {
+        let Some(zones) = &self.context.plan.cluster.network.zones else {
             return;
         };
-        let machine = &self.stage.machine;
+        let machine = &self.context.machine;
         let zone = |party: &Party| zones.groups.iter().position(|group| group.contains(party));
         let nodes = self
             .interpreter
@@ -444,7 +455,7 @@ impl Director {
             .keys()
             .map(|id| Party::Node(*id));
         let all: Vec<Party> = nodes
-            .chain((1..=self.stage.plan.clients()).map(|id| Party::Client(ClientId(id))))
+            .chain((1..=self.context.plan.clients()).map(|id| Party::Client(ClientId(id))))
             .collect();
         let near = machine.config().link.clone();
         let latency_min = near.latency_min + zones.between.0.min;
@@ -458,24 +469,28 @@ impl Director {
             .flat_map(|from| all.iter().map(move |to| (from, to)))
         {
             if zone(from) != zone(to) {
-                machine.set_link(self.stage.host(*from), self.stage.host(*to), far.clone());
+                machine.set_link(
+                    self.context.host(*from),
+                    self.context.host(*to),
+                    far.clone(),
+                );
             }
         }
     }
 
-    /// What clients are like, and once the faults are over.
+    /// Returns the client options for before and after the heal.
     fn client_options(&self) -> [ClientOptions; 2] {
-        let plan = &self.stage.plan;
+        let plan = &self.context.plan;
         [plan.client_options.clone(), timeouts::healed_clients(plan)]
     }
 
-    /// How a client is made, on the host that it runs on.
+    /// Returns the function that creates a client. It must be called on the client's host.
     fn connect(&self) -> Connect {
-        let (pack, everybody) = (
+        let (pack, hosts) = (
             self.pack.clone(),
             self.interpreter.membership.hosts().clone(),
         );
-        let ([options, healed], nodes) = (self.client_options(), self.stage.plan.nodes());
+        let ([options, healed], nodes) = (self.client_options(), self.context.plan.nodes());
         Arc::new(
             move |Newcomer {
                       ordinal,
@@ -483,7 +498,7 @@ impl Director {
                       is_healed,
                   }| {
                 let options = if is_healed { &healed } else { &options };
-                let mut members = everybody.clone();
+                let mut members = hosts.clone();
                 if let Some(node) = options.only(ordinal, nodes) {
                     members.retain(|id, _| *id == node);
                 }
@@ -500,17 +515,17 @@ impl Director {
         )
     }
 
-    /// Every client, on a host of its own.
+    /// Starts every client on its own host.
     fn start_clients(&self) -> Driver<SimEnv> {
         let options = self.client_options();
         let driver = Driver::new(
-            self.stage.clone(),
-            self.interpreter.tempo.clone(),
+            self.context.clone(),
+            self.interpreter.load_factor.clone(),
             self.connect(),
             options,
             self.pack.leftovers(),
         );
-        if self.stage.plan.available.is_some() {
+        if self.context.plan.available.is_some() {
             driver.probe_after_waits();
         }
         self.interpreter.clients.begin(driver.clone());
@@ -518,60 +533,62 @@ impl Director {
     }
 
     async fn after_the_heal(&self, healer: &Healer<'_>, driver: Driver<SimEnv>, healed: SimTime) {
-        let stage = &self.stage;
-        let mut deadline = healed + stage.plan.liveness.within;
-        driver.hurry(healed);
+        let context = &self.context;
+        let mut deadline = healed + context.plan.liveness.within;
+        driver.begin_recovery(healed);
         loop {
             self.wait(&driver, deadline, || driver.has_recovered())
                 .await;
-            // Whoever had to be started again has as long from then on.
-            let later = healer.grace(healed);
+            // A node that had to be restarted after the heal gets the full recovery time again.
+            let later = healer.recovery_deadline(healed);
             if driver.has_recovered() || later <= deadline {
                 break;
             }
             deadline = later;
         }
-        if let Some(prompt) = stage
+        if let Some(prompt) = context
             .plan
             .prompt
             .as_ref()
             .filter(|_| driver.has_recovered())
         {
-            stage.record(EntryKind::Calm {
+            context.record(EntryKind::Calm {
                 within: prompt.within.as_nanos() as u64,
             });
-            stage.sleep(prompt.lasts).await;
+            context.sleep(prompt.lasts).await;
         }
         driver.stop();
         self.wait(
             &driver,
-            stage.now() + Duration::from_secs(60).max(driver.patience() * 2),
+            context.now() + Duration::from_secs(60).max(driver.abandon_timeout() * 2),
             || driver.has_ended(),
         )
         .await;
-        stage.record(EntryKind::FinalReads);
-        // A client that was served late still gets its time to find the nodes that are left.
-        let until = deadline.max(stage.now() + driver.read_grace());
-        self.final_reads(&driver, driver.leftovers(), until).await;
-        // To wait for what is to be gone may have taken longer than that.
+        context.record(EntryKind::FinalReads);
+        // Even after a late recovery, the client needs time to find the remaining nodes.
+        let until = deadline.max(context.now() + driver.read_grace());
+        self.final_reads(&driver, driver.final_read_plan(), until)
+            .await;
+        // Waiting for data to expire may have outlasted the recovery deadline.
         settle(
-            stage,
+            context,
             &self.interpreter.membership,
             healer
-                .grace(healed)
-                .max(stage.now() + timeouts::settling(&stage.plan)),
+                .recovery_deadline(healed)
+                .max(context.now() + timeouts::settling(&context.plan)),
         )
         .await;
     }
 
-    /// Waits until this is so of the clients, or the deadline.
+    /// Waits until `done` returns true or the deadline passes. `done` is re-evaluated whenever the
+    /// clients make progress.
     async fn wait(
         &self,
         driver: &Driver<SimEnv>,
         deadline: SimTime,
         mut done: impl FnMut() -> bool,
     ) {
-        let mut late = std::pin::pin!(self.stage.machine.sleep_until(deadline));
+        let mut late = std::pin::pin!(self.context.machine.sleep_until(deadline));
         while !done() {
             let mut changed = std::pin::pin!(driver.changed());
             let waited = std::future::poll_fn(|cx| match changed.as_mut().poll(cx) {
@@ -584,28 +601,33 @@ impl Director {
         }
     }
 
-    /// Reads everything once more, through client c1.
-    async fn final_reads(&self, driver: &Driver<SimEnv>, left: Left, deadline: SimTime) {
-        let machine = &self.stage.machine;
+    /// Performs the final reads on client c1.
+    async fn final_reads(
+        &self,
+        driver: &Driver<SimEnv>,
+        reads_plan: FinalReadPlan,
+        deadline: SimTime,
+    ) {
+        let machine = &self.context.machine;
         let host = machine.client_host(1);
         machine.end_process(host, false);
-        let everybody = self.interpreter.membership.hosts().len() as u32;
-        let (lives, count) = (left.lives, left.count());
+        let nodes_total = self.interpreter.membership.hosts().len() as u32;
+        let (poll_timeout, count) = (reads_plan.poll_timeout, reads_plan.count());
         let finished = Arc::new(Notify::new());
-        let (reads, tell) = (
-            driver.final_reads(left, deadline, everybody),
+        let (reads, notify) = (
+            driver.final_reads(reads_plan, deadline, nodes_total),
             finished.clone(),
         );
         machine.boot(host, |_| async move {
             reads.await;
-            tell.notify_one();
+            notify.notify_one();
             Ok(())
         });
-        // Bounded, should the client die: its panic is seen by the one who asked for the run.
+        // The timeout covers a client that panics. The panic is returned as a harness error.
         let late = machine.sleep_until(
             deadline.max(machine.now())
-                + lives
-                + (driver.patience() + driver.read_grace()) * (count + everybody + 1),
+                + poll_timeout
+                + (driver.abandon_timeout() + driver.read_grace()) * (count + nodes_total + 1),
         );
         let (mut late, mut done) = (std::pin::pin!(late), std::pin::pin!(finished.notified()));
         std::future::poll_fn(|cx| match done.as_mut().poll(cx) {

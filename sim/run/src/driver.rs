@@ -1,13 +1,13 @@
-//! Clients: they ask, and what they see is written down. In simulated time or in real time.
+//! Runs clients and records their operations, in simulated or real time.
 
 use crate::{
-    asker::{Asker, Source},
+    history_sink::Pen,
+    load_factor::Tempo,
+    op_queue::{OpQueue, SharedOpQueue},
     pack::Connect,
-    pen::Pen,
     progress::{Progress, Shared},
-    service_events::{Left, Leftovers},
+    service_events::{FinalReadPlan, Leftovers},
     session::Session,
-    tempo::Tempo,
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
@@ -23,10 +23,10 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// The life of one client.
-type Life = Pin<Box<dyn Future<Output = ()> + Send>>;
+/// The main future of one client.
+type ClientFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// The clients of a run.
+/// The clients of a run. It is generic over the environment, so it can also record a real cluster.
 pub struct Driver<E: Env> {
     shared: Arc<Shared>,
     env: PhantomData<fn() -> E>,
@@ -42,36 +42,40 @@ impl<E: Env> Clone for Driver<E> {
 }
 
 impl<E: Env> Driver<E> {
-    /// Clients: where they write, how often they ask, how they are made, what they are like, and once the faults are over; what they leave behind.
+    /// Creates a driver that has no clients yet.
+    ///
+    /// Operations are recorded in `history`, and `load_factor` scales their rate. `connect` creates
+    /// each client. The two [`ClientOptions`] apply before and after the heal. `final_reads` tracks
+    /// what to read at the end.
     pub fn new(
-        pen: Arc<dyn Pen>,
-        tempo: Arc<Tempo>,
+        history: Arc<dyn Pen>,
+        load_factor: Arc<Tempo>,
         connect: Connect,
         [options, healed]: [ClientOptions; 2],
-        leftovers: Box<dyn Leftovers>,
+        final_reads: Box<dyn Leftovers>,
     ) -> Driver<E> {
         let progress = Progress {
             stop: false,
             healed: None,
             clients: 0,
             running: 0,
-            leftovers,
+            final_reads,
             next_op: 0,
             served: BTreeMap::new(),
             writes: WriteRecovery::default(),
             probes_after_waits: false,
-            asking: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             sources: BTreeMap::new(),
         };
         let shared = Shared {
-            pen,
-            tempo,
+            history,
+            load_factor,
             connect,
             options,
-            healed,
+            healed_options: healed,
             progress: Mutex::new(progress),
             changed: Notify::new(),
-            hurry: Notify::new(),
+            wake_clients: Notify::new(),
         };
         Driver {
             shared: Arc::new(shared),
@@ -79,15 +83,20 @@ impl<E: Env> Driver<E> {
         }
     }
 
-    /// Starts the clients of these workloads: `start` is given the number of each, and its life.
-    pub fn start(&self, workloads: &[Box<dyn PlannedLoad>], mut start: impl FnMut(u32, Life)) {
+    /// Creates the clients of `workloads`. `start` receives each client's number and main future,
+    /// and must spawn that future.
+    pub fn start(
+        &self,
+        workloads: &[Box<dyn PlannedLoad>],
+        mut start: impl FnMut(u32, ClientFuture),
+    ) {
         let mut ordinal = 0;
         for workload in workloads {
             for i in 1..=workload.clients() {
                 ordinal += 1;
-                let source: Source = {
+                let source: SharedOpQueue = {
                     let source = workload.source(i, &ClientId(ordinal).to_string());
-                    Asker::new(source)
+                    OpQueue::new(source)
                 };
                 {
                     let mut progress = self.shared.lock();
@@ -96,148 +105,155 @@ impl<E: Env> Driver<E> {
                     progress.sources.insert(ClientId(ordinal), source.clone());
                 }
                 let session = Session::<E>::new(&self.shared, ClientId(ordinal));
-                start(ordinal, Box::pin(session.live(source)));
+                start(ordinal, Box::pin(session.run(source)));
             }
         }
     }
 
-    /// The process of a client is gone: what became of its question, nobody will hear.
-    pub(crate) fn was_killed(&self, client: ClientId) {
-        let (asking, source) = {
+    /// Records the operation in flight, if any, as unknown, because the client's process was
+    /// killed.
+    pub(crate) fn on_client_killed(&self, client: ClientId) {
+        let (in_flight, source) = {
             let mut progress = self.shared.lock();
             (
-                progress.asking.remove(&client),
+                progress.in_flight.remove(&client),
                 progress.sources.get(&client).cloned(),
             )
         };
-        if let (Some((op, ask)), Some(source)) = (asking, source) {
-            self.shared.pen.write(EntryKind::Info {
+        if let (Some((op, request)), Some(source)) = (in_flight, source) {
+            self.shared.history.write(EntryKind::Info {
                 op,
                 why: "its client was killed".to_string(),
             });
             source
                 .lock()
-                .expect("no panic under this lock")
+                .expect("this mutex is never poisoned")
                 .source
-                .unanswered(&ask);
+                .unanswered(&request);
         }
     }
 
-    /// The processes of all clients are gone for good.
-    pub(crate) fn left(&self) {
+    /// Forgets all clients, after their processes have been killed permanently.
+    pub(crate) fn remove_all_clients(&self) {
         let mut progress = self.shared.lock();
         (progress.clients, progress.running, progress.writes) = (0, 0, WriteRecovery::default());
         (progress.served, progress.sources) = Default::default();
         self.shared.changed.notify_one();
     }
 
-    /// The life of a client whose process is gone, from there on.
-    pub(crate) fn goes_on(&self, client: ClientId) -> Option<Life> {
+    /// Returns a new main future for a killed client, which continues with its remaining
+    /// operations.
+    pub(crate) fn restart(&self, client: ClientId) -> Option<ClientFuture> {
         let source = self.shared.lock().sources.get(&client).cloned()?;
         Some(Box::pin(
-            Session::<E>::new(&self.shared, client).live(source),
+            Session::<E>::new(&self.shared, client).run(source),
         ))
     }
 
-    /// From now on every client asks at once, however slow its pace is, until it has shown that it is served.
-    pub(crate) fn hurry(&self, healed: SimTime) {
+    /// Starts the recovery phase. Each client sends operations promptly, regardless of its pace,
+    /// until one succeeds.
+    pub(crate) fn begin_recovery(&self, healed: SimTime) {
         self.shared.lock().healed = Some(healed);
-        self.shared.hurry.notify_waiters();
+        self.shared.wake_clients.notify_waiters();
     }
 
-    /// Makes clients probe the service after a blocking operation that did not succeed. Without that, an outage looks like a long wait.
+    /// Makes clients probe the service after a blocking operation that did not succeed. Without
+    /// that, an outage looks like a long wait.
     pub(crate) fn probe_after_waits(&self) {
         self.shared.lock().probes_after_waits = true;
     }
 
-    /// Whether every client was served after the heal, and a write succeeded if the workloads write.
+    /// Returns whether every client was served after the heal, and a write succeeded if the
+    /// workloads write.
     pub(crate) fn has_recovered(&self) -> bool {
         let progress = self.shared.lock();
         progress.all_served() && !progress.awaits_write()
     }
 
-    /// How long the final reads keep retrying after their last success.
+    /// Returns how long the final reads keep retrying after their last success.
     pub(crate) fn read_grace(&self) -> Duration {
-        Duration::from_secs(5).max(self.shared.healed.timeout * 3)
+        Duration::from_secs(5).max(self.shared.healed_options.timeout * 3)
     }
 
-    /// How long an operation is waited for that may take no longer than others.
-    pub(crate) fn patience(&self) -> Duration {
-        self.shared.patience()
+    /// Returns the time after which a non-blocking operation is abandoned.
+    pub(crate) fn abandon_timeout(&self) -> Duration {
+        self.shared.abandon_timeout()
     }
 
-    /// Ends the load: every client ends the operation that it is in.
+    /// Stops the load. Each client finishes its current operation and exits.
     pub fn stop(&self) {
         self.shared.lock().stop = true;
-        self.shared.hurry.notify_waiters();
+        self.shared.wake_clients.notify_waiters();
     }
 
-    /// Whether every client has ended.
+    /// Returns whether every client has exited.
     pub fn has_ended(&self) -> bool {
         self.shared.lock().running == 0
     }
 
-    /// A client was served, or ended.
+    /// Waits until a client makes progress, such as completing an operation or exiting.
     pub fn changed(&self) -> impl Future<Output = ()> + '_ {
         self.shared.changed.notified()
     }
 
-    /// What is to be looked at in the end.
-    pub(crate) fn leftovers(&self) -> Left {
-        Left::by(&*self.shared.lock().leftovers)
+    /// Returns the final reads for the operations so far.
+    pub(crate) fn final_read_plan(&self) -> FinalReadPlan {
+        FinalReadPlan::new(&*self.shared.lock().final_reads)
     }
 
-    /// Asks what is left, as client c1. Each read is tried until it succeeds or time is up, and time is never up before `everybody`
-    /// has been asked once: members that were let go may be up, and lead nobody. Then looks at what is to be gone, until it is, or
-    /// should be.
+    /// Performs the final reads as client c1, then polls for data that should expire.
+    ///
+    /// Each read is retried until it succeeds or the deadline passes. The deadline only applies
+    /// after `nodes_total` failed attempts, so that every node is tried: removed members may be up
+    /// but unable to serve.
     pub(crate) fn final_reads(
         &self,
-        left: Left,
+        plan: FinalReadPlan,
         deadline: SimTime,
-        everybody: u32,
+        nodes_total: u32,
     ) -> impl Future<Output = ()> + Send + use<E> {
         let session = Session::<E>::new(&self.shared, ClientId(1));
         let grace = self.read_grace();
         async move {
-            let pen = session.shared.pen.clone();
+            let history = session.shared.history.clone();
             let mut client = session.connect();
-            let (mut unasked, mut deadline) = (everybody, deadline);
-            for read in left.reads {
+            let (mut untried, mut deadline) = (nodes_total, deadline);
+            for read in plan.reads {
                 loop {
                     if session.perform(&mut *client, &read).await.is_some() {
                         // Many keys or slow links must not use up the time for retries.
-                        deadline = deadline.max(pen.now() + grace);
+                        deadline = deadline.max(history.now() + grace);
                         break;
                     }
-                    if pen.now() >= deadline && unasked == 0 {
+                    if history.now() >= deadline && untried == 0 {
                         break;
                     }
-                    unasked = unasked.saturating_sub(1);
+                    untried = untried.saturating_sub(1);
                     E::sleep(Duration::from_millis(50)).await;
                 }
             }
-            let mut looks = left.looks;
-            let gone_by = pen.now() + left.lives;
-            while !looks.is_empty() {
-                for look in &looks {
-                    session.perform(&mut *client, look).await;
+            let mut polls = plan.polls;
+            let poll_deadline = history.now() + plan.poll_timeout;
+            while !polls.is_empty() {
+                for poll_op in &polls {
+                    session.perform(&mut *client, poll_op).await;
                 }
-                let still = session.shared.lock().leftovers.looks();
-                looks.retain(|look| still.contains(look));
-                if pen.now() > gone_by {
+                let still = session.shared.lock().final_reads.looks();
+                polls.retain(|poll_op| still.contains(poll_op));
+                if history.now() > poll_deadline {
                     break;
                 }
-                E::sleep(LOOK_EVERY).await;
+                E::sleep(POLL_INTERVAL).await;
             }
         }
     }
 
-    /// The same, within this time, of everything that was asked for.
+    /// Performs the final reads for all operations so far, retrying failed reads for `within`.
     pub fn read_again(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
-        let deadline = self.shared.pen.now() + within;
-        self.final_reads(self.leftovers(), deadline, 1)
+        let deadline = self.shared.history.now() + within;
+        self.final_reads(self.final_read_plan(), deadline, 1)
     }
 }
 
-/// How often what is to be gone is looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// The interval between polls for data that should expire.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);

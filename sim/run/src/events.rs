@@ -1,4 +1,4 @@
-//! Named service_events, derived from what is recorded.
+//! Derives named events, such as `leader-changed`, from history entries.
 
 use crate::service_events::ServiceEvents;
 use squall_collections::{Lookup, LookupSet};
@@ -9,98 +9,105 @@ use squall_history::{
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct EventDeriver {
-    /// What the service finds.
-    own: Box<dyn ServiceEvents>,
+    /// The deriver of the service's own events.
+    service: Box<dyn ServiceEvents>,
     leader: Option<NodeId>,
     leaders: u64,
     open_writes: LookupSet<OpId>,
-    /// The last membership that was told, and its index.
+    /// The log index and the members of the latest reported membership.
     members: Option<(u64, BTreeSet<NodeId>)>,
     voters: BTreeSet<NodeId>,
-    /// The last that was told of each further group of replicas.
-    of_groups: BTreeMap<u64, (u64, BTreeSet<NodeId>)>,
+    /// The latest reported membership of each additional replica group.
+    group_members: BTreeMap<u64, (u64, BTreeSet<NodeId>)>,
     configurations: Configurations,
-    asking: Lookup<OpId, ClientId>,
+    in_flight: Lookup<OpId, ClientId>,
     was_acknowledged: bool,
-    over: bool,
-    /// Where in each node's log there are memberships.
-    in_logs: BTreeMap<NodeId, BTreeSet<u64>>,
-    /// The last that was told of each part of the data that moved: its epoch, and whether it is there.
+    in_final_reads: bool,
+    /// The indexes of the membership entries in each node's log.
+    membership_indexes: BTreeMap<NodeId, BTreeSet<u64>>,
+    /// For each shard that has moved, its latest reported epoch and whether it has arrived.
     shards: BTreeMap<u64, (u64, bool)>,
 }
 
-/// A named happening, whom it is about, and whether the history is told.
-pub(crate) struct Derived {
+/// An event, its subject, and whether to record it in the history.
+pub(crate) struct DerivedEvent {
     pub(crate) event: Event,
     pub(crate) subject: Option<Party>,
-    pub(crate) told: bool,
+    pub(crate) recorded: bool,
 }
 
-impl Derived {
-    fn told(event: Event, subject: Option<Party>) -> Derived {
-        Derived {
+impl DerivedEvent {
+    fn recorded(event: Event, subject: Option<Party>) -> DerivedEvent {
+        DerivedEvent {
             event,
             subject,
-            told: true,
+            recorded: true,
         }
     }
 }
 
 impl EventDeriver {
-    /// Of a history in which the service finds this.
-    pub(crate) fn new(own: Box<dyn ServiceEvents>) -> EventDeriver {
+    /// Creates a deriver that also finds the events of `service`.
+    pub(crate) fn new(service: Box<dyn ServiceEvents>) -> EventDeriver {
         EventDeriver {
-            own,
+            service,
             leader: None,
             leaders: 0,
             open_writes: LookupSet::default(),
             members: None,
             voters: BTreeSet::new(),
-            of_groups: BTreeMap::new(),
+            group_members: BTreeMap::new(),
             configurations: Configurations::default(),
-            asking: Lookup::default(),
+            in_flight: Lookup::default(),
             was_acknowledged: false,
-            over: false,
-            in_logs: BTreeMap::new(),
+            in_final_reads: false,
+            membership_indexes: BTreeMap::new(),
             shards: BTreeMap::new(),
         }
     }
 
-    /// The client that has what only one of them can have, as far as it knows.
+    /// Returns the client that believes it holds the exclusive resource, such as a lock.
     pub(crate) fn holder(&self) -> Option<ClientId> {
-        self.own.holder()
+        self.service.holder()
     }
 
-    /// Who was last seen to become leader, and still runs.
+    /// Returns the node that most recently became leader, if it is still running.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         self.leader
     }
 
-    /// The events that this line is.
-    pub(crate) fn derive(&mut self, what: &EntryKind, link_is_cut: bool) -> Vec<Derived> {
-        if let EntryKind::Node { node, saw } = what {
-            self.configurations.observe(*node, saw);
-            if let Observation::Group { group, saw } = saw
+    /// Updates the state with a history entry, and returns the events that the entry implies.
+    pub(crate) fn derive(&mut self, what: &EntryKind, link_is_cut: bool) -> Vec<DerivedEvent> {
+        if let EntryKind::Node {
+            node,
+            saw: observation,
+        } = what
+        {
+            self.configurations.observe(*node, observation);
+            if let Observation::Group {
+                group,
+                saw: observation,
+            } = observation
                 && let Observation::Members {
                     index,
                     voters,
                     learners,
-                } = &**saw
+                } = &**observation
                 && self
-                    .of_groups
+                    .group_members
                     .get(group)
                     .is_none_or(|(known, _)| index > known)
             {
-                self.of_groups.insert(
+                self.group_members.insert(
                     *group,
                     (*index, voters.iter().chain(learners).copied().collect()),
                 );
             }
         }
-        // What the judge asks for in the end is no happening of the run.
-        self.over |= matches!(what, EntryKind::FinalReads);
-        if self.over {
-            // Who belongs is asked until the end: a change may take until then.
+        // The final reads exist only for the checkers, so they cause no events.
+        self.in_final_reads |= matches!(what, EntryKind::FinalReads);
+        if self.in_final_reads {
+            // Keep tracking the membership, because a change may complete this late.
             if let EntryKind::Node {
                 saw:
                     Observation::Members {
@@ -111,49 +118,53 @@ impl EventDeriver {
                 ..
             } = what
             {
-                self.of_members(*index, voters, learners);
+                self.update_members(*index, voters, learners);
             }
             return vec![];
         }
         let client = match what {
             EntryKind::Invoke { op, client, .. } => {
-                self.asking.insert(*op, *client);
+                self.in_flight.insert(*op, *client);
                 Some(*client)
             }
             EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                self.asking.remove(op)
+                self.in_flight.remove(op)
             }
-            EntryKind::Heard { op, .. } => self.asking.get(op).copied(),
+            EntryKind::Heard { op, .. } => self.in_flight.get(op).copied(),
             _ => None,
         };
         let mut all = Vec::new();
         if let (EntryKind::Ok { op, .. }, Some(client)) = (what, client)
             && self.open_writes.contains(op)
         {
-            let told = !std::mem::replace(&mut self.was_acknowledged, true);
-            all.push(Derived {
+            let recorded = !std::mem::replace(&mut self.was_acknowledged, true);
+            all.push(DerivedEvent {
                 event: Event::WriteAcknowledged,
                 subject: Some(Party::Client(client)),
-                told,
+                recorded,
             });
         }
-        if let EntryKind::Node { node, saw } = what
-            && self.loses_membership(*node, saw)
+        if let EntryKind::Node {
+            node,
+            saw: observation,
+        } = what
+            && self.loses_membership(*node, observation)
         {
-            all.push(Derived::told(
+            all.push(DerivedEvent::recorded(
                 Event::MembershipTruncated,
                 Some(Party::Node(*node)),
             ));
         }
-        let own = self.own.of(what, client).map(|event| (event, None));
-        let general = self.one(what, link_is_cut);
-        // An answer is one happening: what the service makes of it, or else what any would. All else may be both.
+        let service = self.service.of(what, client).map(|event| (event, None));
+        let general = self.general_event(what, link_is_cut);
+        // An operation's entry yields at most one of the service's event and the general one. Any
+        // other entry may yield both.
         let found = match what {
             EntryKind::Invoke { .. } | EntryKind::Ok { .. } | EntryKind::Heard { .. } => {
-                [own.or(general), None]
+                [service.or(general), None]
             }
-            EntryKind::Fail { .. } => [general.or(own), None],
-            _ => [general, own],
+            EntryKind::Fail { .. } => [general.or(service), None],
+            _ => [general, service],
         };
         for (event, node) in found.into_iter().flatten() {
             let node = node.or(if let EntryKind::Node { node, .. } = what {
@@ -166,13 +177,17 @@ impl EventDeriver {
                 Some(Subject::Client) => client.map(Party::Client),
                 None => None,
             };
-            all.push(Derived::told(event, subject));
+            all.push(DerivedEvent::recorded(event, subject));
         }
         all
     }
 
-    /// The event that it would be in any service.
-    fn one(&mut self, what: &EntryKind, link_is_cut: bool) -> Option<(Event, Option<NodeId>)> {
+    /// Returns the service-independent event for an entry, with its node.
+    fn general_event(
+        &mut self,
+        what: &EntryKind,
+        link_is_cut: bool,
+    ) -> Option<(Event, Option<NodeId>)> {
         match what {
             EntryKind::Invoke { op, ask, .. } => {
                 if ask.may_write() {
@@ -198,10 +213,13 @@ impl EventDeriver {
                         learners,
                     },
                 ..
-            } => self.of_members(*index, voters, learners),
-            EntryKind::Node { node, saw } => {
-                self.of_node(*node, saw).map(|event| (event, Some(*node)))
-            }
+            } => self.update_members(*index, voters, learners),
+            EntryKind::Node {
+                node,
+                saw: observation,
+            } => self
+                .node_event(*node, observation)
+                .map(|event| (event, Some(*node))),
             EntryKind::Asks { .. }
             | EntryKind::Available { .. }
             | EntryKind::Effect(_)
@@ -213,18 +231,22 @@ impl EventDeriver {
         }
     }
 
-    /// Whether this removes a membership from the node's log.
-    fn loses_membership(&mut self, node: NodeId, saw: &Observation) -> bool {
-        match saw {
+    /// Returns whether this observation removes a membership entry from the node's log.
+    fn loses_membership(&mut self, node: NodeId, observation: &Observation) -> bool {
+        match observation {
             Observation::Membership { index, .. } => {
-                _ = self.in_logs.entry(node).or_default().insert(*index)
+                _ = self
+                    .membership_indexes
+                    .entry(node)
+                    .or_default()
+                    .insert(*index)
             }
-            // What is still there is told again.
-            Observation::Booted { .. } => _ = self.in_logs.remove(&node),
+            // After a boot, the node reports the entries that survived again.
+            Observation::Booted { .. } => _ = self.membership_indexes.remove(&node),
             Observation::Truncate { after } => {
                 let from = after.map_or(0, |after| after + 1);
                 return self
-                    .in_logs
+                    .membership_indexes
                     .get_mut(&node)
                     .is_some_and(|indexes| !indexes.split_off(&from).is_empty());
             }
@@ -233,11 +255,11 @@ impl EventDeriver {
         false
     }
 
-    /// The members that were told last: of any group of replicas.
+    /// Returns the members of all replica groups, as last reported.
     pub(crate) fn members(&self) -> Option<BTreeSet<NodeId>> {
         let (_, members) = self.members.as_ref()?;
         Some(
-            self.of_groups
+            self.group_members
                 .values()
                 .flat_map(|(_, members)| members)
                 .chain(members)
@@ -246,18 +268,19 @@ impl EventDeriver {
         )
     }
 
-    /// Those of them that vote.
+    /// Returns the voters of the first replica group, as last reported.
     pub(crate) fn voters(&self) -> &BTreeSet<NodeId> {
         &self.voters
     }
 
-    /// The configurations that are in force, or may come to be.
+    /// Returns the configurations that are in force or may come into force.
     pub(crate) fn configurations(&self) -> &Configurations {
         &self.configurations
     }
 
-    /// Several nodes tell of each membership; the first one counts.
-    fn of_members(
+    /// Applies a reported membership. Several nodes report each one, and only the first report
+    /// counts.
+    fn update_members(
         &mut self,
         index: u64,
         voters: &[NodeId],
@@ -287,8 +310,8 @@ impl EventDeriver {
         event
     }
 
-    fn of_node(&mut self, node: NodeId, saw: &Observation) -> Option<Event> {
-        match saw {
+    fn node_event(&mut self, node: NodeId, observation: &Observation) -> Option<Event> {
+        match observation {
             Observation::Booted { incarnation, .. } => {
                 (*incarnation > 1).then_some(Event::NodeRestarted)
             }
@@ -303,7 +326,8 @@ impl EventDeriver {
                 self.leaders += 1;
                 (self.leaders > 1).then_some(Event::LeaderChanged)
             }
-            // Before the first leader everybody stands for election: nobody who waits for an election means that.
+            // Every node is a candidate before the first leader exists. Triggers are not meant for
+            // that initial election.
             Observation::Role {
                 role: Role::Candidate,
                 ..
@@ -324,19 +348,21 @@ impl EventDeriver {
             Observation::Disk {
                 disk: DiskHealth::Damaged,
             } => Some(Event::DiskDamaged),
-            // Who leads is said of the first group.
-            Observation::Group { saw, .. } => match **saw {
+            // Leadership events refer only to the first group.
+            Observation::Group {
+                saw: observation, ..
+            } => match **observation {
                 Observation::Role { .. } | Observation::Membership { .. } => None,
-                _ => self.of_node(node, saw),
+                _ => self.node_event(node, observation),
             },
-            // Every replica tells of it; the first one counts.
+            // Every replica reports a move, and only the first report counts.
             Observation::Shard {
                 shard, epoch, here, ..
             } => {
                 let known = self.shards.entry(*shard).or_default();
-                let is_news = (*epoch, *here) > *known;
+                let is_new = (*epoch, *here) > *known;
                 *known = (*epoch, *here).max(*known);
-                is_news.then_some(if *here {
+                is_new.then_some(if *here {
                     Event::ShardMoved
                 } else {
                     Event::ShardMoving
@@ -364,11 +390,11 @@ impl EventDeriver {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::service_events::Nothing;
+    use crate::service_events::NoOp;
 
     #[test]
-    fn who_belongs_is_known_until_the_end_though_nothing_happens_any_more() {
-        let mut deriver = EventDeriver::new(Box::new(Nothing));
+    fn tracks_membership_without_events_during_final_reads() {
+        let mut deriver = EventDeriver::new(Box::new(NoOp));
         let members = |index, learners: &[u32]| EntryKind::Node {
             node: NodeId(1),
             saw: Observation::Members {
@@ -381,7 +407,7 @@ mod tests {
         deriver.derive(&EntryKind::FinalReads, false);
         assert!(
             deriver.derive(&members(2, &[2]), false).is_empty(),
-            "a happening of the run"
+            "no events are derived during the final reads"
         );
         assert_eq!(
             deriver.members(),

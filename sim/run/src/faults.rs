@@ -1,8 +1,8 @@
-//! The faults of a run, one after the other, until their time is over.
+//! Fires the faults of a plan in order, until the plan's duration has passed.
 
 use crate::{
     agenda::{Action, Agenda},
-    holds::{Firing, Holds, ends},
+    holds::{FaultHolds, Firing, stopped_party},
     interpreter::Interpreter,
 };
 use squall_effect::{Effect, Party, Strike};
@@ -13,13 +13,13 @@ use std::{
     time::Duration,
 };
 
-/// Who fires the faults of a plan.
+/// The scheduler of a plan's faults.
 pub(crate) struct Faults<'r> {
     interpreter: &'r Interpreter,
     agenda: Agenda,
-    /// Whom faults with `as:` were done to.
+    /// The targets of faults that have an `as:` name, by that name.
     bound: BTreeMap<String, Vec<Party>>,
-    holds: Holds,
+    holds: FaultHolds,
     firings: u64,
 }
 
@@ -27,41 +27,44 @@ impl<'r> Faults<'r> {
     pub(crate) fn new(interpreter: &'r Interpreter) -> Faults<'r> {
         Faults {
             interpreter,
-            agenda: Agenda::of(interpreter.stage.plan.planned_faults()),
+            agenda: Agenda::new(interpreter.context.plan.planned_faults()),
             bound: BTreeMap::new(),
-            holds: Holds::default(),
+            holds: FaultHolds::default(),
             firings: 0,
         }
     }
 
-    /// Fires them until the plan's duration is over.
+    /// Fires faults until the plan's duration has passed.
     pub(crate) async fn run(mut self) {
-        let stage = &self.interpreter.stage;
-        // Who dies at a failpoint is booted again from here.
-        stage
+        let context = &self.interpreter.context;
+        // Always watch for failpoint hits, because this loop schedules the restart or resume after
+        // one.
+        context
             .recorder
             .await_events(self.agenda.awaited().chain([Event::FailpointHit]).collect());
-        let end = SimTime(0) + stage.plan.duration;
+        let end = SimTime(0) + context.plan.duration;
         loop {
             let next = self.agenda.next().map_or(end, |at| at.min(end));
-            if let Some(happening) = stage.recorder.next_event(&stage.machine, next).await {
-                if happening.event == Event::FailpointHit {
-                    self.follow_hits();
+            if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
+                if awaited.event == Event::FailpointHit {
+                    self.handle_failpoint_hits();
                 }
                 self.agenda
-                    .happened(happening.at, happening.event, happening.subject);
+                    .on_event(awaited.at, awaited.event, awaited.subject);
                 continue;
             }
             if next >= end {
                 break;
             }
-            match self.agenda.take(stage.now()) {
+            match self.agenda.pop_due(context.now()) {
                 Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
-                Some(Action::Then(firing, fault, effect)) => self.perform(firing, &fault, effect),
+                Some(Action::FollowUp(firing, fault, effect)) => {
+                    self.perform(firing, &fault, effect)
+                }
                 None => {}
             }
         }
-        stage.recorder.await_events(BTreeSet::new());
+        context.recorder.await_events(BTreeSet::new());
     }
 
     fn next_firing(&mut self) -> Firing {
@@ -69,36 +72,39 @@ impl<'r> Faults<'r> {
         Firing(self.firings)
     }
 
-    /// Does it, unless it is the end of what did not begin, or must not end yet.
+    /// Applies an effect, unless the overrides spare its target or [`FaultHolds::should_apply`]
+    /// rejects it.
     fn perform(&mut self, firing: Firing, fault: &FaultRef, effect: Effect) {
-        let stage = &self.interpreter.stage;
-        let Some(effect) = stage
+        let context = &self.interpreter.context;
+        let Some(effect) = context
             .spared
             .map_or(Some(effect.clone()), |spared| effect.sparing(spared))
         else {
             return;
         };
-        let life = |party: Party| stage.machine.incarnation(stage.host(party));
-        let (incarnation, boots) = match (&effect, ends(&effect)) {
-            (Effect::Pause { party } | Effect::Resume { party }, _) => (life(*party), false),
-            (_, Some(party)) => (life(party), self.agenda.boots(firing, party)),
+        let incarnation_of = |party: Party| context.machine.incarnation(context.host(party));
+        let (incarnation, boots) = match (&effect, stopped_party(&effect)) {
+            (Effect::Pause { party } | Effect::Resume { party }, _) => {
+                (incarnation_of(*party), false)
+            }
+            (_, Some(party)) => (incarnation_of(party), self.agenda.will_start(firing, party)),
             _ => (None, false),
         };
-        if !self.holds.may_be_done(firing, &effect, incarnation) {
+        if !self.holds.should_apply(firing, &effect, incarnation) {
             return;
         }
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
             self.holds
-                .begun(firing, &effect, result, incarnation, boots);
+                .record(firing, &effect, result, incarnation, boots);
         }
     }
 
-    /// What follows from a failpoint that was hit.
-    fn follow_hits(&mut self) {
-        let stage = self.interpreter.stage.clone();
-        let now = stage.now();
-        for hit in stage.machine.take_hits() {
-            let Some(node) = stage.machine.node_of(hit.host) else {
+    /// Records new failpoint hits, and schedules the restart or resume that follows each.
+    fn handle_failpoint_hits(&mut self) {
+        let context = self.interpreter.context.clone();
+        let now = context.now();
+        for hit in context.machine.take_hits() {
+            let Some(node) = context.machine.node_of(hit.host) else {
                 continue;
             };
             let change = Change::Failpoint {
@@ -106,7 +112,7 @@ impl<'r> Faults<'r> {
                 how: hit.armed.strike.to_string(),
                 hits: 1,
             };
-            stage.tell(
+            context.record_effect(
                 &hit.fault,
                 vec![Party::Node(node)],
                 change,
@@ -129,8 +135,8 @@ impl<'r> Faults<'r> {
             };
             if let Some(later) = later {
                 let firing = self.next_firing();
-                // It was done by the process itself, just now.
-                let incarnation = stage.machine.incarnation(hit.host);
+                // The machine has already paused or killed the process, so only record the hold.
+                let incarnation = context.machine.incarnation(hit.host);
                 let done = match effect {
                     Effect::Resume { party } => Effect::Pause { party },
                     _ => Effect::Kill {
@@ -139,9 +145,9 @@ impl<'r> Faults<'r> {
                     },
                 };
                 self.holds
-                    .begun(firing, &done, EffectResult::Started, incarnation, true);
+                    .record(firing, &done, EffectResult::Started, incarnation, true);
                 self.agenda
-                    .put(now + later, Action::Then(firing, hit.fault, effect));
+                    .schedule(now + later, Action::FollowUp(firing, hit.fault, effect));
             }
         }
     }
@@ -154,22 +160,22 @@ impl<'r> Faults<'r> {
         };
         let effects = fault.fault.effects(&view);
         if let (Some(name), Some(target)) = (&fault.bind, fault.fault.target()) {
-            // Whoever is done to nobody leaves the name with whom it had.
-            let whom = target.resolve(&view);
-            if !whom.is_empty() {
-                self.bound.insert(name.clone(), whom);
+            // If the target resolves to nothing, the name keeps its previous binding.
+            let target_party = target.resolve(&view);
+            if !target_party.is_empty() {
+                self.bound.insert(name.clone(), target_party);
             }
         }
-        let stage = &self.interpreter.stage;
+        let context = &self.interpreter.context;
         if effects.is_empty() {
-            stage.tell(&named, vec![], Change::Nothing, EffectResult::NoTarget);
+            context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }
-        let (now, firing) = (stage.now(), self.next_firing());
+        let (now, firing) = (context.now(), self.next_firing());
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());
         for (after, effect) in later {
             self.agenda
-                .put(now + after, Action::Then(firing, named.clone(), effect));
+                .schedule(now + after, Action::FollowUp(firing, named.clone(), effect));
         }
         at_once
             .into_iter()
@@ -177,13 +183,13 @@ impl<'r> Faults<'r> {
     }
 
     fn view(&self, subject: Option<Party>) -> ClusterView {
-        let stage = &self.interpreter.stage;
+        let context = &self.interpreter.context;
         ClusterView {
             nodes: self.interpreter.membership.started(),
-            clients: (1..=stage.plan.clients()).map(ClientId).collect(),
-            leader: stage.recorder.leader(),
+            clients: (1..=context.plan.clients()).map(ClientId).collect(),
+            leader: context.recorder.leader(),
             subject,
-            holder: stage.recorder.holder(),
+            holder: context.recorder.holder(),
             bound: self.bound.clone(),
         }
     }

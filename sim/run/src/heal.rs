@@ -1,5 +1,6 @@
-//! The heal: everything is mended, or everything but a minority of dead nodes; and who gives up late, for an error that a fault
-//! had made, is started again.
+//! The heal, which ends all faults and restarts all nodes, or all but a minority.
+//!
+//! A node that exits after the heal because of an injected error is restarted too.
 
 use crate::interpreter::Interpreter;
 use squall_effect::ClockChange;
@@ -8,15 +9,15 @@ use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, 
 use squall_scenario::Heal;
 use std::{future::Future, sync::Mutex, task::Poll, time::Duration};
 
-/// Who gave up for an error that is told after the heal is started again this much later.
-const RESTARTS_AFTER: Duration = Duration::from_millis(100);
+/// The delay before restarting a node that exits after the heal because of an injected error.
+const RESTART_DELAY: Duration = Duration::from_millis(100);
 
-/// Whoever is told an error gives up within this time, or runs on.
-const GIVES_UP_WITHIN: Duration = Duration::from_millis(50);
+/// The time for which the heal waits for nodes to exit because of injected errors.
+const EXIT_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) struct Healer<'r> {
     interpreter: &'r Interpreter,
-    /// When the last one gave up, after the heal, for an error that a fault had made.
+    /// The time of the latest exit after the heal that an injected error caused.
     late_error: Mutex<Option<SimTime>>,
 }
 
@@ -28,22 +29,22 @@ impl<'r> Healer<'r> {
         }
     }
 
-    /// Mends everything, or everything but a minority of dead nodes. Says when.
+    /// Ends all faults and restarts the nodes that must run. Returns the time of the heal.
     pub(crate) async fn heal(&self) -> SimTime {
         let Interpreter {
-            stage,
+            context,
             membership,
             damage,
-            clients: callers,
-            tempo,
+            clients: client_processes,
+            load_factor,
             ..
         } = self.interpreter;
-        let machine = &stage.machine;
+        let machine = &context.machine;
         machine.heal_all_links();
         machine.heal_http2();
         machine.disarm_all();
-        tempo.normal();
-        let clients = 1..=stage.plan.clients();
+        load_factor.reset();
+        let clients = 1..=context.plan.clients();
         clients
             .clone()
             .for_each(|id| machine.change_clock(machine.client_host(id), ClockChange::Reset));
@@ -52,15 +53,15 @@ impl<'r> Healer<'r> {
             machine.mend_disk_entirely(machine.node(node));
         }
         clients.for_each(|id| machine.resume_entirely(machine.client_host(id)));
-        callers.start_all();
-        // Who only learns takes part in no quorum, and is always started.
+        client_processes.start_all();
+        // Learners are not part of any quorum, so they are always restarted.
         let voters = membership.voters();
-        let mut may_stay_dead = match stage.plan.liveness.heal {
+        let mut may_stay_dead = match context.plan.liveness.heal {
             Heal::All => 0,
             Heal::Quorum if membership.is_changing() => 0,
             Heal::Quorum => damage.may_stay_dead(),
         };
-        // Whoever does not belong any more must not hold up clients either: nor must a host that is silent.
+        // Power on the hosts of removed members, so that clients are refused instead of timing out.
         for id in membership
             .started()
             .into_iter()
@@ -71,24 +72,26 @@ impl<'r> Healer<'r> {
         for id in membership.started() {
             machine.resume_entirely(machine.node(id));
         }
-        // Whose grace is not over yet ends now: whoever ended after the heal would stay down.
+        // Kill the nodes that are still shutting down. If they exited after the heal, they would
+        // stay down.
         for id in membership
             .started()
             .into_iter()
             .filter(|id| machine.was_signalled(machine.node(*id)))
         {
             machine.end_process(machine.node(id), false);
-            stage.tell(
+            context.record_effect(
                 &FaultRef::heal(),
                 vec![Party::Node(id)],
                 Change::Kill,
                 EffectResult::Applied,
             );
         }
-        // Whoever gives up at once for an error that it was told is booted with the others.
-        let failed = damage.all_sound();
+        // Let nodes exit on their injected errors first, so that they are restarted with the
+        // others.
+        let failed = damage.clear_error_faults();
         if failed.iter().any(|id| membership.started().contains(id)) {
-            stage.sleep(GIVES_UP_WITHIN).await;
+            context.sleep(EXIT_WAIT).await;
         }
         let mut running = Vec::new();
         for id in membership.members() {
@@ -100,45 +103,54 @@ impl<'r> Healer<'r> {
             membership.boot(id);
             running.push(id);
         }
-        stage.recorder.forget_who_gave_up();
-        stage.tell(
+        context.recorder.clear_fault_exits();
+        context.record_effect(
             &FaultRef::heal(),
             vec![],
             Change::Healed,
             EffectResult::Applied,
         );
-        stage.record(EntryKind::Healed {
-            within: stage.plan.liveness.within.as_nanos() as u64,
+        context.record(EntryKind::Healed {
+            within: context.plan.liveness.within.as_nanos() as u64,
             nodes: running,
         });
-        stage.now()
+        context.now()
     }
 
-    /// Until when everything must be well: a time after the heal, or after the last one gave up for an error of a fault.
-    pub(crate) fn grace(&self, healed: SimTime) -> SimTime {
-        let last = *self.late_error.lock().expect("no panic under this lock");
-        last.map_or(healed, |at| at.max(healed)) + self.interpreter.stage.plan.liveness.within
+    /// Returns the time by which the cluster must have recovered: `liveness.within` after the heal,
+    /// or after the latest exit that an injected error caused.
+    pub(crate) fn recovery_deadline(&self, healed: SimTime) -> SimTime {
+        let last = *self
+            .late_error
+            .lock()
+            .expect("this mutex is never poisoned");
+        last.map_or(healed, |at| at.max(healed)) + self.interpreter.context.plan.liveness.within
     }
 
-    /// While this goes on, whoever gives up for an error that a fault had made is started again: the error belongs to the fault,
-    /// however late its process comes to it, and so does the restart.
-    pub(crate) async fn starting_again(&self, meanwhile: impl Future<Output = ()>) {
+    /// Runs `meanwhile`, and restarts any node that exits because of an injected error. However
+    /// late the node reacts to the error, its exit is part of the fault.
+    pub(crate) async fn with_restarts(&self, meanwhile: impl Future<Output = ()>) {
         let Interpreter {
-            stage, membership, ..
+            context,
+            membership,
+            ..
         } = self.interpreter;
         let starts = async {
             loop {
-                let host = stage.recorder.next_to_give_up().await;
-                *self.late_error.lock().expect("no panic under this lock") = Some(stage.now());
-                stage.sleep(RESTARTS_AFTER).await;
-                let machine = &stage.machine;
+                let host = context.recorder.next_fault_exit().await;
+                *self
+                    .late_error
+                    .lock()
+                    .expect("this mutex is never poisoned") = Some(context.now());
+                context.sleep(RESTART_DELAY).await;
+                let machine = &context.machine;
                 let gave_up = |id: &NodeId| {
                     machine.node(*id) == host
                         && !machine.is_running(host)
                         && !membership.has_left(*id)
                 };
                 if let Some(id) = membership.started().into_iter().find(gave_up) {
-                    stage.tell(
+                    context.record_effect(
                         &FaultRef::heal(),
                         vec![Party::Node(id)],
                         Change::Boot,
@@ -148,19 +160,23 @@ impl<'r> Healer<'r> {
                 }
             }
         };
-        beside(meanwhile, starts).await;
+        with_background(meanwhile, starts).await;
     }
 }
 
-/// Does the one thing, and the other beside it: no longer than the one takes.
-pub(crate) async fn beside(one: impl Future<Output = ()>, other: impl Future<Output = ()>) {
-    let (mut one, mut other) = (std::pin::pin!(one), std::pin::pin!(other));
+/// Runs both futures concurrently until `main` completes. `background` is dropped if it is still
+/// running then.
+pub(crate) async fn with_background(
+    main: impl Future<Output = ()>,
+    background: impl Future<Output = ()>,
+) {
+    let (mut main, mut background) = (std::pin::pin!(main), std::pin::pin!(background));
     let mut is_done = false;
     std::future::poll_fn(|cx| {
-        if one.as_mut().poll(cx).is_ready() {
+        if main.as_mut().poll(cx).is_ready() {
             return Poll::Ready(());
         }
-        is_done = is_done || other.as_mut().poll(cx).is_ready();
+        is_done = is_done || background.as_mut().poll(cx).is_ready();
         Poll::Pending
     })
     .await;

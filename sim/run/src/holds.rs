@@ -1,4 +1,5 @@
-//! What faults that are under way do to the same process: the end of one takes back what that one did, and nothing of another's.
+//! Tracks overlapping faults on the same process, so that ending one fault reverts only its own
+//! effect.
 
 use squall_effect::{Effect, Party};
 use squall_history::EffectResult;
@@ -8,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Firing(pub(crate) u64);
 
-/// Whose process this ends.
-pub(crate) fn ends(effect: &Effect) -> Option<Party> {
+/// Returns the party whose process this effect stops.
+pub(crate) fn stopped_party(effect: &Effect) -> Option<Party> {
     match effect {
         Effect::Kill { node, .. } | Effect::Stop { node, .. } | Effect::Wipe { node } => {
             Some(Party::Node(*node))
@@ -19,8 +20,8 @@ pub(crate) fn ends(effect: &Effect) -> Option<Party> {
     }
 }
 
-/// Whose process this starts.
-pub(crate) fn starts(effect: &Effect) -> Option<Party> {
+/// Returns the party whose process this effect starts.
+pub(crate) fn started_party(effect: &Effect) -> Option<Party> {
     match effect {
         Effect::Boot { node } => Some(Party::Node(*node)),
         Effect::StartClient { client } => Some(Party::Client(*client)),
@@ -28,23 +29,24 @@ pub(crate) fn starts(effect: &Effect) -> Option<Party> {
     }
 }
 
-/// Who holds what.
+/// The state that each active firing holds on nodes and clients.
 #[derive(Default)]
-pub(crate) struct Holds {
+pub(crate) struct FaultHolds {
     /// Nodes and clients that are down, and the firings that will start them.
     down: BTreeMap<Party, BTreeSet<Firing>>,
-    /// Processes that were stopped, each with the incarnation that was: SIGSTOP ends with the process.
-    still: Vec<(Firing, Party, u32)>,
-    /// Who was asked to end, each with the incarnation that was: the same firing kills who has not ended after its grace.
-    asked: Vec<(Firing, Party, Option<u32>)>,
-    /// Ends of what was spared.
-    void: Vec<(Firing, Effect)>,
+    /// The paused processes, each with its incarnation, because a pause ends with its process.
+    paused: Vec<(Firing, Party, u32)>,
+    /// The processes that were sent a termination signal, each with its incarnation. The same
+    /// firing kills the process if it outlives its grace period.
+    signalled: Vec<(Firing, Party, Option<u32>)>,
+    /// The reverting effects to skip, because the damage budget prevented the fault.
+    skipped: Vec<(Firing, Effect)>,
 }
 
-impl Holds {
-    /// Something was done. `incarnation`: of the process that it was done to, if one ran; `boots`: whether the same firing starts it again
-    /// later.
-    pub(crate) fn begun(
+impl FaultHolds {
+    /// Records an applied effect. `incarnation` identifies the target's process, if it had one.
+    /// `boots` is true if the same firing restarts the target later.
+    pub(crate) fn record(
         &mut self,
         firing: Firing,
         effect: &Effect,
@@ -52,18 +54,19 @@ impl Holds {
         incarnation: Option<u32>,
         boots: bool,
     ) {
-        if let (Some(party), EffectResult::Started, true) = (ends(effect), result, boots) {
+        if let (Some(party), EffectResult::Started, true) = (stopped_party(effect), result, boots) {
             self.down.entry(party).or_default().insert(firing);
         }
         match (effect, result) {
             (Effect::Pause { party }, EffectResult::Started) => self
-                .still
-                .extend(incarnation.map(|life| (firing, *party, life))),
+                .paused
+                .extend(incarnation.map(|boot| (firing, *party, boot))),
             (Effect::Stop { node, .. }, _) => {
-                self.asked.push((firing, Party::Node(*node), incarnation))
+                self.signalled
+                    .push((firing, Party::Node(*node), incarnation))
             }
             (Effect::DegradeDisk { node, change }, EffectResult::Spared) => {
-                self.void.push((
+                self.skipped.push((
                     firing,
                     Effect::RestoreDisk {
                         node: *node,
@@ -75,14 +78,15 @@ impl Holds {
         }
     }
 
-    /// Whether this is to be done: not the end of what never began, nor of what is over, nor what another firing still keeps from ending.
-    pub(crate) fn may_be_done(
+    /// Returns whether to apply an effect. It is skipped if it would end a fault that never started
+    /// or is already over, or start a process that another firing keeps down.
+    pub(crate) fn should_apply(
         &mut self,
         firing: Firing,
         effect: &Effect,
         incarnation: Option<u32>,
     ) -> bool {
-        if let Some(party) = starts(effect) {
+        if let Some(party) = started_party(effect) {
             let Some(held) = self.down.get_mut(&party) else {
                 return true;
             };
@@ -92,29 +96,28 @@ impl Holds {
         match effect {
             Effect::Resume { party } => {
                 let at = self
-                    .still
+                    .paused
                     .iter()
-                    .position(|(by, whom, _)| (by, whom) == (&firing, party));
-                at.is_some_and(|at| Some(self.still.swap_remove(at).2) == incarnation)
+                    .position(|(by, target_party, _)| (by, target_party) == (&firing, party));
+                at.is_some_and(|at| Some(self.paused.swap_remove(at).2) == incarnation)
             }
             Effect::Kill { node, .. } => {
-                let at = self
-                    .asked
-                    .iter()
-                    .position(|(by, whom, _)| (*by, *whom) == (firing, Party::Node(*node)));
+                let at = self.signalled.iter().position(|(by, target_party, _)| {
+                    (*by, *target_party) == (firing, Party::Node(*node))
+                });
                 at.is_none_or(|at| {
-                    self.asked
+                    self.signalled
                         .swap_remove(at)
                         .2
-                        .is_some_and(|life| Some(life) == incarnation)
+                        .is_some_and(|boot| Some(boot) == incarnation)
                 })
             }
             Effect::RestoreDisk { .. } => {
                 let at = self
-                    .void
+                    .skipped
                     .iter()
                     .position(|(by, end)| *by == firing && end == effect);
-                at.map(|at| self.void.swap_remove(at)).is_none()
+                at.map(|at| self.skipped.swap_remove(at)).is_none()
             }
             _ => true,
         }
@@ -143,30 +146,30 @@ mod tests {
     };
 
     #[test]
-    fn a_node_is_down_until_the_last_of_those_that_keep_it_down_ends() {
-        let mut holds = Holds::default();
-        holds.begun(ONE, &KILL, EffectResult::Started, Some(1), true);
-        holds.begun(TWO, &KILL, EffectResult::NoTarget, None, true);
+    fn node_stays_down_until_last_fault_ends() {
+        let mut holds = FaultHolds::default();
+        holds.record(ONE, &KILL, EffectResult::Started, Some(1), true);
+        holds.record(TWO, &KILL, EffectResult::NoTarget, None, true);
         assert!(
-            !holds.may_be_done(TWO, &BOOT, None),
-            "the first one keeps it down"
+            !holds.should_apply(TWO, &BOOT, None),
+            "the first fault keeps the node down"
         );
-        assert!(holds.may_be_done(ONE, &BOOT, None));
-        holds.begun(ONE, &KILL, EffectResult::Started, Some(2), true);
-        holds.begun(
+        assert!(holds.should_apply(ONE, &BOOT, None));
+        holds.record(ONE, &KILL, EffectResult::Started, Some(2), true);
+        holds.record(
             TWO,
             &Effect::Wipe { node: N1 },
             EffectResult::Started,
             None,
             true,
         );
-        assert!(!holds.may_be_done(ONE, &BOOT, None));
-        assert!(holds.may_be_done(TWO, &BOOT, None));
+        assert!(!holds.should_apply(ONE, &BOOT, None));
+        assert!(holds.should_apply(TWO, &BOOT, None));
     }
 
     #[test]
-    fn a_client_is_down_until_the_last_of_those_that_keep_it_down_ends() {
-        let (mut holds, client) = (Holds::default(), ClientId(1));
+    fn client_stays_down_until_last_fault_ends() {
+        let (mut holds, client) = (FaultHolds::default(), ClientId(1));
         let (end, start) = (
             Effect::EndClient {
                 client,
@@ -174,72 +177,87 @@ mod tests {
             },
             Effect::StartClient { client },
         );
-        holds.begun(ONE, &end, EffectResult::Started, None, true);
-        holds.begun(TWO, &end, EffectResult::NoTarget, None, true);
-        assert!(!holds.may_be_done(TWO, &start, None));
-        assert!(holds.may_be_done(ONE, &start, None));
+        holds.record(ONE, &end, EffectResult::Started, None, true);
+        holds.record(TWO, &end, EffectResult::NoTarget, None, true);
+        assert!(!holds.should_apply(TWO, &start, None));
+        assert!(holds.should_apply(ONE, &start, None));
     }
 
     #[test]
-    fn who_is_down_for_good_or_by_itself_may_be_booted_by_anybody() {
-        let mut holds = Holds::default();
-        holds.begun(ONE, &KILL, EffectResult::Started, Some(1), false);
-        assert!(holds.may_be_done(TWO, &BOOT, None));
+    fn any_fault_may_boot_node_without_scheduled_restart() {
+        let mut holds = FaultHolds::default();
+        holds.record(ONE, &KILL, EffectResult::Started, Some(1), false);
+        assert!(holds.should_apply(TWO, &BOOT, None));
     }
 
     #[test]
-    fn a_pause_ends_with_its_process_and_takes_back_no_other() {
-        let mut holds = Holds::default();
-        holds.begun(ONE, &PAUSE, EffectResult::NoTarget, None, false);
-        holds.begun(TWO, &PAUSE, EffectResult::Started, Some(1), false);
-        assert!(!holds.may_be_done(ONE, &RESUME, Some(1)), "it never began");
-        assert!(holds.may_be_done(TWO, &RESUME, Some(1)));
-        holds.begun(TWO, &PAUSE, EffectResult::Started, Some(1), false);
+    fn resume_applies_only_to_its_own_pause() {
+        let mut holds = FaultHolds::default();
+        holds.record(ONE, &PAUSE, EffectResult::NoTarget, None, false);
+        holds.record(TWO, &PAUSE, EffectResult::Started, Some(1), false);
         assert!(
-            !holds.may_be_done(TWO, &RESUME, Some(2)),
-            "who was paused is dead"
+            !holds.should_apply(ONE, &RESUME, Some(1)),
+            "the pause never started"
         );
-        assert!(!holds.may_be_done(TWO, &RESUME, Some(1)), "and it is over");
+        assert!(holds.should_apply(TWO, &RESUME, Some(1)));
+        holds.record(TWO, &PAUSE, EffectResult::Started, Some(1), false);
+        assert!(
+            !holds.should_apply(TWO, &RESUME, Some(2)),
+            "the paused process is dead"
+        );
+        assert!(
+            !holds.should_apply(TWO, &RESUME, Some(1)),
+            "the pause is already over"
+        );
     }
 
     #[test]
-    fn who_was_asked_to_end_is_killed_after_its_grace_unless_it_did() {
-        let mut holds = Holds::default();
+    fn signalled_process_is_killed_after_grace_unless_it_exited() {
+        let mut holds = FaultHolds::default();
         let stop = Effect::Stop {
             node: N1,
             signal: Signal::Terminate,
         };
-        holds.begun(ONE, &stop, EffectResult::Started, Some(1), true);
-        assert!(holds.may_be_done(ONE, &KILL, Some(1)), "it is still there");
-        holds.begun(ONE, &KILL, EffectResult::Started, Some(1), true);
-        assert!(holds.may_be_done(ONE, &BOOT, None));
-        holds.begun(ONE, &stop, EffectResult::Started, Some(2), false);
+        holds.record(ONE, &stop, EffectResult::Started, Some(1), true);
         assert!(
-            !holds.may_be_done(ONE, &KILL, Some(3)),
-            "it ended, and somebody started it"
+            holds.should_apply(ONE, &KILL, Some(1)),
+            "the process is still running"
         );
-        holds.begun(ONE, &stop, EffectResult::NoTarget, None, false);
-        assert!(!holds.may_be_done(ONE, &KILL, None), "it was down before");
-        assert!(holds.may_be_done(TWO, &KILL, Some(3)), "a kill of its own");
+        holds.record(ONE, &KILL, EffectResult::Started, Some(1), true);
+        assert!(holds.should_apply(ONE, &BOOT, None));
+        holds.record(ONE, &stop, EffectResult::Started, Some(2), false);
+        assert!(
+            !holds.should_apply(ONE, &KILL, Some(3)),
+            "the process exited and was restarted"
+        );
+        holds.record(ONE, &stop, EffectResult::NoTarget, None, false);
+        assert!(
+            !holds.should_apply(ONE, &KILL, None),
+            "the node was already down"
+        );
+        assert!(
+            holds.should_apply(TWO, &KILL, Some(3)),
+            "this kill belongs to another fault"
+        );
     }
 
     #[test]
-    fn what_was_spared_is_not_taken_back() {
-        let mut holds = Holds::default();
+    fn spared_disk_fault_is_not_reverted() {
+        let mut holds = FaultHolds::default();
         let change = DiskChange::Full { leaves: 0 };
         let end = Effect::RestoreDisk {
             node: N1,
             change: change.clone(),
         };
-        holds.begun(
+        holds.record(
             ONE,
             &Effect::DegradeDisk { node: N1, change },
             EffectResult::Spared,
             Some(1),
             false,
         );
-        assert!(holds.may_be_done(TWO, &end, Some(1)));
-        assert!(!holds.may_be_done(ONE, &end, Some(1)));
-        assert!(holds.may_be_done(ONE, &end, Some(1)));
+        assert!(holds.should_apply(TWO, &end, Some(1)));
+        assert!(!holds.should_apply(ONE, &end, Some(1)));
+        assert!(holds.should_apply(ONE, &end, Some(1)));
     }
 }

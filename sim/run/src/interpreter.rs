@@ -1,8 +1,8 @@
-//! The one interpreter of effects: it does them to the machine, and writes down what came of each.
+//! Applies effects to the machine and records their results. No other code applies effects.
 
 use crate::{
-    clients::Clients, damage::Damage, membership::Membership, quorum::QuorumMonitor, stage::Stage,
-    tempo::Tempo,
+    clients::Clients, context::RunContext, damage::Damage, load_factor::Tempo,
+    membership::Membership, quorum::QuorumMonitor,
 };
 use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, PowerLoss, Strike};
 use squall_history::{
@@ -11,11 +11,11 @@ use squall_history::{
 use std::sync::Arc;
 
 pub(crate) struct Interpreter {
-    pub(crate) stage: Arc<Stage>,
+    pub(crate) context: Arc<RunContext>,
     pub(crate) membership: Arc<Membership>,
     pub(crate) damage: Arc<Damage>,
     pub(crate) clients: Clients,
-    pub(crate) tempo: Arc<Tempo>,
+    pub(crate) load_factor: Arc<Tempo>,
     pub(crate) quorum: QuorumMonitor,
 }
 
@@ -30,17 +30,17 @@ fn if_done(done: bool, result: EffectResult) -> EffectResult {
 }
 
 impl Interpreter {
-    /// Does it. What came of it, where that is known at once.
+    /// Applies an effect. Returns its result, or `None` if the result is recorded separately.
     pub(crate) fn perform(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
         let result = self.apply(fault, effect.clone());
-        self.quorum.applied(&self.stage, &effect, result);
+        self.quorum.applied(&self.context, &effect, result);
         result
     }
 
     fn apply(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
         use Effect as E;
         let outcome = match effect {
-            // These write down themselves what comes of them.
+            // These effects record their own results.
             E::Admin { node, ask } => {
                 self.membership.administer(fault, node, ask);
                 return None;
@@ -85,22 +85,22 @@ impl Interpreter {
             }
             E::Http2 { party, change } => self.on_http2(party, change),
             E::Load { times } => {
-                self.tempo.quicken(times);
+                self.load_factor.push(times);
                 (vec![], Change::Load { times }, EffectResult::Started)
             }
             E::RestoreLoad { times } => {
-                self.tempo.take_back(times);
+                self.load_factor.remove(times);
                 (vec![], Change::Load { times }, EffectResult::Stopped)
             }
         };
         let (on, change, result) = outcome;
-        self.stage.tell(fault, on, change, result);
+        self.context.record_effect(fault, on, change, result);
         Some(result)
     }
 
     fn on_network(&self, effect: Effect) -> Outcome {
         use EffectResult::{Applied, Started, Stopped};
-        let (machine, host) = (&self.stage.machine, |party| self.stage.host(party));
+        let (machine, host) = (&self.context.machine, |party| self.context.host(party));
         match effect {
             Effect::Cut(links) => {
                 links
@@ -162,13 +162,13 @@ impl Interpreter {
                 machine.refuse(machine.node(node), false);
                 (on(node), Change::Refuse, Stopped)
             }
-            other => unreachable!("not of the network: {other:?}"),
+            other => unreachable!("expected a network effect, found {other:?}"),
         }
     }
 
     fn on_process(&self, fault: &FaultRef, effect: Effect) -> Outcome {
         use EffectResult::{Armed, NoTarget, NotHit, Started, Stopped};
-        let machine = &self.stage.machine;
+        let machine = &self.context.machine;
         match effect {
             Effect::Kill { node, power_loss } => {
                 let change =
@@ -210,11 +210,11 @@ impl Interpreter {
                 if_done(self.clients.start(client), Stopped),
             ),
             Effect::Pause { party } => {
-                let done = machine.pause(self.stage.host(party));
+                let done = machine.pause(self.context.host(party));
                 (vec![party], Change::Pause, if_done(done, Started))
             }
             Effect::Resume { party } => {
-                machine.resume(self.stage.host(party));
+                machine.resume(self.context.host(party));
                 (vec![party], Change::Pause, Stopped)
             }
             Effect::Arm { node, armed } => {
@@ -224,7 +224,7 @@ impl Interpreter {
                     hits: 0,
                 };
                 if matches!(armed.strike, Strike::Error(_)) {
-                    self.damage.fails(node);
+                    self.damage.add_error_fault(node);
                 }
                 machine.arm(machine.node(node), fault, armed);
                 (on(node), change, Armed)
@@ -232,7 +232,7 @@ impl Interpreter {
             Effect::Disarm { node, armed } => {
                 let hits = machine.disarm(machine.node(node), fault, &armed);
                 if matches!(armed.strike, Strike::Error(_)) {
-                    self.damage.fails_no_more(node);
+                    self.damage.remove_error_fault(node);
                 }
                 let how = armed.strike.to_string();
                 (
@@ -245,13 +245,13 @@ impl Interpreter {
                     if hits > 0 { Stopped } else { NotHit },
                 )
             }
-            other => unreachable!("not of a process: {other:?}"),
+            other => unreachable!("expected a process effect, found {other:?}"),
         }
     }
 
     fn on_disk(&self, effect: Effect) -> Outcome {
         use EffectResult::{Applied, NoTarget, Spared, Started, Stopped};
-        let (machine, damage) = (&self.stage.machine, &self.damage);
+        let (machine, damage) = (&self.context.machine, &self.damage);
         match effect {
             Effect::DegradeDisk {
                 node,
@@ -274,8 +274,8 @@ impl Interpreter {
             Effect::DegradeDisk { node, change } => {
                 let how = change.to_string();
                 match change {
-                    DiskChange::Errors { .. } => damage.fails(node),
-                    DiskChange::Misdirect { .. } => damage.may_be_damaged(node),
+                    DiskChange::Errors { .. } => damage.add_error_fault(node),
+                    DiskChange::Misdirect { .. } => damage.mark_possibly_damaged(node),
                     DiskChange::Slow(_) | DiskChange::Full { .. } => {}
                 }
                 machine.worsen_disk(machine.node(node), change);
@@ -284,7 +284,7 @@ impl Interpreter {
             Effect::RestoreDisk { node, change } => {
                 machine.mend_disk(machine.node(node), &change);
                 if matches!(change, DiskChange::Errors { .. }) {
-                    damage.fails_no_more(node);
+                    damage.remove_error_fault(node);
                 }
                 (
                     on(node),
@@ -304,7 +304,7 @@ impl Interpreter {
                         NoTarget,
                     ),
                     Some(how) => {
-                        damage.is_damaged(node);
+                        damage.mark_damaged(node);
                         (on(node), Change::Damage { how }, Applied)
                     }
                 }
@@ -312,19 +312,19 @@ impl Interpreter {
             Effect::Wipe { node } => {
                 machine.end(machine.node(node), Some(PowerLoss::Chance));
                 machine.wipe_disk(machine.node(node));
-                damage.is_damaged(node);
+                damage.mark_damaged(node);
                 (on(node), Change::Wipe, Started)
             }
-            other => unreachable!("not of a disk: {other:?}"),
+            other => unreachable!("expected a disk effect, found {other:?}"),
         }
     }
 
     fn on_http2(&self, party: Party, change: Http2Change) -> Outcome {
         use EffectResult::{Applied, Started, Stopped};
         let count = self
-            .stage
+            .context
             .machine
-            .change_http2(self.stage.host(party), change)
+            .change_http2(self.context.host(party), change)
             .map(|count| count as u64);
         let result = match change {
             Http2Change::Drain { .. } | Http2Change::Cancel => if_done(count > Some(0), Applied),
@@ -341,7 +341,8 @@ impl Interpreter {
         )
     }
 
-    /// Clocks go wrong, or right; what that makes of the promise that the monotonic one keeps is written down.
+    /// Changes a clock. For a node's monotonic clock, this also records the new error bound for the
+    /// checkers.
     fn change_clock(&self, party: Party, change: ClockChange) {
         let bound = match change {
             ClockChange::Wall(_) => None,
@@ -358,11 +359,11 @@ impl Interpreter {
                 leapt: 0,
             }),
         };
-        self.stage
+        self.context
             .machine
-            .change_clock(self.stage.host(party), change);
+            .change_clock(self.context.host(party), change);
         if let (Some(saw), Party::Node(node)) = (bound, party) {
-            self.stage.record(EntryKind::Node { node, saw });
+            self.context.record(EntryKind::Node { node, saw });
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Tracks the paths by which data can legitimately move in a run: messages and disk reads.
 //!
-//! All nodes run in one OS process, so statics and thread-locals are shared by them and survive a simulated restart. The events recorded
-//! here let reports warn of that, and let checkers tell when results can only be explained by it.
+//! All nodes run in one OS process, so statics and thread-locals are shared by them and survive a
+//! simulated restart. The events recorded here let reports warn of that, and let checkers tell when
+//! results can only be explained by it.
 
 use squall_history::{
     ClientId, EntryKind, Event, EventKind, NodeId, Observation, SimTime, Subject,
@@ -12,7 +13,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-/// Recorded at the end of a run for each node that was restarted and never read its disk afterwards.
+/// Recorded at the end of a run for each node that was restarted and never read its disk
+/// afterwards.
 pub static RESTART_WITHOUT_DISK_READ: EventKind = EventKind {
     name: "restart-without-disk-read",
     subject: Some(Subject::Node),
@@ -26,7 +28,8 @@ pub static NO_PEER_MESSAGES: EventKind = EventKind {
     about: "the nodes exchanged no messages",
 };
 
-/// Recorded with [`NO_PEER_MESSAGES`] if clients chose nodes themselves, and so may have carried data between them.
+/// Recorded with [`NO_PEER_MESSAGES`] if clients chose nodes themselves, and so may have carried
+/// data between them.
 pub static CLIENT_SIDE_ROUTING: EventKind = EventKind {
     name: "client-side-routing",
     subject: None,
@@ -34,10 +37,10 @@ pub static CLIENT_SIDE_ROUTING: EventKind = EventKind {
 };
 
 #[derive(Default)]
-struct Seen {
+struct IoState {
     /// The node that each client was last directed to.
     targets: BTreeMap<ClientId, NodeId>,
-    /// How many times each client has written to a connection.
+    /// The number of times each client has written to a connection.
     sends: BTreeMap<ClientId, u64>,
     restarted: BTreeSet<NodeId>,
     read_after_restart: BTreeSet<NodeId>,
@@ -49,7 +52,7 @@ pub(crate) struct IoTracker {
     nodes: u32,
     /// The tap of a trace or a capture, which receives everything too.
     next: Option<Arc<dyn Tap>>,
-    seen: Mutex<Seen>,
+    seen: Mutex<IoState>,
 }
 
 impl IoTracker {
@@ -61,11 +64,11 @@ impl IoTracker {
         }
     }
 
-    fn seen(&self) -> MutexGuard<'_, Seen> {
+    fn seen(&self) -> MutexGuard<'_, IoState> {
         self.seen.lock().expect("this mutex is never poisoned")
     }
 
-    /// Takes note of a history entry.
+    /// Updates the tracked state with a history entry.
     pub(crate) fn observe(&self, what: &EntryKind) {
         match what {
             EntryKind::Asks { client, node } => _ = self.seen().targets.insert(*client, *node),
@@ -91,12 +94,12 @@ impl IoTracker {
         }
     }
 
-    /// How many times the client has written to a connection.
+    /// Returns how many times the client has written to a connection.
     pub(crate) fn sends(&self, client: ClientId) -> u64 {
         self.seen().sends.get(&client).copied().unwrap_or(0)
     }
 
-    /// The events to record at the end of the run.
+    /// Returns the events to record at the end of the run.
     pub(crate) fn findings(&self) -> Vec<EntryKind> {
         let seen = self.seen();
         let event = |kind: &'static EventKind, node| EntryKind::Event {

@@ -1,43 +1,119 @@
-//! The run of a plan on a simulated machine: boot, load, faults, heal, liveness, final reads.
+//! Runs a plan on a simulated machine and records its history.
 //!
-//! ```text
-//!   director ─► faults: the agenda, and its one interpreter of effects ─► heal ─► settle
-//!      │           │                                                        │
-//!      │           └── damage: the budget, and what was done ── membership: who is there, who may be asked
-//!      └── driver: the clients                   stage: the machine, the recorder, the plan
+//! [`run`] boots the nodes, applies the load and the faults, heals the cluster, waits for it to
+//! recover, and performs the final reads. The other `run_*` functions also trace the run or stop it
+//! early. A [`Pack`] supplies everything that is specific to the system under test. [`Driver`] runs
+//! the clients, and also works in real time against a real cluster.
+//!
+//! # Example
+//!
+//! This implements a minimal pack and runs one seed of a scenario. Its nodes are idle and its
+//! client responds by itself. A real client would send each operation to a node.
+//!
 //! ```
+//! use squall_env::Env;
+//! use squall_history::{Answer, Dialect, Op, Outcome};
+//! use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, SimEnv};
+//! use squall_scenario::{Gives, Vocabulary, workloads::WorkloadKind};
+//! use std::{sync::Arc, time::Duration};
+//! # use squall_scenario::testing::Notes;
 //!
-//! Arrows go down only: each part owns its state, and is given the parts below it.
+//! struct Example;
+//!
+//! impl Pack for Example {
+//!     fn name(&self) -> &'static str {
+//!         "example"
+//!     }
+//!
+//!     fn about(&self) -> &'static str {
+//!         "a service that acknowledges everything"
+//!     }
+//!
+//!     fn gives(&self) -> Gives {
+//!         Gives::NOTHING
+//!     }
+//!
+//!     fn workloads(&self) -> &'static [WorkloadKind] {
+//!         // `Notes` is a workload type that generates reads and writes.
+//!         const WORKLOADS: &[WorkloadKind] = &[WorkloadKind::of::<Notes>()];
+//!         WORKLOADS
+//!     }
+//!
+//!     fn checkers(&self) -> &'static [Checker] {
+//!         &[]
+//!     }
+//!
+//!     fn dialect(&self) -> Dialect {
+//!         Dialect::UNTYPED
+//!     }
+//!
+//!     fn boot(&self, _node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
+//!         Box::pin(std::future::pending())
+//!     }
+//!
+//!     fn client(&self, _client: ClientContext) -> Box<dyn Client> {
+//!         Box::new(ExampleClient)
+//!     }
+//! }
+//!
+//! struct ExampleClient;
+//!
+//! impl Client for ExampleClient {
+//!     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
+//!         Box::pin(async {
+//!             SimEnv::sleep(Duration::from_millis(10)).await;
+//!             Outcome::Ok(Answer { output: "done", position: None }).untyped()
+//!         })
+//!     }
+//! }
+//!
+//! let yaml = "
+//! format: 1
+//! name: example
+//! duration: 2s
+//! workloads: [{ notes: { clients: 2 } }]
+//! faults: [{ at: 1s, restart: { target: n1 } }]
+//! ";
+//! let vocabulary = Vocabulary { services: vec![Arc::new(squall_run::service(&Example))] };
+//! let scenario = squall_scenario::parse("example", yaml, &vocabulary).unwrap();
+//! let plan = squall_scenario::plan(&scenario, 1);
+//!
+//! let first = squall_run::run(&plan, Arc::new(Example))?;
+//! let second = squall_run::run(&plan, Arc::new(Example))?;
+//! assert!(!first.history.is_empty());
+//! assert_eq!(first.digest, second.digest);
+//! # Ok::<(), squall_run::RunError>(())
+//! ```
 
 mod agenda;
-mod asker;
 mod capture;
 mod clients;
+mod context;
 mod damage;
 mod director;
 mod driver;
 mod events;
 mod faults;
 mod heal;
+mod history_sink;
 mod holds;
 mod interpreter;
 mod io_tracker;
+mod load_factor;
 mod membership;
-mod otherwise;
+mod op_queue;
+mod overrides;
 mod pace;
 mod pack;
-mod pen;
 mod progress;
 mod quorum;
 mod recorder;
 mod service_events;
 mod session;
 mod settle;
-mod stage;
-mod tempo;
+mod target_tracker;
 mod timeouts;
 mod trace;
-mod whom;
 mod write_recovery;
 
 pub use director::{
@@ -45,17 +121,17 @@ pub use director::{
     run_traced_until, run_while,
 };
 pub use driver::Driver;
+pub use history_sink::Pen;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
-pub use otherwise::Otherwise;
+pub use load_factor::Tempo;
+pub use overrides::Otherwise;
 pub use pack::{
     AtOnce, BoxFuture, Client, ClientContext, Connect, Newcomer, NodeContext, OwnModel, Pack,
     RealContext, Reporter, StreamSink, service,
 };
-pub use pen::Pen;
 pub use recorder::{ContinueFn, HISTORY_MAX};
 pub use service_events::{Leftovers, ServiceEvents};
-pub use tempo::Tempo;
-pub use whom::Whom;
+pub use target_tracker::Whom;
 
 pub use squall_effect::Spared;
 pub use squall_judge::Checker;

@@ -1,8 +1,9 @@
-//! Who is there: the nodes that found the cluster, those that join it, those that are asked to leave; how they are booted and asked.
+//! Boots nodes and tracks the cluster's membership: the initial nodes, those that join and those
+//! that are removed. Also sends admin requests to nodes.
 
 use crate::{
-    pack::{Access, NodeContext, Pack, Reporter},
-    stage::Stage,
+    context::RunContext,
+    pack::{NodeContext, NodeHooks, Pack, Reporter},
 };
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
@@ -20,14 +21,14 @@ use std::{
     },
 };
 
-/// Where every node listens.
+/// The port on which every node listens.
 const PORT: u16 = 2379;
 
-/// How many nodes may join at the most, whatever a plan's faults ask for: later faults find no target.
-const NEWCOMERS_MAX: u32 = 12;
+/// The maximum number of nodes that may join during a run. Further `grow` effects find no target.
+const RESERVE_NODES_MAX: u32 = 12;
 
-/// How many hosts are kept for nodes that join.
-pub(crate) fn newcomers(plan: &Plan) -> u32 {
+/// Returns the number of hosts to reserve for nodes that join.
+pub(crate) fn reserve_nodes(plan: &Plan) -> u32 {
     let times = |fault: &PlannedFault| {
         if let Start::On(wait) = fault.start {
             wait.repeat
@@ -35,30 +36,30 @@ pub(crate) fn newcomers(plan: &Plan) -> u32 {
             1
         }
     };
-    let asked = plan.planned_faults().iter().fold(0u32, |sum, f| {
+    let requested = plan.planned_faults().iter().fold(0u32, |sum, f| {
         sum.saturating_add(f.fault.newcomers().saturating_mul(times(f)))
     });
-    asked.min(NEWCOMERS_MAX)
+    requested.min(RESERVE_NODES_MAX)
 }
 
 pub(crate) struct Membership {
-    stage: Arc<Stage>,
+    context: Arc<RunContext>,
     pack: Arc<dyn Pack>,
-    /// Those that found the cluster.
+    /// The cluster's initial nodes.
     founders: BTreeMap<NodeId, SocketAddr>,
-    /// Those, and those that may join.
+    /// The initial nodes and the reserve nodes.
     hosts: BTreeMap<NodeId, SocketAddr>,
-    /// How many of those that may join were started.
+    /// The number of reserve nodes that have been started.
     joined: AtomicU32,
-    /// Who was asked to leave.
+    /// The nodes whose removal has been requested.
     leaving: Mutex<BTreeSet<NodeId>>,
-    access: BTreeMap<NodeId, Arc<Mutex<Access>>>,
+    hooks: BTreeMap<NodeId, Arc<Mutex<NodeHooks>>>,
 }
 
 impl Membership {
-    pub(crate) fn new(stage: Arc<Stage>, pack: Arc<dyn Pack>) -> Membership {
-        let (machine, size) = (&stage.machine, stage.plan.nodes());
-        let ids = (1..=size + newcomers(&stage.plan)).map(NodeId);
+    pub(crate) fn new(context: Arc<RunContext>, pack: Arc<dyn Pack>) -> Membership {
+        let (machine, size) = (&context.machine, context.plan.nodes());
+        let ids = (1..=size + reserve_nodes(&context.plan)).map(NodeId);
         let hosts: BTreeMap<NodeId, SocketAddr> = ids
             .clone()
             .map(|id| (id, machine.addr(machine.node(id), PORT)))
@@ -68,190 +69,196 @@ impl Membership {
             .filter(|(id, _)| id.0 <= size)
             .map(|(id, addr)| (*id, *addr))
             .collect();
-        let access = ids.map(|id| (id, Arc::default())).collect();
+        let hooks = ids.map(|id| (id, Arc::default())).collect();
         Membership {
-            stage,
+            context,
             pack,
             founders,
             hosts,
             joined: AtomicU32::new(0),
             leaving: Mutex::default(),
-            access,
+            hooks,
         }
     }
 
     fn leaving(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
-        self.leaving.lock().expect("no panic under this lock")
+        self.leaving.lock().expect("this mutex is never poisoned")
     }
 
-    /// Every node that there is or may be, and where it listens.
+    /// Returns the address of every node, including the reserve nodes.
     pub(crate) fn hosts(&self) -> &BTreeMap<NodeId, SocketAddr> {
         &self.hosts
     }
 
-    /// Those that found the cluster.
+    /// Returns the cluster's initial nodes.
     pub(crate) fn founders(&self) -> Vec<NodeId> {
         self.founders.keys().copied().collect()
     }
 
-    /// Starts a node, if none runs there.
+    /// Starts a node, unless it is already running.
     pub(crate) fn boot(&self, id: NodeId) {
-        let machine = &self.stage.machine;
+        let machine = &self.context.machine;
         let host = machine.node(id);
         if machine.is_running(host) {
             return;
         }
-        let access = self.access[&id].clone();
-        *access.lock().expect("no panic under this lock") = Access::default();
+        let hooks = self.hooks[&id].clone();
+        *hooks.lock().expect("this mutex is never poisoned") = NodeHooks::default();
         machine.boot(host, |process| {
             self.pack.boot(NodeContext {
                 id,
                 members: self.founders.clone(),
                 hosts: self.hosts.clone(),
                 joins: !self.founders.contains_key(&id) || machine.was_wiped(host),
-                cluster: self.stage.plan.cluster.clone(),
+                cluster: self.context.plan.cluster.clone(),
                 net: SimNet::current(),
                 disk: SimDisk::current(),
                 reporter: Reporter {
-                    stage: self.stage.clone(),
+                    context: self.context.clone(),
                     node: id,
                     incarnation: process.incarnation,
                 },
-                access,
+                hooks,
             })
         });
     }
 
-    /// Every node that was ever started.
+    /// Returns every node that has been started.
     pub(crate) fn started(&self) -> Vec<NodeId> {
         let count = self.founders.len() + self.joined.load(Ordering::Relaxed) as usize;
         self.hosts.keys().copied().take(count).collect()
     }
 
-    /// Those of them that belong to the cluster now, as far as anybody told.
+    /// Returns the started nodes that are in the last reported membership, or all of them if none
+    /// was reported.
     pub(crate) fn members(&self) -> Vec<NodeId> {
-        let told = self.stage.recorder.members();
+        let reported = self.context.recorder.members();
         self.started()
             .into_iter()
-            .filter(|id| told.as_ref().is_none_or(|members| members.contains(id)))
+            .filter(|id| reported.as_ref().is_none_or(|members| members.contains(id)))
             .collect()
     }
 
-    /// Whether the cluster has let it go.
+    /// Returns whether the last reported membership excludes `node`.
     pub(crate) fn has_left(&self, node: NodeId) -> bool {
-        self.stage
+        self.context
             .recorder
             .members()
             .is_some_and(|members| !members.contains(&node))
     }
 
-    /// Who votes, as far as anybody told.
+    /// Returns the last reported voters, or the initial nodes if none were reported.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
-        let told = self.stage.recorder.voters();
-        if told.is_empty() {
+        let reported = self.context.recorder.voters();
+        if reported.is_empty() {
             self.founders.keys().copied().collect()
         } else {
-            told
+            reported
         }
     }
 
-    /// Whether a change is, or was, under way: it may need other quorums than the members that were told last.
+    /// Returns whether a membership change has ever been requested. If so, the quorums may differ
+    /// from those of the last reported membership.
     pub(crate) fn is_changing(&self) -> bool {
         self.joined.load(Ordering::Relaxed) > 0 || !self.leaving().is_empty()
     }
 
-    /// Who was asked to leave, by the ids of the system.
-    pub(crate) fn asked_to_leave(&self) -> Voters {
+    /// Returns the ids of the nodes whose removal has been requested.
+    pub(crate) fn leaving_voters(&self) -> Voters {
         self.leaving().iter().map(|id| u64::from(id.0)).collect()
     }
 
-    /// A new node starts, and the cluster is asked to take it in.
+    /// Starts the next reserve node, and requests that the cluster add it.
     pub(crate) fn grow(&self, fault: &FaultRef) {
         let joined = self.joined.load(Ordering::Relaxed) as usize;
         let Some((&node, _)) = self.hosts.iter().nth(self.founders.len() + joined) else {
             return self
-                .stage
-                .tell(fault, vec![], Change::Join, EffectResult::NoTarget);
+                .context
+                .record_effect(fault, vec![], Change::Join, EffectResult::NoTarget);
         };
         self.joined.fetch_add(1, Ordering::Relaxed);
         self.boot(node);
-        self.stage.tell(
+        self.context.record_effect(
             fault,
             vec![Party::Node(node)],
             Change::Join,
             EffectResult::Applied,
         );
-        self.ask_cluster(fault, node, Admin::AddMember { node });
+        self.request_change(fault, node, Admin::AddMember { node });
     }
 
-    /// The cluster is asked to let a node go.
+    /// Requests that the cluster remove a node.
     pub(crate) fn shrink(&self, fault: &FaultRef, node: NodeId) {
         self.leaving().insert(node);
-        self.ask_cluster(fault, node, Admin::RemoveMember { node });
+        self.request_change(fault, node, Admin::RemoveMember { node });
     }
 
-    /// Asks something about a node of the leader, or of whoever else is up: every node passes it on.
-    fn ask_cluster(&self, fault: &FaultRef, about: NodeId, ask: Admin) {
-        let machine = &self.stage.machine;
+    /// Sends a request concerning the node `about` to the leader, or else to any other running
+    /// member, which forwards it.
+    fn request_change(&self, fault: &FaultRef, about: NodeId, request: Admin) {
+        let machine = &self.context.machine;
         let up = |id: &NodeId| *id != about && machine.is_running(machine.node(*id));
         match self
-            .stage
+            .context
             .recorder
             .leader()
             .filter(up)
             .or_else(|| self.members().into_iter().find(up))
         {
-            Some(node) => self.administer(fault, node, ask),
+            Some(node) => self.administer(fault, node, request),
             None => {
                 let change = Change::Admin {
-                    ask: ask.to_string(),
+                    ask: request.to_string(),
                     said: Some("nobody is up to ask".to_string()),
                 };
-                self.stage
-                    .tell(fault, vec![], change, EffectResult::NoTarget);
+                self.context
+                    .record_effect(fault, vec![], change, EffectResult::NoTarget);
             }
         }
     }
 
-    /// Asks a node's administration interface; its answer is written down when it comes.
-    pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, ask: Admin) {
-        let process = self.stage.machine.process(self.stage.machine.node(node));
-        let asked = self
-            .access(node)
+    /// Sends a request to a node's admin handler, and records the result when it arrives.
+    pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, request: Admin) {
+        let process = self
+            .context
+            .machine
+            .process(self.context.machine.node(node));
+        let pending = self
+            .hooks(node)
             .administrator
             .as_ref()
-            .map(|administrator| administrator(ask.clone()));
+            .map(|administrator| administrator(request.clone()));
         let on = vec![Party::Node(node)];
-        let change = move |said: Option<&str>| Change::Admin {
-            ask: ask.to_string(),
-            said: said.map(str::to_string),
+        let change = move |message: Option<&str>| Change::Admin {
+            ask: request.to_string(),
+            said: message.map(str::to_string),
         };
-        match (process, asked) {
-            (None, _) => self.stage.tell(
+        match (process, pending) {
+            (None, _) => self.context.record_effect(
                 fault,
                 on,
                 change(Some("it is down")),
                 EffectResult::NoTarget,
             ),
-            (Some(_), None) => self.stage.tell(
+            (Some(_), None) => self.context.record_effect(
                 fault,
                 on,
                 change(Some("it has no administration, or not yet")),
                 EffectResult::NoTarget,
             ),
-            (Some(process), Some(asked)) => {
-                self.stage
-                    .tell(fault, on.clone(), change(None), EffectResult::Asked);
-                let (stage, fault) = (self.stage.clone(), fault.clone());
+            (Some(process), Some(pending)) => {
+                self.context
+                    .record_effect(fault, on.clone(), change(None), EffectResult::Asked);
+                let (context, fault) = (self.context.clone(), fault.clone());
                 drop(process.spawn(async move {
-                    let (said, result) = match asked.await {
+                    let (message, result) = match pending.await {
                         Ok(()) => (None, EffectResult::Applied),
-                        Err(why) => (Some(why), EffectResult::Refused),
+                        Err(reason) => (Some(reason), EffectResult::Refused),
                     };
-                    stage.record(EntryKind::Effect(Box::new(Effect {
+                    context.record(EntryKind::Effect(Box::new(Effect {
                         fault,
                         on,
-                        change: change(said.as_deref()),
+                        change: change(message.as_deref()),
                         result,
                     })));
                 }));
@@ -259,20 +266,23 @@ impl Membership {
         }
     }
 
-    fn access(&self, node: NodeId) -> MutexGuard<'_, Access> {
-        self.access[&node].lock().expect("no panic under this lock")
+    fn hooks(&self, node: NodeId) -> MutexGuard<'_, NodeHooks> {
+        self.hooks[&node]
+            .lock()
+            .expect("this mutex is never poisoned")
     }
 
-    /// What every node holds now.
+    /// Returns the current state of every running node, and the unsynced files of every started
+    /// one.
     pub(crate) fn holdings(&self) -> Holdings {
-        let machine = &self.stage.machine;
+        let machine = &self.context.machine;
         let started = self.started().into_iter();
         let running = started
             .clone()
             .filter(|id| machine.is_running(machine.node(*id)));
         Holdings {
             services: running
-                .filter_map(|id| Some((id, self.access(id).look.as_ref()?())))
+                .filter_map(|id| Some((id, self.hooks(id).inspector.as_ref()?())))
                 .collect(),
             not_durable: started
                 .map(|id| (id, machine.not_durable(machine.node(id))))
@@ -281,13 +291,14 @@ impl Membership {
         }
     }
 
-    /// What each running member holds; `None` from one that cannot tell (yet).
-    pub(crate) fn finals(&self) -> Vec<(NodeId, Option<Vec<Observation>>)> {
-        let (members, machine) = (self.members(), &self.stage.machine);
+    /// Returns the final state of each running member, or `None` for a member that has not
+    /// registered a probe.
+    pub(crate) fn final_states(&self) -> Vec<(NodeId, Option<Vec<Observation>>)> {
+        let (members, machine) = (self.members(), &self.context.machine);
         let is_up = |id: &NodeId| members.contains(id) && machine.is_running(machine.node(*id));
-        let running = self.access.keys().copied().filter(is_up);
+        let running = self.hooks.keys().copied().filter(is_up);
         running
-            .map(|id| (id, self.access(id).probe.as_ref().map(|probe| probe())))
+            .map(|id| (id, self.hooks(id).probe.as_ref().map(|probe| probe())))
             .collect()
     }
 }

@@ -1,9 +1,9 @@
-//! When a client asks next.
+//! Computes when a client's next operation is due.
 
 use squall_env::LocalInstant;
 use squall_scenario::workloads::Pace;
 
-/// A pace this many times as fast; what has a time of its own keeps it.
+/// Returns `pace` sped up by a factor of `times`. Operations at a fixed time are unaffected.
 pub(crate) fn faster(pace: Pace, times: u32) -> Pace {
     match pace {
         Pace::AfterLast(pause) => Pace::AfterLast(pause / times.max(1)),
@@ -12,7 +12,8 @@ pub(crate) fn faster(pace: Pace, times: u32) -> Pace {
     }
 }
 
-/// When an operation is due.
+/// Returns the time at which an operation is due. `begun` is when the client first started.
+/// `started` and `ended` refer to its previous operation.
 pub(crate) fn due(
     pace: Pace,
     begun: LocalInstant,

@@ -1,9 +1,10 @@
-//! What a service is to a run: its pack.
+//! The [`Pack`] trait, which connects a system under test to the simulator, and the types that it
+//! uses.
 
 use crate::{
-    pen::Pen,
-    service_events::{Leftovers, Nothing, ServiceEvents},
-    stage::Stage,
+    context::RunContext,
+    history_sink::Pen,
+    service_events::{Leftovers, NoOp, ServiceEvents},
 };
 use squall_effect::Signal;
 use squall_history::{
@@ -29,142 +30,215 @@ use std::{
     time::Duration,
 };
 
-/// A future that the world runs on a node or a client.
+/// A boxed future that runs on a node or a client.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// Everything about a service, in one column: what its clients ask, what it promises, how it is booted and asked.
+/// Everything that is specific to one system under test: its nodes, clients, workloads and
+/// checkers.
+///
+/// This is the low-level way to add a system. For an ordinary tokio service, `squall-harness`
+/// builds the pack for you. The [crate documentation](crate) has a minimal implementation, and
+/// `squall-primary-backup` is a small complete one.
+///
+/// # Required methods
+///
+/// * [`name`](Pack::name) and [`about`](Pack::about) identify the system.
+/// * [`workloads`](Pack::workloads) generate operations, and [`checkers`](Pack::checkers) test the
+///   resulting history.
+/// * [`dialect`](Pack::dialect) reads saved histories.
+/// * [`boot`](Pack::boot) starts a node, and [`client`](Pack::client) creates a client.
+///
+/// Most packs should also override [`gives`](Pack::gives), whose default claims every capability,
+/// and [`leftovers`](Pack::leftovers), without which there are no final reads.
+///
+/// # Order of calls in a run
+///
+/// 1. `boot` is called for each initial node, and again whenever a node restarts or joins.
+/// 2. `client` is called for each client. Operations go to [`Client::call`], one at a time per
+///    client, while the plan's faults are applied.
+/// 3. All faults end at the heal. The load continues until every client has completed an operation
+///    or the recovery deadline passes.
+/// 4. A new client performs the final reads from `leftovers`.
+/// 5. The probes registered with [`NodeContext::on_probe`] are polled until the replicas agree or a
+///    deadline passes, and their results are recorded.
+///
+/// # Determinism
+///
+/// A run must depend only on its plan. Nodes and clients must get time, tasks and randomness from
+/// [`SimEnv`](crate::SimEnv), and do their I/O through [`SimNet`] and [`SimDisk`]. One pack serves
+/// all nodes and many runs, so keep a node's state in the future that `boot` returns. State in the
+/// pack or in a static would survive a crash and be shared between nodes.
 pub trait Pack: Send + Sync {
-    /// The name that scenarios use.
+    /// Returns the name by which scenarios select this system.
     fn name(&self) -> &'static str;
 
-    /// One sentence.
+    /// Returns a one-sentence description of the system.
     fn about(&self) -> &'static str;
 
-    /// What it has besides: a scenario that waits for what it has not is a mistake.
+    /// Returns the optional features that the system supports. A scenario that needs any other
+    /// feature is rejected before it runs. The default claims all of them.
     fn gives(&self) -> Gives {
         Gives::EVERYTHING
     }
 
-    /// What its clients may ask.
+    /// Returns the kinds of workload that scenarios can use with this system.
     fn workloads(&self) -> &'static [WorkloadKind];
 
-    /// What it promises, beside what every service does ([`squall_judge::GENERAL`]).
+    /// Returns the system's own checkers. They run in addition to [`squall_judge::GENERAL`].
     fn checkers(&self) -> &'static [Checker];
 
-    /// How its own data is read from histories.
+    /// Returns the codec that decodes the system's operations, results and stream events from a
+    /// saved history.
     fn dialect(&self) -> Dialect;
 
-    /// What may happen in it, beside what may happen in any service.
+    /// Returns the system's own events, which scenarios can use in `when` and `sometimes` in
+    /// addition to the general ones. [`Pack::service_events`] must detect them.
     fn events(&self) -> &'static [EventInfo] {
         &[]
     }
 
-    /// The client that has what only one of them can have, where there is such a thing.
+    /// Describes the fault target for the client that holds an exclusive resource, such as a lock.
+    /// Returns `None` if the system has no such resource. [`ServiceEvents::holder`] identifies that
+    /// client during a run.
     fn holder(&self) -> Option<&'static Holder> {
         None
     }
 
-    /// What finds [`Pack::events`] and the [`Pack::holder`] in a history that is being made.
+    /// Creates the tracker that detects [`Pack::events`] and the [`Pack::holder`] while the history
+    /// is recorded. It is called once per run.
     fn service_events(&self) -> Box<dyn ServiceEvents> {
-        Box::new(Nothing)
+        Box::new(NoOp)
     }
 
-    /// The bugs that can be planted in it.
+    /// Returns the planted bugs that scenarios can enable. The system checks for them with
+    /// [`Env::bug`](squall_env::Env::bug).
     fn bugs(&self) -> Vec<Named> {
         vec![]
     }
 
-    /// The seams of its code, at which a fault may strike.
+    /// Returns the failpoints that faults can arm. The system marks them with
+    /// [`Env::failpoint`](squall_env::Env::failpoint).
     fn failpoints(&self) -> &'static [Failpoint] {
         &[]
     }
 
-    /// What is looked at once more when the load is over.
+    /// Creates the tracker that chooses the final reads, which verify the system's data after the
+    /// load has stopped. It is called once per run. The default performs no reads.
     fn leftovers(&self) -> Box<dyn Leftovers> {
-        Box::new(Nothing)
+        Box::new(NoOp)
     }
 
-    /// What its gRPC messages consist of, for traces: without it, they are told by the numbers of their fields.
+    /// Returns the schema of the system's gRPC messages. Without one, traces show field numbers
+    /// instead of names.
     fn schema(&self) -> Option<Schema> {
         None
     }
 
-    /// Its operations as calls, as models of any history read them; `None`: they have no such form.
+    /// Returns a function that converts a history to the generic form that the service-independent
+    /// linearizability models read. That function returns `None` if the operations have no such
+    /// form, as the default always does.
     fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
         |_| None
     }
 
-    /// Who owned what, and when, as a history tells it: for pictures.
+    /// Returns a function that extracts from a history the periods in which a resource had an
+    /// owner, for the timelines in reports.
     fn owners(&self) -> fn(&View<'_>) -> Vec<Ownership> {
         |_| vec![]
     }
 
-    /// States in one plain sentence the rule that a violation breaks, for reports. `kind` is the kind of the checker's witness.
-    /// With `None`, reports use the checker's description.
+    /// Returns one plain sentence that states the rule broken by a violation, for reports.
+    /// `checker` is the checker's name, and `kind` is the kind of its witness. With `None`, reports
+    /// use the checker's description.
     fn rule(&self, _checker: &str, _kind: &str) -> Option<&'static str> {
         None
     }
 
-    /// A model of its own, of everything that its clients ask.
+    /// Returns the system's own model of all its operations, for `squall check --model`.
     fn model(&self) -> Option<&'static OwnModel> {
         None
     }
 
-    /// Sets up what every run needs and none changes, such as tables. A sweep calls it once in the process from which its runs are forked;
-    /// what is not set up here, each run sets up for itself. It must start no threads: the runs are not forked then.
+    /// Initializes immutable data that all runs share, such as lookup tables.
+    ///
+    /// A sweep calls this once, in the process from which it forks its runs. It is only an
+    /// optimization, so each run must still be able to initialize the data itself. It must not
+    /// start threads, because the sweep cannot fork after that.
     fn prepare(&self) {}
 
-    /// Whether a run leaves nothing in its process that a later one can notice: no static that changes, no thread. A sweep then makes several
-    /// runs in one process, which saves about a tenth of their time. If that is not true, `--recheck` reports runs that differ.
+    /// Returns true if a run leaves no state in its OS process that a later run could observe, such
+    /// as a modified static or a thread.
+    ///
+    /// A sweep then executes several runs per process, which saves about 10 % of their time. If the
+    /// claim is wrong, `--recheck` reports runs that differ.
     fn may_share_process(&self) -> bool {
         false
     }
 
-    /// Whether runs track messages and disk reads, for [`StreamSink::sends`], [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and
+    /// Returns whether runs track messages and disk reads, for [`StreamSink::sends`],
+    /// [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and
     /// [`RESTART_WITHOUT_DISK_READ`](crate::RESTART_WITHOUT_DISK_READ).
     fn tracks_io(&self) -> bool {
         false
     }
 
-    /// The life of one process of a node, on that node. It ends when the node does; an error is the
-    /// node's own refusal to go on.
+    /// Returns the main future of a node's process. It is called inside the new process at every
+    /// boot.
+    ///
+    /// The process exits when the future completes, and an `Err` is recorded as a fatal exit. If
+    /// the node is killed, the future and all tasks that it spawned are dropped. Only the disk
+    /// survives a restart.
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>>;
 
-    /// A client, on a client host.
+    /// Creates a client. It is called inside the client's process.
+    ///
+    /// A client may be created several times in one run: after it is killed, when its options
+    /// change at the heal, and for the final reads.
     fn client(&self, client: ClientContext) -> Box<dyn Client>;
 
-    /// A client of a cluster that really runs; `None` of a service that cannot be recorded.
+    /// Creates a client of a real cluster, for `squall record`. Returns `None` if the system does
+    /// not support recording, which is the default.
     fn connect(&self, _client: RealContext) -> Option<Box<dyn Client>> {
         None
     }
 
-    /// Why what really runs at these addresses cannot be recorded: a history begins with an empty store.
+    /// Checks that the real cluster at `endpoints` can be recorded. In particular, its store must
+    /// be empty, because checkers assume that a history starts from an empty store.
+    ///
+    /// # Errors
+    /// Returns a message for the user that explains why the cluster cannot be recorded.
     fn is_new<'a>(&'a self, _endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async { Ok(()) })
     }
 }
 
-/// A model of a service, for `squall check --model`.
+/// A pack's own linearizability model, for `squall check --model`.
 #[derive(Debug)]
 pub struct OwnModel {
-    /// Its name.
+    /// The name to pass to `--model`.
     pub name: &'static str,
-    /// One sentence.
+    /// A one-sentence description.
     pub about: &'static str,
-    /// Decides.
+    /// Checks a history against the model.
     pub judge: fn(&View<'_>, &mut Options<'_>) -> Judged,
-    /// Reads and decides at once, without keeping the history: for long ones.
+    /// An optional faster check for long histories, which reads the file directly instead of
+    /// loading every entry.
     pub at_once: Option<AtOnce>,
 }
 
-/// Reads a file, says that it is read, and decides; asked now and then whether it may go on. `None`: somebody else is to.
+/// A function that reads a history file and checks it.
+///
+/// It calls its second argument once the file has been read. It calls its third argument
+/// periodically with its progress, and stops if that returns false. It returns `None` to fall back
+/// to the general checker.
 pub type AtOnce = fn(
     File,
     &mut dyn FnMut(),
     &mut dyn FnMut(Progress) -> bool,
 ) -> io::Result<Option<StreamingVerdict>>;
 
-/// What scenarios may name of a service.
+/// Returns the description of a pack that the scenario parser needs: its workloads, events, bugs,
+/// failpoints and checkers.
 pub fn service(pack: &dyn Pack) -> Service {
     Service {
         name: pack.name(),
@@ -182,69 +256,81 @@ pub fn service(pack: &dyn Pack) -> Service {
 
 /// One client of a system under test.
 pub trait Client: Send {
-    /// Asks, and says how it ended. One operation at a time. What is heard while it lasts goes into the
-    /// [`StreamSink`] that the client was made with.
+    /// Performs one operation and returns its outcome. Calls on one client never overlap.
+    ///
+    /// Return [`Outcome::Fail`] only if the operation has not taken effect and never will. If in
+    /// doubt, for example after a timeout, return [`Outcome::Info`]. A call that runs several
+    /// seconds past its timeout is dropped and recorded as unknown. Send intermediate results, such
+    /// as watch events, to the client's [`StreamSink`].
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome>;
 
-    /// It is asked nothing more.
+    /// Releases the client's resources after its last operation. It is not called if the client is
+    /// killed.
     fn close(&mut self) {}
 }
 
-/// Answers what a node's store holds, when asked after the end. It must only read memory.
+/// A function that returns a node's final state. It must only read memory.
 pub(crate) type Probe = Box<dyn Fn() -> Vec<Observation> + Send>;
 
-/// Answers what a node's service holds now. It must only read memory.
-pub(crate) type Look = Box<dyn Fn() -> serde_json::Value + Send>;
+/// A function that returns a node's current state for display. It must only read memory.
+pub(crate) type Inspector = Box<dyn Fn() -> serde_json::Value + Send>;
 
-/// Does what an administrator asks of a node.
+/// A function that handles admin requests on a node.
 pub(crate) type Administrator = Box<dyn Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send>;
 
-/// What a node is booted with.
+/// The configuration and I/O handles of a node, passed to [`Pack::boot`].
 pub struct NodeContext {
-    /// Which node this is.
+    /// The id of this node.
     pub id: NodeId,
-    /// The nodes that found the cluster, and where they listen.
+    /// The cluster's initial nodes and their listening addresses.
     pub members: BTreeMap<NodeId, SocketAddr>,
-    /// Those, and every node that may join later.
+    /// The addresses of the initial nodes and of every node that may join later.
     pub hosts: BTreeMap<NodeId, SocketAddr>,
-    /// Whether this node joins a cluster that is there.
+    /// True if this node must join the existing cluster, because it is not an initial node or its
+    /// disk was wiped.
     pub joins: bool,
-    /// The cluster's make.
+    /// The scenario's `cluster` settings.
     pub cluster: Cluster,
     /// The host's network.
     pub net: SimNet,
     /// The host's disk.
     pub disk: SimDisk,
-    /// Where to tell what the node does.
+    /// The handle with which the node records observations in the history.
     pub reporter: Reporter,
-    pub(crate) access: Arc<Mutex<Access>>,
+    pub(crate) hooks: Arc<Mutex<NodeHooks>>,
 }
 
-/// How a node can be asked, past its network. All of it is said while it boots.
+/// The callbacks through which the simulator reaches a node directly. The node registers them while
+/// it boots.
 #[derive(Default)]
-pub(crate) struct Access {
+pub(crate) struct NodeHooks {
     pub(crate) probe: Option<Probe>,
-    pub(crate) look: Option<Look>,
+    pub(crate) inspector: Option<Inspector>,
     pub(crate) administrator: Option<Administrator>,
 }
 
 impl NodeContext {
-    fn access(&self) -> MutexGuard<'_, Access> {
-        self.access.lock().expect("no panic under this lock")
+    fn hooks(&self) -> MutexGuard<'_, NodeHooks> {
+        self.hooks.lock().expect("this mutex is never poisoned")
     }
 
-    /// Says how people can be shown what the node's service holds, at any moment (`replay --until`). It must only read memory.
-    pub fn on_look(&self, look: impl Fn() -> serde_json::Value + Send + 'static) {
-        self.access().look = Some(Box::new(look));
+    /// Registers a function that returns the node's current state, for `replay --until`. It may be
+    /// called at any time, and must only read memory.
+    pub fn on_look(&self, poll_op: impl Fn() -> serde_json::Value + Send + 'static) {
+        self.hooks().inspector = Some(Box::new(poll_op));
     }
 
-    /// Says how the node's final state can be read: of each of its groups of replicas, if it has several.
+    /// Registers a function that returns the node's final state, with one observation per replica
+    /// group. It is polled at the end of the run until all replicas agree, and must only read
+    /// memory.
     pub fn on_probe(&self, probe: impl Fn() -> Vec<Observation> + Send + 'static) {
-        self.access().probe = Some(Box::new(probe));
+        self.hooks().probe = Some(Box::new(probe));
     }
 
-    /// Completes when the process is asked to end, by SIGTERM or SIGINT; then it ends in its own way, by what its service returns. To be
-    /// called while the node boots: a process that does not listen ends at once.
+    /// Returns a future that completes when the process receives SIGTERM or SIGINT. The node should
+    /// then shut down by returning from its main future.
+    ///
+    /// Call this while the node boots. Until then, either signal kills the process at once.
     pub fn asked_to_end(&self) -> impl Future<Output = ()> + Send + Unpin + 'static {
         let mut signals = [Signal::Terminate, Signal::Interrupt]
             .map(|signal| SignalListener::new(signal.number()));
@@ -260,137 +346,147 @@ impl NodeContext {
         })
     }
 
-    /// Says how the node can be administered: transfers of the leadership, compactions, snapshots. The
-    /// future runs as a task of the node; an error is the node's refusal, and no violation.
+    /// Registers the handler for admin requests, such as leadership transfers, compactions and
+    /// snapshots.
+    ///
+    /// The handler's future runs as a task of the node. An `Err` is recorded as a rejected request,
+    /// and is not a violation.
     pub fn on_admin(
         &self,
         administrator: impl Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send + 'static,
     ) {
-        self.access().administrator = Some(Box::new(administrator));
+        self.hooks().administrator = Some(Box::new(administrator));
     }
 }
 
-/// Writes a node's observations into the history.
+/// A handle that records a node's observations in the history.
 #[derive(Clone)]
 pub struct Reporter {
-    pub(crate) stage: Arc<Stage>,
+    pub(crate) context: Arc<RunContext>,
     pub(crate) node: NodeId,
     pub(crate) incarnation: u32,
 }
 
 impl Reporter {
-    /// This node was seen to do this, now. What a dead process says is not heard.
-    pub fn saw(&self, saw: Observation) {
-        let machine = &self.stage.machine;
+    /// Records an observation at the current time. It is ignored if the process has been killed.
+    pub fn saw(&self, observation: Observation) {
+        let machine = &self.context.machine;
         if machine.incarnation(machine.node(self.node)) == Some(self.incarnation) {
-            self.stage.record(EntryKind::Node {
+            self.context.record(EntryKind::Node {
                 node: self.node,
-                saw,
+                saw: observation,
             });
         }
     }
 }
 
-/// What a client is made with.
+/// The configuration and I/O handles of a simulated client, passed to [`Pack::client`].
 pub struct ClientContext {
-    /// Every node that there is or may be, and where it listens.
+    /// The nodes that this client may contact, and their addresses. Some of them may not have
+    /// joined the cluster yet.
     pub members: BTreeMap<NodeId, SocketAddr>,
     /// The client host's network.
     pub net: SimNet,
-    /// The longest that an operation may take.
+    /// The timeout for one operation, including its retries.
     pub op_timeout: Duration,
-    /// How often at most an operation is asked again that certainly did not happen; `None`: until its time is up.
+    /// The maximum number of retries after definite failures. With `None`, the client retries until
+    /// `op_timeout`.
     pub retries: Option<u32>,
-    /// Which client this is, from 1: clients start at different nodes.
+    /// The client's number, counted from 1. Use it to start clients at different nodes.
     pub ordinal: u32,
-    /// Where to write down what an operation lets the client hear.
+    /// The sink for the client's stream events and changes of target node.
     pub sink: StreamSink,
 }
 
-/// What a client of a cluster that really runs is made with.
+/// The configuration of a client of a real cluster, passed to [`Pack::connect`].
 pub struct RealContext {
-    /// Where the nodes listen for clients.
+    /// The nodes' client addresses.
     pub endpoints: Vec<SocketAddr>,
-    /// The longest that an operation may take.
+    /// The timeout for one operation, including its retries.
     pub op_timeout: Duration,
-    /// How often at most an operation is asked again that certainly did not happen; `None`: until its time is up.
+    /// The maximum number of retries after definite failures. With `None`, the client retries until
+    /// `op_timeout`.
     pub retries: Option<u32>,
-    /// Which client this is, from 1: clients start at different nodes.
+    /// The client's number, counted from 1. Use it to start clients at different nodes.
     pub ordinal: u32,
-    /// Where to write down what an operation lets the client hear.
+    /// The sink for the client's stream events and changes of target node.
     pub sink: StreamSink,
 }
 
-/// A client that is to be made, where it runs.
+/// The arguments with which a [`Connect`] function creates a client.
 pub struct Newcomer {
-    /// Its number.
+    /// The client's number, counted from 1.
     pub ordinal: u32,
-    /// Where what it hears goes.
+    /// The sink for the client's stream events and changes of target node.
     pub sink: StreamSink,
-    /// Whether the faults are over: then it asks whoever serves, and takes its time.
+    /// True after the heal. The client may then contact any node, and uses the recovery timeout.
     pub is_healed: bool,
 }
 
-/// Makes a client.
+/// A function that creates a client.
 pub type Connect = Arc<dyn Fn(Newcomer) -> Box<dyn Client> + Send + Sync>;
 
-/// Writes down what a client hears while its operation lasts, and whom it asks.
+/// A handle with which a client records its stream events and the node that it sends requests to.
 #[derive(Clone)]
 pub struct StreamSink {
-    hears: Arc<dyn Fn(StreamEvent) + Send + Sync>,
-    asks: Arc<dyn Fn(NodeId) + Send + Sync>,
+    record_event: Arc<dyn Fn(StreamEvent) + Send + Sync>,
+    record_target: Arc<dyn Fn(NodeId) + Send + Sync>,
     sends: Arc<dyn Fn() -> Option<u64> + Send + Sync>,
 }
 
 impl StreamSink {
-    /// A sink that tells this, and nobody whom the client asks.
-    pub fn new(tell: impl Fn(StreamEvent) + Send + Sync + 'static) -> StreamSink {
+    /// Creates a sink that passes stream events to `on_event` and ignores changes of target node.
+    pub fn new(on_event: impl Fn(StreamEvent) + Send + Sync + 'static) -> StreamSink {
         StreamSink {
-            hears: Arc::new(tell),
-            asks: Arc::new(|_| {}),
+            record_event: Arc::new(on_event),
+            record_target: Arc::new(|_| {}),
             sends: Arc::new(|| None),
         }
     }
 
-    /// The operation that is under way lets the client hear this, now.
-    pub fn hears(&self, heard: StreamEvent) {
-        (self.hears)(heard);
+    /// Records a stream event, such as a watch notification, for the operation in flight. In a run,
+    /// events between operations are dropped.
+    pub fn hears(&self, event: StreamEvent) {
+        (self.record_event)(event);
     }
 
-    /// From now on the client asks this node.
+    /// Records that the client sends its requests to `node` from now on.
     pub fn asks(&self, node: NodeId) {
-        (self.asks)(node);
+        (self.record_target)(node);
     }
 
-    /// How many times the client has written to a connection. `None` against a real cluster, or unless [`Pack::tracks_io`].
+    /// Returns how many times the client has written to a connection. Returns `None` against a real
+    /// cluster, or if [`Pack::tracks_io`] is false.
     pub fn sends(&self) -> Option<u64> {
         (self.sends)()
     }
 }
 
-/// The operation that a client is in.
+/// The id of a client's operation in flight, if any.
 #[derive(Clone, Default)]
 pub(crate) struct CurrentOp(Arc<Mutex<Option<OpId>>>);
 
 impl CurrentOp {
     pub(crate) fn set(&self, op: Option<OpId>) {
-        *self.0.lock().expect("no panic under this lock") = op;
+        *self.0.lock().expect("this mutex is never poisoned") = op;
     }
 
-    /// A sink that writes there, for this client.
-    pub(crate) fn sink(&self, pen: &Arc<dyn Pen>, client: ClientId) -> StreamSink {
-        let (asks_with, counter) = (pen.clone(), pen.clone());
-        let asks = Arc::new(move |node| asks_with.write(EntryKind::Asks { client, node }));
-        let (current, pen) = (self.0.clone(), pen.clone());
-        let hears = Arc::new(move |heard| {
-            let op = *current.lock().expect("no panic under this lock");
+    /// Returns a sink that records the stream events of `client` in `history`, under the current
+    /// operation.
+    pub(crate) fn sink(&self, history: &Arc<dyn Pen>, client: ClientId) -> StreamSink {
+        let (target_history, counter) = (history.clone(), history.clone());
+        let on_target =
+            Arc::new(move |node| target_history.write(EntryKind::Asks { client, node }));
+        let (current, history) = (self.0.clone(), history.clone());
+        let on_event = Arc::new(move |event| {
+            let op = *current.lock().expect("this mutex is never poisoned");
             if let Some(op) = op {
-                pen.write(EntryKind::Heard { op, heard });
+                history.write(EntryKind::Heard { op, heard: event });
             }
         });
         StreamSink {
-            hears,
-            asks,
+            record_event: on_event,
+            record_target: on_target,
             sends: Arc::new(move || counter.sends(client)),
         }
     }

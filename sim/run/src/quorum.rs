@@ -1,9 +1,11 @@
-//! Finds the periods in which a quorum is connected, healthy and undisturbed, and records them for the `quorum-writes` checker.
+//! Finds the periods in which a quorum is connected, healthy and undisturbed, and records them for
+//! the `quorum-writes` checker.
 //!
-//! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such period while something is merely degraded,
-//! such as a slow disk or a lossy link: a majority-based protocol may keep a slow leader.
+//! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such
+//! period while something is merely degraded, such as a slow disk or a lossy link: a majority-based
+//! protocol may keep a slow leader.
 
-use crate::{damage::Damage, membership::Membership, stage::Stage};
+use crate::{context::RunContext, damage::Damage, membership::Membership};
 use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, budget::Voters};
 use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
@@ -13,20 +15,20 @@ use std::{
     time::Duration,
 };
 
-/// How often the cluster is inspected.
+/// The interval at which the cluster is inspected.
 const INTERVAL: Duration = Duration::from_millis(250);
 
 /// The faults that are in force. The vectors are multisets, because faults overlap.
 #[derive(Default)]
 struct ActiveFaults {
-    /// How many effects have been applied.
+    /// The number of effects applied so far.
     changes: u64,
     cuts: Vec<Link>,
-    /// Each with the incarnation that was paused: a pause ends with its process.
+    /// The paused parties, each with its incarnation, because a pause ends with its process.
     paused: Vec<(Party, Option<u32>)>,
     full: Vec<NodeId>,
     drifting: BTreeSet<Party>,
-    /// How many other faults degrade a link, a disk or a process.
+    /// The number of other faults that degrade a link, a disk or a process.
     degraded: i64,
 }
 
@@ -45,7 +47,7 @@ struct Snapshot {
     quorum: Vec<NodeId>,
 }
 
-/// Tracks faults, and records the periods.
+/// A tracker of active faults, which records the periods with a healthy quorum.
 #[derive(Default)]
 pub(crate) struct QuorumMonitor(Mutex<ActiveFaults>);
 
@@ -54,14 +56,19 @@ impl QuorumMonitor {
         self.0.lock().expect("this mutex is never poisoned")
     }
 
-    /// Takes note of an effect. `result` is `None` if it is not known yet.
-    pub(crate) fn applied(&self, stage: &Stage, effect: &Effect, result: Option<EffectResult>) {
+    /// Updates the active faults with an effect. `result` is `None` if it is not known yet.
+    pub(crate) fn applied(
+        &self,
+        context: &RunContext,
+        effect: &Effect,
+        result: Option<EffectResult>,
+    ) {
         if result == Some(EffectResult::Spared)
             || matches!(effect, Effect::Load { .. } | Effect::RestoreLoad { .. })
         {
             return;
         }
-        let process = |party: &Party| (*party, stage.machine.incarnation(stage.host(*party)));
+        let process = |party: &Party| (*party, context.machine.incarnation(context.host(*party)));
         let mut faults = self.faults();
         faults.changes += 1;
         match effect {
@@ -105,7 +112,8 @@ impl QuorumMonitor {
                 change: Http2Change::Unlimit { .. } | Http2Change::ReadOn,
                 ..
             } => faults.degraded -= 1,
-            // These are over at once, or their result is visible in the running processes and the membership.
+            // These are over at once, or their result is visible in the running processes and the
+            // membership.
             Effect::Http2 {
                 change: Http2Change::Drain { .. } | Http2Change::Cancel,
                 ..
@@ -134,11 +142,11 @@ impl QuorumMonitor {
     /// Records periods until it is dropped. Returns at once if the plan has no `quorum_writes`.
     pub(crate) async fn record_periods(
         &self,
-        stage: &Stage,
+        context: &RunContext,
         membership: &Membership,
         damage: &Damage,
     ) {
-        let Some(within) = stage
+        let Some(within) = context
             .plan
             .quorum_writes
             .as_ref()
@@ -146,16 +154,16 @@ impl QuorumMonitor {
         else {
             return;
         };
-        let record = |event, node| stage.record(EntryKind::Event { event, node });
+        let record = |event, node| context.record(EntryKind::Event { event, node });
         let mut previous = None;
-        // How long the current period has lasted.
+        // The duration of the current period so far.
         let mut age: Option<Duration> = None;
         loop {
             let step = age
                 .filter(|age| *age < within)
                 .map_or(INTERVAL, |age| INTERVAL.min(within - age));
-            stage.sleep(step).await;
-            let current = self.snapshot(stage, membership, damage);
+            context.sleep(step).await;
+            let current = self.snapshot(context, membership, damage);
             age = match (current.as_ref().filter(|_| current == previous), age) {
                 (None, None) => None,
                 (None, Some(_)) => {
@@ -181,7 +189,7 @@ impl QuorumMonitor {
     /// Returns `None` if there is no connected, healthy quorum, or if something is degraded.
     fn snapshot(
         &self,
-        stage: &Stage,
+        context: &RunContext,
         membership: &Membership,
         damage: &Damage,
     ) -> Option<Snapshot> {
@@ -190,7 +198,7 @@ impl QuorumMonitor {
             .iter()
             .map(|node| u64::from(node.0))
             .collect();
-        let configurations: Vec<_> = stage
+        let configurations: Vec<_> = context
             .recorder
             .configurations(&founders)
             .into_iter()
@@ -203,12 +211,13 @@ impl QuorumMonitor {
         };
 
         let faults = self.faults();
-        let incarnation = |party| stage.machine.incarnation(stage.host(party));
+        let incarnation = |party| context.machine.incarnation(context.host(party));
         let is_paused = |party| {
             incarnation(party).is_some() && faults.paused.contains(&(party, incarnation(party)))
         };
-        let clients = || (1..=stage.plan.clients()).map(|id| Party::Client(ClientId(id)));
-        // A member that acknowledges heartbeats but stores nothing can keep a partitioned leader in office.
+        let clients = || (1..=context.plan.clients()).map(|id| Party::Client(ClientId(id)));
+        // A member that acknowledges heartbeats but stores nothing can keep a partitioned leader in
+        // office.
         let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
         if faults.degraded != 0
             || !faults.drifting.is_empty()
@@ -222,7 +231,7 @@ impl QuorumMonitor {
             |a: Party, b: Party| !faults.cuts.contains(&(a, b)) && !faults.cuts.contains(&(b, a));
         let is_healthy = |node: &NodeId| {
             let party = Party::Node(*node);
-            let runs = stage.machine.is_running(stage.host(party)) && !is_paused(party);
+            let runs = context.machine.is_running(context.host(party)) && !is_paused(party);
             runs && !faults.full.contains(node)
                 && !damage.was_damaged(*node)
                 && clients().all(|client| connected(client, party))

@@ -1,7 +1,7 @@
-//! The recorder: it writes the history, derives the events, and tells those who wait for one.
+//! Writes the history, derives events from it, and wakes the tasks that wait for them.
 
 use crate::{
-    events::{Derived, EventDeriver},
+    events::{DerivedEvent, EventDeriver},
     io_tracker::IoTracker,
     service_events::ServiceEvents,
 };
@@ -18,56 +18,60 @@ use std::{
     task::{Poll, Waker},
 };
 
-/// The most entries that one history may hold: a run that passes it is cut off, and says so.
+/// The maximum number of entries in a history. Later entries are dropped, and
+/// [`Run::overflowed`](crate::Run::overflowed) is set.
 pub const HISTORY_MAX: usize = 4_000_000;
-/// There is room for so many lines at once: it costs nothing until it is written to, and whatever grows is there twice while it is moved.
-const HISTORY_USUAL: usize = 1 << 17;
+/// The initial capacity of a history, in entries. Untouched memory is free, whereas growing the
+/// vector briefly needs two copies.
+const HISTORY_CAPACITY: usize = 1 << 17;
 
-/// Looks at what a history has got since the last time; says whether the run is to go on.
+/// A callback that receives the history entries added since its last call, and returns whether the
+/// run should continue.
 ///
-/// It is called in the middle of a simulation, so it may neither draw nor read a clock nor make a hash map of std's: the run
-/// must be the same whether or not somebody looks on. (Let a thread that is there already do the work.)
+/// It runs inside the simulation and must not affect it. So it must not use randomness, read a
+/// clock or create a std `HashMap`. Send such work to a thread that already exists.
 pub type ContinueFn = Box<dyn FnMut(&[Entry]) -> bool + Send>;
 
-/// When somebody who looks on is asked whether the run is to go on.
+/// The points at which a [`ContinueFn`] is called.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Asked {
-    /// Again and again, while the history grows.
+pub enum MonitorSchedule {
+    /// Repeatedly, as the history grows.
     #[default]
     Often,
-    /// Between the phases of the run: at the heal, and before the final reads.
+    /// At the heal, and before the final reads.
     BetweenPhases,
 }
 
 struct Monitor {
-    go_on: ContinueFn,
-    asked: Asked,
-    /// How many entries it has seen, and with how many it is asked again.
+    should_continue: ContinueFn,
+    schedule: MonitorSchedule,
+    /// The number of entries already passed to the callback. It is called again at `next` entries.
     seen: usize,
     next: usize,
 }
 
 impl Monitor {
-    /// It is not asked before there are this many entries.
+    /// The number of entries at which the callback is first called.
     const FIRST: usize = 256;
 
-    /// Then whenever there is an eighth more: to judge the whole anew each time costs about nine times what it costs once.
-    fn later(entries: usize) -> usize {
+    /// Returns the history length for the next call. With growth of an eighth per call, rechecking
+    /// the whole history each time costs about nine times as much as one check.
+    fn next_check(entries: usize) -> usize {
         entries + (entries / 8).max(Monitor::FIRST / 2)
     }
 
     fn is_due(&self, entries: &[Entry]) -> bool {
         let last = entries.last().map(|entry| &entry.what);
-        match self.asked {
-            Asked::Often => self.next <= entries.len(),
-            Asked::BetweenPhases => {
+        match self.schedule {
+            MonitorSchedule::Often => self.next <= entries.len(),
+            MonitorSchedule::BetweenPhases => {
                 matches!(last, Some(EntryKind::Healed { .. } | EntryKind::FinalReads))
             }
         }
     }
 }
 
-/// An event that was waited for: when, what, and whom it is about.
+/// An occurrence of an event that a fault waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AwaitedEvent {
     pub(crate) at: SimTime,
@@ -75,27 +79,27 @@ pub(crate) struct AwaitedEvent {
     pub(crate) subject: Option<Party>,
 }
 
-struct Books {
+struct RecorderState {
     history: History,
     events: EventDeriver,
-    /// The events that somebody waits for, those that happened and were not looked at, and whom to wake.
+    /// The events that faults wait for. Their occurrences queue up in `unseen`.
     awaited: BTreeSet<Event>,
     unseen: VecDeque<AwaitedEvent>,
-    watcher: Option<Waker>,
-    /// Hosts whose process gave up for an error that a fault had made, and whom to wake then.
-    gave_up: VecDeque<HostId>,
-    gave_up_waker: Option<Waker>,
+    event_waker: Option<Waker>,
+    /// The hosts whose process exited because of an injected error.
+    fault_exits: VecDeque<HostId>,
+    fault_exit_waker: Option<Waker>,
     /// A panic in a part of the harness, if there was one.
     harness_failure: Option<String>,
     overflowed: bool,
-    /// Who looks at the history while it is made.
+    /// The callback that may stop the run early.
     monitor: Option<Monitor>,
-    /// Whether the monitor has seen enough, and whom to wake then.
+    /// True once the monitor has stopped the run.
     stopped: bool,
     stop_waker: Option<Waker>,
 }
 
-/// What a run is like when it is over.
+/// The recorder's results at the end of a run.
 pub(crate) struct Recorded {
     pub(crate) history: History,
     pub(crate) overflowed: bool,
@@ -103,20 +107,22 @@ pub(crate) struct Recorded {
     pub(crate) harness_failure: Option<String>,
 }
 
-/// Writes one run's history. It is told things under the machine's lock, and asks the machine nothing.
+/// The writer of one run's history. It is called while the machine is locked, so it must not call
+/// into the machine.
 pub(crate) struct Recorder {
     nodes: u32,
     tap: Option<Arc<dyn Tap>>,
-    /// Present if the pack asks for it. It is then also the tap.
+    /// Present if [`Pack::tracks_io`](crate::Pack::tracks_io) is true. The tracker is then also the
+    /// tap.
     pub(crate) io: Option<Arc<IoTracker>>,
-    books: Mutex<Books>,
+    state: Mutex<RecorderState>,
 }
 
 impl Watcher for Recorder {
     fn saw(&self, at: SimTime, host: HostId, saw: Observation, any_cut: bool) {
         match host.node(self.nodes) {
             Ok(node) => self.record((at, any_cut), EntryKind::Node { node, saw }),
-            // A client is a part of the harness: its panic is no verdict on the system.
+            // A client is part of the harness, so its panic is not a verdict on the system.
             Err(client) => {
                 if let Observation::Panicked { message } = saw {
                     self.lock()
@@ -128,9 +134,13 @@ impl Watcher for Recorder {
     }
 
     fn gave_up(&self, host: HostId) {
-        let mut books = self.lock();
-        books.gave_up.push_back(host);
-        books.gave_up_waker.take().into_iter().for_each(Waker::wake);
+        let mut state = self.lock();
+        state.fault_exits.push_back(host);
+        state
+            .fault_exit_waker
+            .take()
+            .into_iter()
+            .for_each(Waker::wake);
     }
 
     fn disk_read(&self, _at: SimTime, host: HostId) {
@@ -145,7 +155,8 @@ impl Watcher for Recorder {
 }
 
 impl Recorder {
-    /// Of a run on a machine with this many nodes; `service_events` finds the service's own events, `tap` listens to its wires.
+    /// Creates a recorder for a machine with `nodes` node hosts. `service_events` detects the
+    /// service's own events.
     pub(crate) fn new(
         nodes: u32,
         service_events: Box<dyn ServiceEvents>,
@@ -154,14 +165,14 @@ impl Recorder {
     ) -> Recorder {
         let io = tracks_io.then(|| Arc::new(IoTracker::new(nodes, tap.clone())));
         let tap = io.clone().map(|io| io as Arc<dyn Tap>).or(tap);
-        let books = Books {
-            history: History::with_capacity(HISTORY_USUAL),
+        let state = RecorderState {
+            history: History::with_capacity(HISTORY_CAPACITY),
             events: EventDeriver::new(service_events),
             awaited: BTreeSet::new(),
             unseen: VecDeque::new(),
-            watcher: None,
-            gave_up: VecDeque::new(),
-            gave_up_waker: None,
+            event_waker: None,
+            fault_exits: VecDeque::new(),
+            fault_exit_waker: None,
             harness_failure: None,
             overflowed: false,
             monitor: None,
@@ -172,15 +183,15 @@ impl Recorder {
             nodes,
             tap,
             io,
-            books: Mutex::new(books),
+            state: Mutex::new(state),
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Books> {
-        self.books.lock().expect("no panic under this lock")
+    fn lock(&self) -> MutexGuard<'_, RecorderState> {
+        self.state.lock().expect("this mutex is never poisoned")
     }
 
-    /// Writes a line of the history.
+    /// Appends an entry to the history.
     pub(crate) fn record(&self, (now, any_cut): (SimTime, bool), what: EntryKind) {
         if let Some(io) = &self.io {
             io.observe(&what);
@@ -188,12 +199,12 @@ impl Recorder {
         self.lock().record(now, what, any_cut);
     }
 
-    /// From now on, these events are what [`Recorder::next_event`] answers.
+    /// Sets the events that [`Recorder::next_event`] returns from now on.
     pub(crate) fn await_events(&self, events: BTreeSet<Event>) {
         self.lock().awaited = events;
     }
 
-    /// The next event that is waited for, or `None` once it is that late.
+    /// Waits for the next awaited event, or returns `None` at the time `until`.
     pub(crate) async fn next_event(
         &self,
         machine: &Machine,
@@ -202,101 +213,105 @@ impl Recorder {
         let mut late = std::pin::pin!(machine.sleep_until(until));
         poll_fn(|cx| {
             {
-                let mut books = self.lock();
-                if let Some(happening) = books.unseen.pop_front() {
-                    return Poll::Ready(Some(happening));
+                let mut state = self.lock();
+                if let Some(awaited) = state.unseen.pop_front() {
+                    return Poll::Ready(Some(awaited));
                 }
-                books.watcher = Some(cx.waker().clone());
+                state.event_waker = Some(cx.waker().clone());
             }
             late.as_mut().poll(cx).map(|()| None)
         })
         .await
     }
 
-    /// The next host whose process gives up for an error that a fault had made.
-    pub(crate) async fn next_to_give_up(&self) -> HostId {
+    /// Waits until a process exits because of an injected error, and returns its host.
+    pub(crate) async fn next_fault_exit(&self) -> HostId {
         poll_fn(|cx| {
-            let mut books = self.lock();
-            books.gave_up_waker = Some(cx.waker().clone());
-            books.gave_up.pop_front().map_or(Poll::Pending, Poll::Ready)
+            let mut state = self.lock();
+            state.fault_exit_waker = Some(cx.waker().clone());
+            state
+                .fault_exits
+                .pop_front()
+                .map_or(Poll::Pending, Poll::Ready)
         })
         .await
     }
 
-    /// Whoever gave up by now is known.
-    pub(crate) fn forget_who_gave_up(&self) {
-        self.lock().gave_up.clear();
+    /// Discards the exits that [`Recorder::next_fault_exit`] has not yet returned.
+    pub(crate) fn clear_fault_exits(&self) {
+        self.lock().fault_exits.clear();
     }
 
-    /// Who was last seen to become leader, and still runs.
+    /// Returns the node that most recently became leader, if it is still running.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         self.lock().events.leader()
     }
 
-    /// The client that has what only one of them can have, as far as it knows.
+    /// Returns the client that believes it holds the exclusive resource, such as a lock.
     pub(crate) fn holder(&self) -> Option<ClientId> {
         self.lock().events.holder()
     }
 
-    /// The nodes that belong to the cluster, by the last membership that was told; `None` before any was.
+    /// Returns the last reported members of the cluster, or `None` before the first report.
     pub(crate) fn members(&self) -> Option<BTreeSet<NodeId>> {
         self.lock().events.members()
     }
 
-    /// Those of them that vote.
+    /// Returns the last reported voters.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         self.lock().events.voters().clone()
     }
 
-    /// The configurations that are in force, or may come to be; before any was told, these founders.
+    /// Returns the configurations that are in force or may come into force. Before the first
+    /// report, that is `founders`.
     pub(crate) fn configurations(&self, founders: &Voters) -> BTreeSet<Configuration> {
         self.lock().events.configurations().now(founders)
     }
 
-    /// From now on, somebody looks on.
-    pub(crate) fn monitor(&self, go_on: ContinueFn, asked: Asked) {
+    /// Installs a callback that may stop the run early.
+    pub(crate) fn monitor(&self, should_continue: ContinueFn, schedule: MonitorSchedule) {
         self.lock().monitor = Some(Monitor {
-            go_on,
-            asked,
+            should_continue,
+            schedule,
             seen: 0,
             next: Monitor::FIRST,
         });
     }
 
-    /// Does this, until it is done or the monitor has seen enough.
+    /// Runs `body` until it completes or the monitor stops the run.
     pub(crate) async fn unless_stopped(&self, body: impl Future<Output = ()>) {
         let mut body = std::pin::pin!(body);
         poll_fn(|cx| {
             if body.as_mut().poll(cx).is_ready() {
                 return Poll::Ready(());
             }
-            let mut books = self.lock();
-            books.stop_waker = Some(cx.waker().clone());
-            if books.stopped {
+            let mut state = self.lock();
+            state.stop_waker = Some(cx.waker().clone());
+            if state.stopped {
                 Poll::Ready(())
             } else {
                 Poll::Pending
             }
         })
         .await;
-        // Whoever looked on need not wait for the machine to go.
+        // Drop the callback now, so that its owner need not wait for the machine to shut down.
         let gone = self.lock().monitor.take();
         drop(gone);
     }
 
-    /// Takes what was written so far.
+    /// Takes the history recorded so far.
     pub(crate) fn take(&self) -> Recorded {
-        let mut books = self.lock();
+        let mut state = self.lock();
         Recorded {
-            history: std::mem::take(&mut books.history),
-            overflowed: books.overflowed,
-            stopped: books.stopped,
-            harness_failure: books.harness_failure.clone(),
+            history: std::mem::take(&mut state.history),
+            overflowed: state.overflowed,
+            stopped: state.stopped,
+            harness_failure: state.harness_failure.clone(),
         }
     }
 }
 
-impl Books {
+impl RecorderState {
     fn record(&mut self, t: SimTime, what: EntryKind, any_cut: bool) {
         if self.stopped {
             return;
@@ -308,10 +323,10 @@ impl Books {
         let events = self.events.derive(&what, any_cut);
         self.history.push(Entry { t, what });
         for derived in events {
-            let Derived {
+            let DerivedEvent {
                 event,
                 subject,
-                told,
+                recorded,
             } = derived;
             if self.awaited.contains(&event) {
                 self.unseen.push_back(AwaitedEvent {
@@ -319,11 +334,11 @@ impl Books {
                     event,
                     subject,
                 });
-                if let Some(watcher) = self.watcher.take() {
+                if let Some(watcher) = self.event_waker.take() {
                     watcher.wake();
                 }
             }
-            if told {
+            if recorded {
                 let node = subject.and_then(|party| {
                     if let Party::Node(id) = party {
                         Some(id)
@@ -337,10 +352,10 @@ impl Books {
                 });
             }
         }
-        self.ask_onlooker();
+        self.run_monitor();
     }
 
-    fn ask_onlooker(&mut self) {
+    fn run_monitor(&mut self) {
         let entries = self.history.len();
         let Some(monitor) = self
             .monitor
@@ -349,9 +364,9 @@ impl Books {
         else {
             return;
         };
-        let go_on = (monitor.go_on)(&self.history[monitor.seen..]);
-        (monitor.seen, monitor.next) = (entries, Monitor::later(entries));
-        if !go_on {
+        let should_continue = (monitor.should_continue)(&self.history[monitor.seen..]);
+        (monitor.seen, monitor.next) = (entries, Monitor::next_check(entries));
+        if !should_continue {
             self.stopped = true;
             self.stop_waker.take().into_iter().for_each(Waker::wake);
         }

@@ -1,65 +1,73 @@
-//! What a pack finds in a history that is being made: what happens, and what is left in the end.
+//! The traits with which a pack follows a run: one detects its events, and one chooses its final
+//! reads.
 
 use squall_history::{Answer, ClientId, EntryKind, Event, Op};
 use std::time::Duration;
 
-/// Finds what happens in a service, as its history is made.
+/// A detector of a service's own events, which sees history entries as they are recorded.
 pub trait ServiceEvents: Send {
-    /// The event that this line is, if it is one; `client` is the one whose operation it is about. Of an answer it takes the place of
-    /// what any service would make of it; beside every other line it comes in addition.
+    /// Returns the event that an entry implies, if any. `client` is the client whose operation the
+    /// entry belongs to.
+    ///
+    /// For an invocation, a success or a stream event, the result replaces the general event that
+    /// the entry would imply. For a failure, the general event takes precedence. For any other
+    /// entry, both are recorded.
     fn of(&mut self, what: &EntryKind, client: Option<ClientId>) -> Option<Event>;
 
-    /// The client that has what only one of them can have, as far as it knows.
+    /// Returns the client that believes it holds the exclusive resource, such as a lock.
     fn holder(&self) -> Option<ClientId> {
         None
     }
 }
 
-/// What operations leave behind, and is looked at once more when the load is over.
+/// A tracker that chooses the final reads, which verify the system's data after the load has
+/// stopped.
 pub trait Leftovers: Send {
-    /// This is asked.
+    /// Notes that an operation was invoked.
     fn asked(&mut self, _op: &Op) {}
 
-    /// It was answered.
+    /// Notes that an operation succeeded.
     fn answered(&mut self, _op: &Op, _answer: &Answer) {}
 
-    /// What is asked in the end, in this order: each until it is answered.
+    /// Returns the final reads, in order. Each is retried until it succeeds or the deadline passes.
     fn reads(&self) -> Vec<Op>;
 
-    /// What is asked after that, again and again, until it is in here no more, or time is up.
+    /// Returns reads of data that should expire, such as leases. After the final reads, each is
+    /// repeated until this method no longer returns it or [`lives`](Self::lives) has passed.
     fn looks(&self) -> Vec<Op> {
         vec![]
     }
 
-    /// How long that may take.
+    /// Returns the longest time that the data in [`looks`](Self::looks) may take to expire.
     fn lives(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// A write that a healthy service accepts in any state. It is invoked after the heal if the workloads offer no write in time.
-    /// `attempt` counts from 1, so that each probe can write a unique value.
+    /// Returns a write that a healthy service accepts in any state. It is invoked after the heal if
+    /// the workloads offer no write in time. `attempt` counts from 1, so that each probe can write
+    /// a unique value.
     fn write_probe(&self, _attempt: u64) -> Option<Op> {
         None
     }
 }
 
-/// The same reads in the end, whatever was asked before.
+/// A fixed list of final reads, independent of the earlier operations.
 impl Leftovers for Vec<Op> {
     fn reads(&self) -> Vec<Op> {
         self.clone()
     }
 }
 
-/// Nothing happens, and nothing is left.
-pub(crate) struct Nothing;
+/// The default tracker, which has no events and no final reads.
+pub(crate) struct NoOp;
 
-impl ServiceEvents for Nothing {
+impl ServiceEvents for NoOp {
     fn of(&mut self, _what: &EntryKind, _client: Option<ClientId>) -> Option<Event> {
         None
     }
 }
 
-impl Leftovers for Nothing {
+impl Leftovers for NoOp {
     fn asked(&mut self, _op: &Op) {}
 
     fn answered(&mut self, _op: &Op, _answer: &Answer) {}
@@ -69,26 +77,26 @@ impl Leftovers for Nothing {
     }
 }
 
-/// What is looked at once more when the load is over.
-pub(crate) struct Left {
+/// The operations to perform after the load has stopped.
+pub(crate) struct FinalReadPlan {
     pub(crate) reads: Vec<Op>,
-    pub(crate) looks: Vec<Op>,
-    /// How long the looks may take.
-    pub(crate) lives: Duration,
+    pub(crate) polls: Vec<Op>,
+    /// The longest time for which `polls` are repeated.
+    pub(crate) poll_timeout: Duration,
 }
 
-impl Left {
-    /// What is known of it now.
-    pub(crate) fn by(leftovers: &dyn Leftovers) -> Left {
-        Left {
-            reads: leftovers.reads(),
-            looks: leftovers.looks(),
-            lives: leftovers.lives(),
+impl FinalReadPlan {
+    /// Captures the current state of the tracker.
+    pub(crate) fn new(final_reads: &dyn Leftovers) -> FinalReadPlan {
+        FinalReadPlan {
+            reads: final_reads.reads(),
+            polls: final_reads.looks(),
+            poll_timeout: final_reads.lives(),
         }
     }
 
-    /// How many operations that takes at the least.
+    /// Returns the minimum number of operations needed.
     pub(crate) fn count(&self) -> u32 {
-        (self.reads.len() + self.looks.len()) as u32
+        (self.reads.len() + self.polls.len()) as u32
     }
 }

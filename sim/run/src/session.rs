@@ -1,7 +1,7 @@
 //! One client: it takes operations from its workload, performs them and records their outcomes.
 
 use crate::{
-    asker::Source,
+    op_queue::SharedOpQueue,
     pace::{due, faster},
     pack::{Client, CurrentOp, Newcomer},
     progress::Shared,
@@ -13,7 +13,7 @@ use std::{future::Future, marker::PhantomData, pin::pin, sync::Arc, task::Poll, 
 use tokio::sync::Notify;
 
 /// The pause between two probes.
-const PROBE: Duration = Duration::from_millis(100);
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// One client.
 pub(crate) struct Session<E: Env> {
@@ -37,7 +37,7 @@ impl<E: Env> Session<E> {
         let is_healed = self.is_healed();
         (self.shared.connect)(Newcomer {
             ordinal: self.id.0,
-            sink: self.current.sink(&self.shared.pen, self.id),
+            sink: self.current.sink(&self.shared.history, self.id),
             is_healed,
         })
     }
@@ -46,53 +46,57 @@ impl<E: Env> Session<E> {
         self.shared.lock().healed.is_some()
     }
 
-    /// Asks what its source says, when it says, until the load is over.
-    pub(crate) async fn live(self, asker: Source) {
-        let lock = || asker.lock().expect("no panic under this lock");
-        let mut is_to_change = self.shared.options != self.shared.healed && !self.is_healed();
+    /// Performs the operations in `queue` at their pace, until the load is stopped.
+    pub(crate) async fn run(self, queue: SharedOpQueue) {
+        let lock = || queue.lock().expect("this mutex is never poisoned");
+        let mut must_reconnect =
+            self.shared.options != self.shared.healed_options && !self.is_healed();
         let mut client = self.connect();
         let now = E::now();
         let begun = *lock().begun.get_or_insert(now);
-        let (mut started, mut ended, mut refused) = (now, now, false);
-        // A blocking operation did not succeed, and nothing has shown since whether it was waiting its turn or the service is down.
+        let (mut started, mut ended, mut last_failed) = (now, now, false);
+        // A blocking operation did not succeed, and nothing has shown since whether it was waiting
+        // its turn or the service is down.
         let mut in_doubt = false;
         loop {
-            let next = lock().next();
+            let next = lock().peek();
             let (pace, op) = match next {
-                // Whoever is to show that it is served does not wait in line, or listen, for that.
-                // Nor is a refusal, which may be right, held against the system.
+                // A client that must show recovery sends a probe instead of a blocking operation.
+                // It also does so after a failure, because the service may be right to reject the
+                // workload's operations.
                 Some((_, op))
-                    if self.is_waited_for() && (refused || !op.max_duration().is_zero()) =>
+                    if self.is_waited_for() && (last_failed || !op.max_duration().is_zero()) =>
                 {
-                    lock().takes_next();
-                    (Pace::AfterLast(PROBE), lock().source.probe())
+                    lock().advance();
+                    (Pace::AfterLast(PROBE_INTERVAL), lock().source.probe())
                 }
                 Some(next) => next,
                 None => {
                     self.shared.lock().writes.finished(self.id);
                     self.shared.changed.notify_one();
                     self.until_healed().await;
-                    (Pace::AfterLast(PROBE), lock().source.probe())
+                    (Pace::AfterLast(PROBE_INTERVAL), lock().source.probe())
                 }
             };
-            let (times, tempo_changes) = self.shared.tempo.now();
+            let (times, load_changed) = self.shared.load_factor.current();
             let mut until = due(faster(pace, times), begun, started, ended);
             if in_doubt || self.is_waited_for() || self.shared.lock().awaits_write() {
-                until = until.min(ended + PROBE);
+                until = until.min(ended + PROBE_INTERVAL);
             }
             self.pause(until).await;
-            self.while_idle(tempo_changes).await;
+            self.while_idle(load_changed).await;
             if self.shared.lock().stop {
                 break;
             }
-            if is_to_change && self.is_healed() {
-                is_to_change = false;
+            if must_reconnect && self.is_healed() {
+                must_reconnect = false;
                 client.close();
                 client = self.connect();
             }
             started = E::now();
-            // Probes are extra operations: the workload does not see them, and `op` remains its next one.
-            if let Some(probe) = self.write_probe(&op, refused) {
+            // Probes are extra operations: the workload does not see them, and `op` remains its
+            // next one.
+            if let Some(probe) = self.write_probe(&op, last_failed) {
                 self.perform(&mut *client, &probe).await;
                 self.shared.lock().writes.probe_ended();
                 ended = E::now();
@@ -104,11 +108,12 @@ impl<E: Env> Session<E> {
                 ended = E::now();
                 continue;
             }
-            lock().takes_next();
+            lock().advance();
             let answer = self.perform(&mut *client, &op).await;
-            refused = answer.is_none();
-            in_doubt =
-                refused && !op.max_duration().is_zero() && self.shared.lock().probes_after_waits;
+            last_failed = answer.is_none();
+            in_doubt = last_failed
+                && !op.max_duration().is_zero()
+                && self.shared.lock().probes_after_waits;
             match answer {
                 Some(answer) => lock().source.answered(&op, &answer),
                 None => lock().source.unanswered(&op),
@@ -120,17 +125,18 @@ impl<E: Env> Session<E> {
         self.shared.changed.notify_one();
     }
 
-    /// The write to perform before `next`, if the run is waiting for a write and `next` is unlikely to provide it.
+    /// Returns the write to perform before `next`, if the run is waiting for a write and `next` is
+    /// unlikely to provide it.
     fn write_probe(&self, next: &Op, last_failed: bool) -> Option<Op> {
         let progress = &mut *self.shared.lock();
         if !progress.awaits_write() || (next.is_plain_write() && !last_failed) {
             return None;
         }
         self.shared.changed.notify_one();
-        progress.writes.begin_probe(&*progress.leftovers)
+        progress.writes.begin_probe(&*progress.final_reads)
     }
 
-    /// Whether the run waits for this client to be served, or to end.
+    /// Returns whether the run is waiting for this client to complete an operation or to exit.
     fn is_waited_for(&self) -> bool {
         let progress = self.shared.lock();
         let unserved =
@@ -140,44 +146,46 @@ impl<E: Env> Session<E> {
 
     /// Waits for the heal, or the end of the load.
     async fn until_healed(&self) {
-        let mut hurried = pin!(self.shared.hurry.notified());
-        hurried.as_mut().enable();
+        let mut woken = pin!(self.shared.wake_clients.notified());
+        woken.as_mut().enable();
         let is_over = {
             let progress = self.shared.lock();
             progress.healed.is_some() || progress.stop
         };
         if !is_over {
-            hurried.await;
+            woken.await;
         }
     }
 
-    /// Waits until then, or until everybody is to hurry.
+    /// Sleeps until `until`, or until the heal or the end of the load wakes all clients.
     async fn pause(&self, until: LocalInstant) {
-        let (mut sleep, mut hurried) = (
+        let (mut sleep, mut woken) = (
             pin!(E::sleep_until(until)),
-            pin!(self.shared.hurry.notified()),
+            pin!(self.shared.wake_clients.notified()),
         );
-        std::future::poll_fn(|cx| match hurried.as_mut().poll(cx) {
+        std::future::poll_fn(|cx| match woken.as_mut().poll(cx) {
             Poll::Ready(()) => Poll::Ready(()),
             Poll::Pending => sleep.as_mut().poll(cx),
         })
         .await;
     }
 
-    /// Waits as long as clients are to ask for nothing, but for who is waited for.
+    /// Waits while the load factor is 0, unless the run is waiting for this client.
     async fn while_idle(&self, changes: Arc<Notify>) {
         loop {
-            let (mut changed, mut hurried) =
-                (pin!(changes.notified()), pin!(self.shared.hurry.notified()));
+            let (mut changed, mut woken) = (
+                pin!(changes.notified()),
+                pin!(self.shared.wake_clients.notified()),
+            );
             changed.as_mut().enable();
-            hurried.as_mut().enable();
-            if self.shared.tempo.now().0 > 0
+            woken.as_mut().enable();
+            if self.shared.load_factor.current().0 > 0
                 || self.is_waited_for()
                 || self.shared.lock().healed.is_some()
             {
                 return;
             }
-            std::future::poll_fn(|cx| match hurried.as_mut().poll(cx) {
+            std::future::poll_fn(|cx| match woken.as_mut().poll(cx) {
                 Poll::Ready(()) => Poll::Ready(()),
                 Poll::Pending => changed.as_mut().poll(cx),
             })
@@ -185,32 +193,33 @@ impl<E: Env> Session<E> {
         }
     }
 
-    /// Asks, and writes down question and answer. The output when it happened.
+    /// Performs an operation, and records its invocation and outcome. Returns the response if it
+    /// succeeded.
     pub(crate) async fn perform(&self, client: &mut dyn Client, op: &Op) -> Option<Answer> {
         let id = {
             let mut progress = self.shared.lock();
             progress.next_op += 1;
-            progress.leftovers.asked(op);
+            progress.final_reads.asked(op);
             let id = OpId(progress.next_op);
-            progress.asking.insert(self.id, (id, op.clone()));
+            progress.in_flight.insert(self.id, (id, op.clone()));
             progress.writes.invoked(self.id, id, op);
             id
         };
-        let pen = &self.shared.pen;
-        let invoked = pen.now();
-        pen.write(EntryKind::Invoke {
+        let history = &self.shared.history;
+        let invoked = history.now();
+        history.write(EntryKind::Invoke {
             client: self.id,
             op: id,
             ask: op.clone(),
         });
         self.current.set(Some(id));
         let called = squall_env::timeout::<E, _>(
-            self.shared.patience() + op.max_duration(),
+            self.shared.abandon_timeout() + op.max_duration(),
             client.call(op),
         )
         .await;
         self.current.set(None);
-        self.shared.lock().asking.remove(&self.id);
+        self.shared.lock().in_flight.remove(&self.id);
         let outcome = called
             .unwrap_or_else(|_| Outcome::Info("the client never said how it ended".to_string()));
         let (what, answer) = match outcome {
@@ -222,20 +231,26 @@ impl<E: Env> Session<E> {
                 },
                 Some(answer),
             ),
-            Outcome::Fail(Failure { code, why }) => (
+            Outcome::Fail(Failure { code, why: reason }) => (
                 EntryKind::Fail {
                     op: id,
                     code: code.into(),
-                    why,
+                    why: reason,
                 },
                 None,
             ),
-            Outcome::Info(why) => (EntryKind::Info { op: id, why }, None),
+            Outcome::Info(reason) => (
+                EntryKind::Info {
+                    op: id,
+                    why: reason,
+                },
+                None,
+            ),
         };
-        pen.write(what);
+        history.write(what);
         if let Some(answer) = &answer {
             let mut progress = self.shared.lock();
-            progress.leftovers.answered(op, answer);
+            progress.final_reads.answered(op, answer);
             progress.writes.succeeded(id, op, invoked);
             progress.served.insert(self.id, invoked);
             drop(progress);

@@ -1,27 +1,28 @@
-//! The end of a run: replicas settle, and tell what they hold.
+//! The last phase of a run, in which replicas converge and report their final state.
 
-use crate::{membership::Membership, stage::Stage};
+use crate::{context::RunContext, membership::Membership};
 use squall_history::{EntryKind, SimTime};
 use std::time::Duration;
 
-/// How often replicas are looked at.
-const LOOK: Duration = Duration::from_millis(50);
+/// The interval at which the replicas' states are compared.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Waits until every running replica holds the same state, or the deadline; then writes down what each of them holds.
-pub(crate) async fn settle(stage: &Stage, membership: &Membership, deadline: SimTime) {
+/// Waits until all running replicas have the same state or the deadline passes, then records the
+/// state of each.
+pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadline: SimTime) {
     loop {
-        let finals = membership.finals();
+        let finals = membership.final_states();
         let settled = finals
             .iter()
             .all(|(_, saw)| saw.is_some() && *saw == finals[0].1);
-        if settled || stage.now() >= deadline {
+        if settled || context.now() >= deadline {
             for (node, saw) in finals {
                 for saw in saw.into_iter().flatten() {
-                    stage.record(EntryKind::Node { node, saw });
+                    context.record(EntryKind::Node { node, saw });
                 }
             }
             return;
         }
-        stage.sleep(LOOK).await;
+        context.sleep(POLL_INTERVAL).await;
     }
 }

@@ -1,15 +1,18 @@
-//! The timeouts that apply after the heal. They scale with the plan, so that a slow but healthy system is not reported as stuck.
+//! The timeouts that apply after the heal. They scale with the plan, so that a slow but healthy
+//! system is not reported as stuck.
 
 use squall_scenario::{ClientOptions, Plan};
 use std::time::Duration;
 
-/// One-way trips of the slowest operation on a new connection: it connects, opens a session and writes, each through a follower.
+/// The number of one-way trips of the slowest operation on a new connection. It connects, opens a
+/// session and writes, each through a follower.
 const TRIPS: u32 = 16;
 
-/// Disk syncs that such an operation may wait for, including those queued ahead of its own.
+/// The number of disk syncs that the slowest operation may wait for, including those queued ahead
+/// of its own.
 const SYNCS: u32 = 8;
 
-/// An upper bound on the duration of one operation in a healthy system.
+/// Returns an upper bound on the duration of one operation in a healthy system.
 fn slowest_operation(plan: &Plan) -> Duration {
     let network = &plan.cluster.network;
     let latency = network.latency.0.max
@@ -20,7 +23,8 @@ fn slowest_operation(plan: &Plan) -> Duration {
     latency * TRIPS + plan.cluster.disk.sync.0.max * SYNCS
 }
 
-/// The clients' options after the heal. They keep a long `clients.timeout` as far as that leaves time to retry within `liveness.within`.
+/// Returns the client options for after the heal. A long `clients.timeout` is kept as far as it
+/// leaves time to retry within `liveness.within`.
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     let options = ClientOptions::once_healed(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);
@@ -30,7 +34,8 @@ pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     }
 }
 
-/// The minimum time that replicas get to converge after the last operation. Followers may learn of a commit only with a heartbeat.
+/// Returns the minimum time that replicas get to converge after the last operation. Followers may
+/// learn of a commit only with a heartbeat.
 pub(crate) fn settling(plan: &Plan) -> Duration {
     Duration::from_secs(3).max(plan.cluster.heartbeat * 2 + slowest_operation(plan))
 }

@@ -1,4 +1,4 @@
-//! What was said over the network, asked of disks and clocks, and logged in a part of a run.
+//! Records the messages, syncs, timers and log lines in a time window of a run.
 
 use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
@@ -6,28 +6,28 @@ use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
 use squall_wire::{Dialogue, End, Schema, To, Told, What, linked};
 use std::{collections::BTreeMap, sync::Mutex};
 
-/// Who a host is, of a machine with so many nodes.
+/// Returns the node or client on `host`, given the number of `nodes` in the machine.
 pub(crate) fn party(host: HostId, nodes: u32) -> Party {
     host.node(nodes)
         .map_or_else(|client| Party::Client(ClientId(client)), Party::Node)
 }
 
-/// Listens to a run, and keeps what belongs to a part of it.
+/// A tap that records the events between two times.
 pub struct Trace {
     from: SimTime,
     to: SimTime,
-    /// How many nodes the machine has: the other hosts are clients.
+    /// The number of node hosts. The other hosts are clients.
     nodes: u32,
-    heard: Mutex<Heard>,
+    state: Mutex<TraceState>,
 }
 
 #[derive(Default)]
-struct Heard {
-    /// Of each connection: who connected, who accepted, and what they said.
+struct TraceState {
+    /// For each connection, its connecting and accepting parties and their messages.
     dialogues: BTreeMap<u64, ([Party; 2], Dialogue)>,
     /// Syncs, timers and logs.
     others: Vec<Told>,
-    /// The syncs that are not done, by their host and number: their places there.
+    /// The index in `others` of each sync in flight, by host and ticket.
     syncs: BTreeMap<(HostId, u64), usize>,
 }
 
@@ -37,7 +37,7 @@ impl Trace {
             from,
             to,
             nodes,
-            heard: Mutex::default(),
+            state: Mutex::default(),
         }
     }
 
@@ -45,16 +45,16 @@ impl Trace {
         party(host, self.nodes)
     }
 
-    /// The messages that have not arrived yet, in order, on connections that stand.
+    /// Takes the messages that are in flight on open connections, in order of sending.
     pub(crate) fn on_the_wire(&self, schema: Option<&Schema>) -> Vec<Told> {
-        let heard = std::mem::take(&mut *self.heard.lock().expect("no panic under this lock"));
+        let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         let is_open = |dialogue: &Dialogue| {
             !dialogue
                 .messages()
                 .iter()
                 .any(|message| matches!(message.what, What::Closed(_)))
         };
-        let open = heard
+        let open = state
             .dialogues
             .values()
             .filter(|(_, dialogue)| is_open(dialogue));
@@ -68,7 +68,7 @@ impl Trace {
                 .collect::<Vec<_>>()
         };
         let mut all: Vec<Told> = open.flat_map(travels).collect();
-        all.sort_by_key(|told| told.at);
+        all.sort_by_key(|event| event.at);
         all
     }
 
@@ -77,12 +77,12 @@ impl Trace {
         window.contains(&at) || arrived.is_some_and(|at| window.contains(&at))
     }
 
-    /// All of it, in order.
+    /// Takes all events in the window, in order.
     pub(crate) fn take(&self, schema: Option<&Schema>) -> Vec<Told> {
-        let heard = std::mem::take(&mut *self.heard.lock().expect("no panic under this lock"));
-        let mut all = heard.others;
-        all.retain(|told| self.is_within(told.at, told.arrived));
-        for (ends, dialogue) in heard.dialogues.values() {
+        let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
+        let mut all = state.others;
+        all.retain(|event| self.is_within(event.at, event.arrived));
+        for (ends, dialogue) in state.dialogues.values() {
             let messages = dialogue
                 .messages()
                 .iter()
@@ -93,8 +93,8 @@ impl Trace {
     }
 }
 
-/// What has not arrived yet, if it ever does.
-fn said(at: SimTime, from: Party, to: To, about: &str, text: String) -> Told {
+/// Returns a trace event that has no arrival time yet.
+fn pending_event(at: SimTime, from: Party, to: To, about: &str, text: String) -> Told {
     Told {
         at,
         from,
@@ -119,50 +119,52 @@ impl Tap for Trace {
             what,
         }: Wire<'_>,
     ) {
-        let mut heard = self.heard.lock().expect("no panic under this lock");
+        let mut state = self.state.lock().expect("this mutex is never poisoned");
         let (from, to) = (self.party(from), self.party(to));
         let by = if end == 0 { End::Client } else { End::Server };
         let ends = if end == 0 { [from, to] } else { [to, from] };
-        let (_, dialogue) = heard
+        let (_, dialogue) = state
             .dialogues
             .entry(conn)
             .or_insert_with(|| (ends, Dialogue::default()));
         match what {
-            // Nothing new is told after the end; what is on its way may still arrive.
+            // After the window, record only the arrival of messages that are already in flight.
             WireEvent::Connects | WireEvent::Sent(_) | WireEvent::Closed(_) if at > self.to => {}
             WireEvent::Connects => dialogue.connects(at),
             WireEvent::Connected => dialogue.connected(at),
             WireEvent::Sent(bytes) => dialogue.sent(at, by, bytes),
             WireEvent::Arrived(bytes) => dialogue.arrived(at, by, bytes),
             WireEvent::HeldUp => dialogue.held_up(by),
-            WireEvent::Closed(why) => dialogue.closed(at, by, why.map(|why| why.to_string())),
+            WireEvent::Closed(reason) => {
+                dialogue.closed(at, by, reason.map(|reason| reason.to_string()))
+            }
         }
     }
 
     fn device(&self, at: SimTime, host: HostId, what: DeviceEvent<'_>) {
-        let mut heard = self.heard.lock().expect("no panic under this lock");
+        let mut state = self.state.lock().expect("this mutex is never poisoned");
         let from = self.party(host);
         match what {
             DeviceEvent::Syncs { ticket, what } if at <= self.to => {
-                let place = heard.others.len();
-                heard.syncs.insert((host, ticket), place);
-                heard
+                let index = state.others.len();
+                state.syncs.insert((host, ticket), index);
+                state
                     .others
-                    .push(said(at, from, To::Disk, "sync", what.to_string()));
+                    .push(pending_event(at, from, To::Disk, "sync", what.to_string()));
             }
             DeviceEvent::Synced { ticket, failed } => {
-                let Some(place) = heard.syncs.remove(&(host, ticket)) else {
+                let Some(index) = state.syncs.remove(&(host, ticket)) else {
                     return;
                 };
-                let sync = &mut heard.others[place];
+                let sync = &mut state.others[index];
                 sync.arrived = Some(at);
                 sync.text.push_str(if failed { ": fails" } else { "" });
             }
             DeviceEvent::Rings(set) if self.is_within(at, None) => {
                 let text = format!("set {:.1} ms before", at.since(set).as_secs_f64() * 1e3);
-                heard.others.push(Told {
+                state.others.push(Told {
                     arrived: Some(at),
-                    ..said(at, from, To::Clock, "timer", text)
+                    ..pending_event(at, from, To::Clock, "timer", text)
                 });
             }
             DeviceEvent::Syncs { .. } | DeviceEvent::Rings(_) => {}
@@ -171,11 +173,11 @@ impl Tap for Trace {
 
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
         if (self.from..=self.to).contains(&at) {
-            self.heard
+            self.state
                 .lock()
-                .expect("no panic under this lock")
+                .expect("this mutex is never poisoned")
                 .others
-                .push(said(at, self.party(host), To::Log, level, text));
+                .push(pending_event(at, self.party(host), To::Log, level, text));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Decides whether a run must still see a write succeed after the heal.
 //!
-//! Reads can work while writes are stuck, so a run whose clients write does not end until one write has succeeded. If the workloads do not
-//! offer a write in time, the pack's write probe is used.
+//! Reads can work while writes are stuck, so a run whose clients write does not end until one write
+//! has succeeded. If the workloads do not offer a write in time, the pack's write probe is used.
 
 use crate::service_events::Leftovers;
 use squall_history::{ClientId, Op, OpId, SimTime};
@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct WriteRecovery {
-    /// Clients that have invoked a write and still have operations left, and whether any of their writes was a plain one.
+    /// Clients that have invoked a write and still have operations left, and whether any of their
+    /// writes was a plain one.
     writers: BTreeMap<ClientId, bool>,
     /// The most recently invoked plain write, unless it succeeded.
     unacknowledged: Option<OpId>,
@@ -37,12 +38,13 @@ impl WriteRecovery {
         }
     }
 
-    /// The client's workload has no more operations.
+    /// Records that the client's workload has no more operations.
     pub(crate) fn finished(&mut self, client: ClientId) {
         self.writers.remove(&client);
     }
 
-    /// Whether a write is still needed. Scripts whose last write succeeded need none: it could overwrite the state that they set up.
+    /// Returns whether a write is still needed. Scripts whose last write succeeded need none,
+    /// because it could overwrite the state that they set up.
     pub(crate) fn is_pending(&self, healed: SimTime) -> bool {
         let expected = match self.pack_has_no_probe {
             true => self.writers.values().any(|plain| *plain),
@@ -51,7 +53,7 @@ impl WriteRecovery {
         expected && self.acknowledged.is_none_or(|at| at < healed)
     }
 
-    /// The next write probe. `None` if another one is in flight or the pack has none.
+    /// Returns the next write probe, or `None` if another one is in flight or the pack has none.
     pub(crate) fn begin_probe(&mut self, pack: &dyn Leftovers) -> Option<Op> {
         if self.probe_in_flight || self.pack_has_no_probe {
             return None;
@@ -70,7 +72,7 @@ impl WriteRecovery {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::service_events::Nothing;
+    use crate::service_events::NoOp;
     use squall_history::Untyped;
 
     const HEAL: SimTime = SimTime(10);
@@ -100,7 +102,7 @@ mod tests {
             }
             writes.finished(ClientId(1));
             assert_eq!(writes.is_pending(HEAL), !succeeded);
-            assert_eq!(writes.begin_probe(&Nothing), None);
+            assert_eq!(writes.begin_probe(&NoOp), None);
             assert!(
                 !writes.is_pending(HEAL),
                 "without a probe there is nothing to wait for"

@@ -55,7 +55,7 @@ impl Future for SimSleep {
                     cx.waker().clone(),
                 ));
             }
-            Some(id) => state.timers.wakes(id, cx.waker()),
+            Some(id) => state.timers.set_waker(id, cx.waker()),
         }
         Poll::Pending
     }

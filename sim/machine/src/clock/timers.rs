@@ -1,4 +1,4 @@
-//! The table of timers: each has a deadline on its host's clock, and a place in the event queue.
+//! The timer table. Each timer has a deadline on its host's clock and an entry in the event queue.
 
 use super::Clock;
 use crate::{
@@ -11,7 +11,7 @@ use std::task::Waker;
 
 struct Timer {
     host: usize,
-    set: SimTime,
+    started_at: SimTime,
     deadline: LocalInstant,
     key: Key,
     waker: Waker,
@@ -38,10 +38,13 @@ impl Timers {
             self.slots.push(None);
             self.slots.len() - 1
         });
-        let key = queue.push(clock.when(deadline), TimerEvent::Timer(TimerId(slot)));
+        let key = queue.push(
+            clock.sim_time_of(deadline),
+            TimerEvent::Timer(TimerId(slot)),
+        );
         self.slots[slot] = Some(Timer {
             host,
-            set,
+            started_at: set,
             deadline,
             key,
             waker,
@@ -49,8 +52,8 @@ impl Timers {
         TimerId(slot)
     }
 
-    /// From now on it wakes this task.
-    pub(super) fn wakes(&mut self, id: TimerId, waker: &Waker) {
+    /// Replaces the waker of a timer.
+    pub(super) fn set_waker(&mut self, id: TimerId, waker: &Waker) {
         if let Some(timer) = &mut self.slots[id.0]
             && !timer.waker.will_wake(waker)
         {
@@ -58,14 +61,15 @@ impl Timers {
         }
     }
 
-    /// A timer is due: its task runs. Whose it is, and when it was set.
+    /// Wakes the task of a timer that is due. Returns the timer's host and the time at which it was
+    /// started.
     pub(crate) fn fire(&self, id: TimerId) -> Option<(usize, SimTime)> {
         let timer = self.slots[id.0].as_ref()?;
         timer.waker.wake_by_ref();
-        Some((timer.host, timer.set))
+        Some((timer.host, timer.started_at))
     }
 
-    /// Nobody waits for it any more.
+    /// Cancels a timer and frees its slot.
     pub(super) fn stop(&mut self, queue: &mut Queue, id: TimerId) {
         if let Some(timer) = self.slots[id.0].take() {
             queue.cancel(timer.key);
@@ -73,13 +77,13 @@ impl Timers {
         }
     }
 
-    /// The clock of a host was changed: its timers are due at other moments.
+    /// Reschedules the pending timers of `host` after its clock has changed.
     pub(crate) fn rearm(&mut self, queue: &mut Queue, clock: &Clock, now: SimTime, host: usize) {
         for (slot, timer) in self.slots.iter_mut().enumerate() {
             let Some(timer) = timer else { continue };
             if timer.host == host && queue.cancel(timer.key) {
                 timer.key = queue.push(
-                    clock.when(timer.deadline).max(now),
+                    clock.sim_time_of(timer.deadline).max(now),
                     TimerEvent::Timer(TimerId(slot)),
                 );
             }

@@ -1,7 +1,8 @@
 //! Blocking syncs, and the changes to files that follow them.
 //!
-//! A simulated process cannot be suspended inside a function call, so the code after a blocking sync runs before the sync completes.
-//! Its changes are applied at once, so that it reads what it wrote, and are reverted if the process dies during the sync.
+//! A simulated process cannot be suspended inside a function call, so the code after a blocking
+//! sync runs before the sync completes. Its changes are applied at once, so that it reads what it
+//! wrote, and are reverted if the process dies during the sync.
 
 use super::{Blocking, DiskState, SyncTarget, inode::Undo};
 use crate::queue::Queue;
@@ -25,7 +26,7 @@ impl DiskState {
         }
         SyncTarget::File {
             inode,
-            layer: self.inode(inode).sync_begins(),
+            layer: self.inode(inode).begin_sync(),
         }
     }
 
@@ -37,7 +38,8 @@ impl DiskState {
         }
     }
 
-    /// Records that the process runs ahead of this sync. Returns false if it is already ahead of a later one, which covers it.
+    /// Records that the process runs ahead of this sync. Returns false if it is already ahead of a
+    /// later one, which covers it.
     pub(super) fn block_on(&mut self, ticket: u64) -> bool {
         let is_latest = self.blocking.back().is_none_or(|last| last.ticket < ticket);
         if is_latest {
@@ -51,7 +53,8 @@ impl DiskState {
         is_latest
     }
 
-    /// If this completed sync is the oldest blocking one, makes the changes that followed it final and returns true.
+    /// If this completed sync is the oldest blocking one, makes the changes that followed it final
+    /// and returns true.
     pub(crate) fn unblock(&mut self, ticket: u64) -> bool {
         let was_blocking = self
             .blocking
@@ -63,19 +66,21 @@ impl DiskState {
         was_blocking
     }
 
-    /// Removes the syncs up to the last blocking one from the event queue, and returns their tickets in order.
-    pub(crate) fn unbook_blocking(&mut self, queue: &mut Queue) -> Vec<u64> {
+    /// Removes the syncs up to the last blocking one from the event queue, and returns their
+    /// tickets in order.
+    pub(crate) fn unschedule_blocking(&mut self, queue: &mut Queue) -> Vec<u64> {
         let Some(last) = self.blocking.back() else {
             return Vec::new();
         };
-        let booked = self
+        let scheduled = self
             .syncs
             .range_mut(..=last.ticket)
-            .filter_map(|(ticket, sync)| queue.cancel(sync.due.take()?).then_some(*ticket));
-        booked.collect()
+            .filter_map(|(ticket, sync)| queue.cancel(sync.completion.take()?).then_some(*ticket));
+        scheduled.collect()
     }
 
-    /// Reverts everything that followed the start of the oldest blocking sync. That sync itself stays in flight.
+    /// Reverts everything that followed the start of the oldest blocking sync. That sync itself
+    /// stays in flight.
     pub(crate) fn revert_to_blocking_sync(&mut self, queue: &mut Queue) {
         let Some(&Blocking {
             next_ticket,
@@ -101,14 +106,14 @@ impl DiskState {
             .syncs
             .split_off(&next_ticket)
             .into_values()
-            .filter_map(|sync| sync.due)
+            .filter_map(|sync| sync.completion)
         {
             queue.cancel(key);
         }
         self.free_at = self
             .syncs
             .values()
-            .map(|sync| sync.began + sync.max_duration())
+            .map(|sync| sync.started_at + sync.max_duration())
             .max()
             .unwrap_or(self.free_at);
     }

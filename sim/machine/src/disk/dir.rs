@@ -65,7 +65,8 @@ impl SimDisk {
         })
     }
 
-    /// Removes an empty directory, like `rmdir`. A power loss can restore it until its parent is synced.
+    /// Removes an empty directory, like `rmdir`. A power loss can restore it until its parent is
+    /// synced.
     ///
     /// # Errors
     /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
@@ -79,7 +80,8 @@ impl SimDisk {
         })
     }
 
-    /// Like [`squall_env::Disk::sync_dir`], but blocking: see [`SimFile::sync_now`](super::SimFile::sync_now).
+    /// Like [`squall_env::Disk::sync_dir`], but blocking: see
+    /// [`SimFile::sync_now`](super::SimFile::sync_now).
     ///
     /// # Errors
     /// `NotFound`, or if a fault makes the sync fail.

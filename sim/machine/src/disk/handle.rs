@@ -1,4 +1,5 @@
-//! What a process holds of its disk. A dead process' handles do nothing.
+//! A process's handles to its disk and its open files. The handles of a dead process have no
+//! effect.
 
 use super::{DiskState, SyncTarget, names::Node};
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
@@ -14,11 +15,12 @@ use std::{
     task::{Context, Poll},
 };
 
-/// The disk of a process' host.
+/// The disk of a process's host.
 #[derive(Clone)]
 pub struct SimDisk {
     pub(super) process: Arc<Process>,
-    /// The directory that it is, with its slash; empty: all of it.
+    /// The directory that paths are relative to, with a trailing slash. It is empty for the disk's
+    /// root.
     root: Arc<str>,
 }
 
@@ -29,7 +31,10 @@ pub struct SimFile {
 }
 
 impl SimDisk {
-    /// The disk of the running task's host.
+    /// Returns the disk of the running task's host.
+    ///
+    /// # Panics
+    /// If called outside a simulated process.
     pub fn current() -> SimDisk {
         SimDisk {
             process: Process::current(),
@@ -37,7 +42,7 @@ impl SimDisk {
         }
     }
 
-    /// The same; `None` outside of any process.
+    /// Like [`SimDisk::current`], but returns `None` outside a simulated process.
     pub fn try_current() -> Option<SimDisk> {
         Process::try_current().map(|process| SimDisk {
             process,
@@ -47,7 +52,7 @@ impl SimDisk {
 }
 
 impl SimDisk {
-    /// The whole name of a file or a directory.
+    /// Returns `path` relative to the disk's root.
     pub(super) fn path<'p>(&self, path: &'p str) -> Cow<'p, str> {
         match (&*self.root, path) {
             ("", _) => path.into(),
@@ -56,10 +61,10 @@ impl SimDisk {
         }
     }
 
-    /// What there is of this name: a file of this many bytes, or a directory (`None`).
+    /// Returns the size in bytes of the file at `path`, or `None` if `path` is a directory.
     ///
     /// # Errors
-    /// `NotFound`.
+    /// `NotFound` if the path does not exist.
     pub fn look_up(&self, path: &str) -> io::Result<Option<u64>> {
         let path = &*self.path(path);
         on_disk(&self.process, |now, state, host| {
@@ -71,10 +76,11 @@ impl SimDisk {
         })
     }
 
-    /// The names in a directory, sorted: files, and directories (`true`).
+    /// Returns the entries of a directory, sorted by name, each with a flag that is true for a
+    /// directory.
     ///
     /// # Errors
-    /// `NotFound`.
+    /// `NotFound` if the directory does not exist.
     pub fn read_dir(&self, dir: &str) -> io::Result<Vec<(String, bool)>> {
         let dir = &*self.path(dir);
         on_disk(&self.process, |now, state, host| {
@@ -97,7 +103,8 @@ impl SimFile {
         BlockingSync::start(&self.process, |disk| disk.file_target(self.inode))
     }
 
-    /// Starts a sync and calls [`BlockingSync::finish`] at once. Returns the time at which the sync will complete.
+    /// Starts a sync and calls [`BlockingSync::finish`] at once. Returns the time at which the sync
+    /// will complete.
     ///
     /// # Errors
     /// If a fault makes the sync fail.
@@ -106,25 +113,26 @@ impl SimFile {
     }
 }
 
-/// Starts a sync, and tells so.
-fn sync_begins(
+/// Starts a sync and reports it to the tap. Returns the sync's ticket and its completion time.
+fn start_sync(
     state: &mut State,
     now: SimTime,
     host: usize,
     target: impl FnOnce(&mut DiskState) -> SyncTarget,
 ) -> (u64, SimTime) {
-    let heard = state.is_heard();
+    let has_tap = state.has_tap();
     let disk = &mut state.hosts[host].disk;
     let target = target(disk);
-    let what = heard.then(|| disk.named(&target));
+    let path = has_tap.then(|| disk.path_of(&target));
     let (ticket, at) = disk.sync_start(now, target);
-    if let Some(what) = &what {
-        state.tell(now, host, DeviceEvent::Syncs { ticket, what });
+    if let Some(path) = &path {
+        state.emit(now, host, DeviceEvent::Syncs { ticket, what: path });
     }
     (ticket, at)
 }
 
-/// A sync that blocks the calling thread. The caller waits until [`BlockingSync::completes_at`] if it can, and then finishes it.
+/// A sync that blocks the calling thread. The caller waits until [`BlockingSync::completes_at`] if
+/// it can, and then finishes it.
 #[must_use = "the sync's result comes from `finish`"]
 pub struct BlockingSync {
     process: Arc<Process>,
@@ -138,10 +146,10 @@ impl BlockingSync {
         target: impl FnOnce(&mut DiskState) -> SyncTarget,
     ) -> io::Result<BlockingSync> {
         on_disk(process, |now, state, host| {
-            let (ticket, at) = sync_begins(state, now, host, target);
+            let (ticket, at) = start_sync(state, now, host, target);
             state.hosts[host]
                 .disk
-                .book_sync(&mut state.queue, host, ticket, at);
+                .schedule_sync(&mut state.queue, host, ticket, at);
             Ok(BlockingSync {
                 process: process.clone(),
                 ticket,
@@ -150,15 +158,17 @@ impl BlockingSync {
         })
     }
 
-    /// When the sync is expected to complete, by the host's clock.
+    /// Returns the expected completion time of the sync, on the host's clock.
     pub fn completes_at(&self) -> LocalInstant {
         self.completes_at
     }
 
-    /// Lets the caller continue as if the sync had completed, and returns [`BlockingSync::completes_at`].
+    /// Lets the caller continue as if the sync had completed, and returns
+    /// [`BlockingSync::completes_at`].
     ///
-    /// While the sync is still in flight, whatever the process sends is held back. If the process is killed or loses power first,
-    /// that output and its further changes to the disk are discarded, as if it had died inside the sync.
+    /// While the sync is still in flight, whatever the process sends is held back. If the process
+    /// is killed or loses power first, that output and its further changes to the disk are
+    /// discarded, as if it had died inside the sync.
     ///
     /// # Errors
     /// If a fault makes the sync fail, or the process is dead.
@@ -169,13 +179,13 @@ impl BlockingSync {
                 .syncs
                 .get(&self.ticket)
                 .ok_or_else(|| io::Error::other("the disk was replaced"))?;
-            let errno = sync.fails.as_ref().map(|(_, errno)| errno.number());
+            let errno = sync.failure.as_ref().map(|(_, errno)| errno.number());
             if sync.done {
                 disk.syncs.remove(&self.ticket);
             } else if disk.block_on(self.ticket) {
                 state.traffic().hold_output(host, self.ticket);
             }
-            state.hosts[host].was_failed |= errno.is_some();
+            state.hosts[host].saw_injected_error |= errno.is_some();
             errno.map_or(Ok(self.completes_at), |errno| {
                 Err(io::Error::from_raw_os_error(errno))
             })
@@ -186,7 +196,7 @@ impl BlockingSync {
 impl Drop for SimFile {
     fn drop(&mut self) {
         let (_, mut state) = self.process.machine().lock();
-        // A power loss may have taken the file away from under its handle.
+        // A power loss may have removed the file while this handle was open.
         if let Some(inode) = state.hosts[self.process.host]
             .disk
             .inodes
@@ -208,13 +218,14 @@ pub(super) fn on_disk<T>(
     act(now, &mut state, process.host)
 }
 
-/// Ends when the disk says so; never, once the process is dead or the power went.
-pub(super) struct Syncing {
+/// A future that completes with a sync. It never completes after the process dies or the host loses
+/// power.
+pub(super) struct SyncFuture {
     process: Arc<Process>,
     ticket: u64,
 }
 
-impl Future for Syncing {
+impl Future for SyncFuture {
     type Output = io::Result<()>;
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -222,9 +233,9 @@ impl Future for Syncing {
         let host = &mut state.hosts[self.process.host];
         match host.disk.syncs.get_mut(&self.ticket) {
             Some(sync) if sync.done => {
-                let failed = sync.fails.take();
+                let failed = sync.failure.take();
                 host.disk.syncs.remove(&self.ticket);
-                host.was_failed |= failed.is_some();
+                host.saw_injected_error |= failed.is_some();
                 Poll::Ready(failed.map_or(Ok(()), |(_, errno)| {
                     Err(io::Error::from_raw_os_error(errno.number()))
                 }))
@@ -238,26 +249,26 @@ impl Future for Syncing {
     }
 }
 
-/// An error, if a fault makes this access fail.
-fn may_fail(host: &mut Host, access: DiskAccess) -> io::Result<()> {
-    let Some((_, errno)) = host.disk.fails(access) else {
+/// Returns an error if a fault makes this access fail.
+fn check_fault(host: &mut Host, access: DiskAccess) -> io::Result<()> {
+    let Some((_, errno)) = host.disk.injected_error(access) else {
         return Ok(());
     };
-    host.was_failed = true;
+    host.saw_injected_error = true;
     Err(io::Error::from_raw_os_error(errno.number()))
 }
 
 pub(super) fn sync(
     process: &Arc<Process>,
     target: impl FnOnce(&mut DiskState) -> SyncTarget,
-) -> io::Result<Syncing> {
+) -> io::Result<SyncFuture> {
     let ticket = on_disk(process, |now, state, host| {
-        let (ticket, at) = sync_begins(state, now, host, target);
+        let (ticket, at) = start_sync(state, now, host, target);
         let State { hosts, queue, .. } = state;
-        hosts[host].disk.book_sync(queue, host, ticket, at);
+        hosts[host].disk.schedule_sync(queue, host, ticket, at);
         Ok(ticket)
     })?;
-    Ok(Syncing {
+    Ok(SyncFuture {
         process: process.clone(),
         ticket,
     })
@@ -348,19 +359,19 @@ impl Disk for SimDisk {
     }
 }
 
-/// Returns the space of a file that has lost its name.
+/// Releases the space of a file that has been unlinked.
 fn free_space_of(disk: &mut DiskState, node: Node) {
     let bytes = node
         .inode()
         .map_or(0, |inode| disk.inode(inode).data().len());
-    disk.gives_back(bytes);
+    disk.release(bytes);
 }
 
 impl File for SimFile {
     async fn read_at(&self, offset: u64, len: usize) -> io::Result<Vec<u8>> {
         on_disk(&self.process, |now, state, host| {
             state.note_disk_read(now, host);
-            may_fail(&mut state.hosts[host], DiskAccess::Read)?;
+            check_fault(&mut state.hosts[host], DiskAccess::Read)?;
             let disk = &mut state.hosts[host].disk;
             let data = disk.inode(self.inode).data();
             let from = (offset as usize).min(data.len());
@@ -374,7 +385,7 @@ impl File for SimFile {
             return Ok(());
         }
         on_disk(&self.process, |_, state, host| {
-            may_fail(&mut state.hosts[host], DiskAccess::Write)?;
+            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             let end = disk.inode(self.inode).data().len();
             disk.allocate((offset as usize + data.len()).saturating_sub(end))?;
@@ -385,7 +396,7 @@ impl File for SimFile {
 
     async fn append(&self, data: Vec<u8>) -> io::Result<u64> {
         on_disk(&self.process, |_, state, host| {
-            may_fail(&mut state.hosts[host], DiskAccess::Write)?;
+            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             disk.allocate(data.len())?;
             let end = disk.inode(self.inode).data().len();
@@ -396,11 +407,11 @@ impl File for SimFile {
 
     async fn truncate(&self, len: u64) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            may_fail(&mut state.hosts[host], DiskAccess::Write)?;
+            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             let before = disk.inode(self.inode).data().len();
-            // What is made longer is a hole: it takes no space yet.
-            disk.gives_back(before.saturating_sub(len as usize));
+            // Extending a file creates a hole, which takes no space.
+            disk.release(before.saturating_sub(len as usize));
             disk.truncate(self.inode, len as usize);
             Ok(())
         })
@@ -408,7 +419,7 @@ impl File for SimFile {
 
     async fn allocate(&self, len: u64) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            may_fail(&mut state.hosts[host], DiskAccess::Write)?;
+            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             let before = disk.inode(self.inode).data().len();
             if before < len as usize {

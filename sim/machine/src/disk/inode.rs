@@ -1,28 +1,29 @@
-//! One file's contents, and what a power loss would make of them.
+//! The contents of one file, and the effect of a power loss on them.
 
 use super::SECTOR;
 use squall_effect::PowerLoss;
 use squall_history::SeededStream;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a sector held before it was first changed in its layer.
-struct Before {
+/// The contents of a sector before its first change in a layer.
+struct OldSector {
     bytes: Vec<u8>,
-    /// Changed by a truncation alone: such sectors share one fate, since a truncation is atomic.
+    /// True if only a truncation changed the sector. Truncations are atomic, so such sectors are
+    /// kept or lost together.
     by_truncate: bool,
 }
 
-/// The changes since the last sync began.
+/// The sectors that changed between the starts of two syncs.
 #[derive(Default)]
 struct Layer {
-    before: BTreeMap<usize, Before>,
+    before: BTreeMap<usize, OldSector>,
 }
 
-/// How to revert one operation on an inode.
+/// The information needed to revert one operation on an inode.
 pub(super) enum Undo {
     /// A write or a truncation.
     Data {
-        /// The file's length before.
+        /// The file's previous length.
         len: usize,
         /// The bytes that were overwritten or cut off, and their offset.
         bytes: (usize, Vec<u8>),
@@ -40,13 +41,15 @@ pub(crate) struct Inode {
     syncing: Vec<(u64, Layer)>,
     unsynced: Layer,
     layers: u64,
-    /// What a sync that failed left in the cache alone: taken for written, and not. Never durable until it is
-    /// written anew (Rebello et al., ATC 2020, "Can applications recover from fsync failures?").
-    ghosts: Layer,
-    /// What certainly is not where it was written, but went astray, and where to: seen once the cache is gone.
+    /// Sectors whose sync failed. The cache treats them as clean, so they are not durable until
+    /// they are rewritten (Rebello et al., ATC 2020, "Can applications recover from fsync
+    /// failures?").
+    failed: Layer,
+    /// The old contents of sectors whose write was misdirected. `stray` holds the written data, by
+    /// the sector where it landed. Both become visible when the cache is lost.
     misplaced: Layer,
     stray: BTreeMap<usize, Vec<u8>>,
-    /// How many handles are open on it.
+    /// The number of open handles.
     pub(crate) handles: usize,
 }
 
@@ -55,17 +58,17 @@ impl Inode {
         &self.data
     }
 
-    /// Whether a power loss may change it.
+    /// Returns whether a power loss could change the file.
     pub(crate) fn is_at_risk(&self) -> bool {
-        let layers = [&self.unsynced, &self.ghosts, &self.misplaced]
+        let layers = [&self.unsynced, &self.failed, &self.misplaced]
             .into_iter()
             .chain(self.syncing.iter().map(|(_, layer)| layer));
         !self.stray.is_empty() || layers.into_iter().any(|layer| !layer.before.is_empty())
     }
 
-    /// How many of its bytes were written, and are not durable.
-    pub(crate) fn not_durable(&self) -> usize {
-        let layers = [&self.unsynced, &self.ghosts]
+    /// Returns the size in bytes of the sectors that are written but not durable.
+    pub(crate) fn unsynced_bytes(&self) -> usize {
+        let layers = [&self.unsynced, &self.failed]
             .into_iter()
             .chain(self.syncing.iter().map(|(_, layer)| layer));
         let sectors: BTreeSet<usize> = layers
@@ -79,7 +82,7 @@ impl Inode {
         &self.data[from..(from + SECTOR).min(self.data.len())]
     }
 
-    fn remember(&mut self, from: usize, to: usize, by_truncate: bool) {
+    fn mark_dirty(&mut self, from: usize, to: usize, by_truncate: bool) {
         for n in from / SECTOR..to.div_ceil(SECTOR) {
             let bytes = match self.unsynced.before.get_mut(&n) {
                 Some(before) => {
@@ -90,13 +93,13 @@ impl Inode {
             };
             self.unsynced
                 .before
-                .insert(n, Before { bytes, by_truncate });
+                .insert(n, OldSector { bytes, by_truncate });
         }
     }
 
     pub(crate) fn write(&mut self, offset: usize, bytes: &[u8]) {
         let end = offset + bytes.len();
-        self.remember(offset.min(self.data.len()), end, false);
+        self.mark_dirty(offset.min(self.data.len()), end, false);
         if self.data.len() < end {
             self.data.resize(end, 0);
         }
@@ -105,7 +108,7 @@ impl Inode {
 
     pub(crate) fn truncate(&mut self, len: usize) {
         let (low, high) = (len.min(self.data.len()), len.max(self.data.len()));
-        self.remember(low, high, true);
+        self.mark_dirty(low, high, true);
         self.data.resize(len, 0);
     }
 
@@ -162,29 +165,30 @@ impl Inode {
         }
     }
 
-    /// A sync begins: it covers everything up to here. Returns the layer's number.
-    pub(crate) fn sync_begins(&mut self) -> u64 {
+    /// Starts a sync that covers all changes so far, and returns the number of its layer.
+    pub(crate) fn begin_sync(&mut self) -> u64 {
         self.layers += 1;
         self.syncing
             .push((self.layers, std::mem::take(&mut self.unsynced)));
         self.layers
     }
 
-    /// That sync is done: its layer, and every older one, is durable.
-    pub(crate) fn synced(&mut self, layer: u64) {
-        let covered = self.covered(layer);
+    /// Completes a sync, which makes `layer` and all older layers durable.
+    pub(crate) fn complete_sync(&mut self, layer: u64) {
+        let covered = self.take_covered(layer);
         if self.is_clean() {
             return;
         }
         for sector in covered.into_keys() {
-            self.ghosts.before.remove(&sector);
+            self.failed.before.remove(&sector);
             self.misplaced.before.remove(&sector);
             self.stray.remove(&sector);
         }
     }
 
-    /// Takes out what a sync of this layer covers: each sector, with what it held before the oldest such layer.
-    fn covered(&mut self, layer: u64) -> BTreeMap<usize, Before> {
+    /// Removes `layer` and all older layers, and returns their sectors, each with its oldest
+    /// contents.
+    fn take_covered(&mut self, layer: u64) -> BTreeMap<usize, OldSector> {
         let mut layers = self.syncing.extract_if(.., |(n, _)| *n <= layer);
         let mut covered = layers
             .next()
@@ -198,34 +202,37 @@ impl Inode {
         covered
     }
 
-    /// That sync failed. As on Linux, its pages are marked clean: no later sync writes them.
-    pub(crate) fn sync_failed(&mut self, layer: u64) {
-        for (sector, before) in self.covered(layer) {
-            self.ghosts.before.entry(sector).or_insert(before);
+    /// Fails the sync of `layer`. As on Linux, its pages are marked clean, so no later sync writes
+    /// them.
+    pub(crate) fn fail_sync(&mut self, layer: u64) {
+        for (sector, before) in self.take_covered(layer) {
+            self.failed.before.entry(sector).or_insert(before);
         }
     }
 
-    /// That sync is done, but what it wrote went `away` sectors further, within the file. False when nothing did.
-    pub(crate) fn misdirected(&mut self, layer: u64, away: usize) -> bool {
+    /// Completes the sync of `layer`, but writes its data `distance` sectors further on, wrapping
+    /// around within the file. Returns false if no data was misdirected.
+    pub(crate) fn misdirect_sync(&mut self, layer: u64, distance: usize) -> bool {
         let sectors = self.data.len().div_ceil(SECTOR);
-        let covered = self.covered(layer);
-        let went = sectors > away && covered.values().any(|before| !before.by_truncate);
+        let covered = self.take_covered(layer);
+        let is_misdirected =
+            sectors > distance && covered.values().any(|before| !before.by_truncate);
         for (sector, before) in covered {
-            self.ghosts.before.remove(&sector);
+            self.failed.before.remove(&sector);
             self.stray.remove(&sector);
-            if went && !before.by_truncate && sector < sectors {
+            if is_misdirected && !before.by_truncate && sector < sectors {
                 let mut whole = self.sector(sector).to_vec();
                 whole.resize(SECTOR, 0);
-                self.stray.insert((sector + away) % sectors, whole);
+                self.stray.insert((sector + distance) % sectors, whole);
                 self.misplaced.before.entry(sector).or_insert(before);
             }
         }
-        went
+        is_misdirected
     }
 
-    /// Something else happens to what is on the disk, and to the cache with it: this many bits flip, in sectors that
-    /// hold something. How many did.
-    pub(crate) fn flip(&mut self, bits: u64, draws: &mut SeededStream) -> u64 {
+    /// Flips `bits` random bits in non-zero sectors, both on the disk and in the cache. Returns the
+    /// number of flips.
+    pub(crate) fn flip_bits(&mut self, bits: u64, rng: &mut SeededStream) -> u64 {
         let written: Vec<usize> = (0..self.data.len().div_ceil(SECTOR))
             .filter(|n| self.sector(*n).iter().any(|b| *b != 0))
             .collect();
@@ -233,49 +240,51 @@ impl Inode {
             return 0;
         }
         for _ in 0..bits {
-            let n = *draws.pick(&written);
-            let at = n * SECTOR + draws.below(self.sector(n).len() as u64) as usize;
-            self.data[at] ^= 1 << draws.below(8);
+            let n = *rng.pick(&written);
+            let at = n * SECTOR + rng.below(self.sector(n).len() as u64) as usize;
+            self.data[at] ^= 1 << rng.below(8);
         }
         bits
     }
 
-    /// The file loses up to this many bytes at its end, durably. Returns how many it lost.
-    pub(crate) fn cut(&mut self, bytes: usize) -> usize {
+    /// Durably removes up to `bytes` bytes from the end of the file, and returns how many were
+    /// removed.
+    pub(crate) fn cut_tail(&mut self, bytes: usize) -> usize {
         let lost = bytes.min(self.data.len());
         self.data.truncate(self.data.len() - lost);
         let sectors = self.data.len().div_ceil(SECTOR);
         let layers = self.syncing.iter_mut().map(|(_, layer)| layer);
-        for layer in layers.chain([&mut self.unsynced, &mut self.ghosts, &mut self.misplaced]) {
+        for layer in layers.chain([&mut self.unsynced, &mut self.failed, &mut self.misplaced]) {
             layer.before.retain(|n, _| *n < sectors);
         }
         self.stray.retain(|n, _| *n < sectors);
         lost
     }
 
-    /// Whether no failed or misdirected sync has left anything behind.
+    /// Returns whether the file has no sectors from a failed or misdirected sync.
     fn is_clean(&self) -> bool {
-        self.ghosts.before.is_empty() && self.misplaced.before.is_empty() && self.stray.is_empty()
+        self.failed.before.is_empty() && self.misplaced.before.is_empty() && self.stray.is_empty()
     }
 
-    /// Each unsynced sector is kept, lost or torn, newest layer first; or all have one of these fates.
-    pub(crate) fn power_loss(&mut self, fate: PowerLoss, draws: &mut SeededStream) {
-        self.lose_cache(fate, draws);
-        let mut astray = std::mem::take(&mut self.stray);
+    /// Applies a power loss. Each unsynced sector is kept, lost or torn, newest layer first, unless
+    /// `mode` selects one result for all of them.
+    pub(crate) fn power_loss(&mut self, mode: PowerLoss, rng: &mut SeededStream) {
+        self.lose_cache(mode, rng);
+        let mut overwritten = std::mem::take(&mut self.stray);
         for (n, before) in std::mem::take(&mut self.misplaced).before {
             let mut whole = before.bytes;
             whole.resize(SECTOR, 0);
-            astray.entry(n).or_insert(whole);
+            overwritten.entry(n).or_insert(whole);
         }
-        for (n, bytes) in astray {
+        for (n, bytes) in overwritten {
             let from = (n * SECTOR).min(self.data.len());
             let to = (from + SECTOR).min(self.data.len());
             self.data[from..to].copy_from_slice(&bytes[..to - from]);
         }
     }
 
-    fn lose_cache(&mut self, fate: PowerLoss, draws: &mut SeededStream) {
-        let mut layers: Vec<Layer> = vec![std::mem::take(&mut self.ghosts)];
+    fn lose_cache(&mut self, mode: PowerLoss, rng: &mut SeededStream) {
+        let mut layers: Vec<Layer> = vec![std::mem::take(&mut self.failed)];
         layers.extend(
             std::mem::take(&mut self.syncing)
                 .into_iter()
@@ -284,10 +293,10 @@ impl Inode {
         layers.push(std::mem::take(&mut self.unsynced));
         let mut sectors: BTreeMap<usize, Vec<u8>> = BTreeMap::new();
         for layer in layers.into_iter().rev().filter(|l| !l.before.is_empty()) {
-            let truncation_lost = draws.ratio(1, 2) || fate == PowerLoss::Everything;
+            let truncation_lost = rng.ratio(1, 2) || mode == PowerLoss::Everything;
             for (n, before) in layer.before {
                 let now = sectors.entry(n).or_insert_with(|| self.sector(n).to_vec());
-                let drawn = match (fate, draws.below(3)) {
+                let drawn = match (mode, rng.below(3)) {
                     (PowerLoss::Chance, drawn) => drawn,
                     (PowerLoss::Everything, _) => 1,
                     (PowerLoss::Torn, _) => 2,
@@ -298,7 +307,7 @@ impl Inode {
                     (false, 0) => {}
                     (false, 1) => *now = before.bytes,
                     (false, _) => {
-                        let at = draws.below(now.len() as u64 + 1) as usize;
+                        let at = rng.below(now.len() as u64 + 1) as usize;
                         let mut torn = now[..at].to_vec();
                         torn.extend_from_slice(before.bytes.get(at..).unwrap_or_default());
                         *now = torn;
@@ -309,7 +318,7 @@ impl Inode {
         let Some((&first, _)) = sectors.first_key_value() else {
             return;
         };
-        // The file ends where its last byte that survived does; a hole before that reads as zeros.
+        // The file ends at its last surviving byte. Holes before that read as zeros.
         let untouched_end = (0..self.data.len().div_ceil(SECTOR))
             .rev()
             .find(|n| !sectors.contains_key(n));
@@ -339,13 +348,13 @@ mod tests {
     use squall_history::stream;
 
     #[test]
-    fn what_was_synced_survives_every_power_loss_and_the_rest_has_every_fate() {
+    fn power_loss_keeps_synced_data_and_keeps_loses_or_tears_the_rest() {
         let (mut kept, mut lost, mut torn) = (0, 0, 0);
         for seed in 0..200 {
             let mut inode = Inode::default();
             inode.write(0, &[1; 3 * SECTOR]);
-            let layer = inode.sync_begins();
-            inode.synced(layer);
+            let layer = inode.begin_sync();
+            inode.complete_sync(layer);
             inode.write(SECTOR, &[2; SECTOR]);
             inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
             assert_eq!(inode.data().len(), 3 * SECTOR);
@@ -372,13 +381,13 @@ mod tests {
     }
 
     #[test]
-    fn an_unsynced_tail_may_vanish_but_the_synced_head_stays() {
+    fn power_loss_may_drop_unsynced_tail_but_keeps_synced_head() {
         let mut lengths = std::collections::BTreeSet::new();
         for seed in 0..100 {
             let mut inode = Inode::default();
             inode.write(0, b"head");
-            let layer = inode.sync_begins();
-            inode.synced(layer);
+            let layer = inode.begin_sync();
+            inode.complete_sync(layer);
             inode.write(4, &[9; 2000]);
             inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
             assert_eq!(&inode.data()[..4], b"head", "seed {seed}");
@@ -391,14 +400,14 @@ mod tests {
     }
 
     #[test]
-    fn a_sync_covers_what_was_written_before_it_began_only() {
+    fn sync_covers_only_earlier_writes() {
         let fates: std::collections::BTreeSet<u8> = (0..100)
             .map(|seed| {
                 let mut inode = Inode::default();
                 inode.write(0, &[1]);
-                let layer = inode.sync_begins();
+                let layer = inode.begin_sync();
                 inode.write(0, &[2]);
-                inode.synced(layer);
+                inode.complete_sync(layer);
                 inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
                 inode.data()[0]
             })
@@ -412,13 +421,13 @@ mod tests {
             .map(|seed| {
                 let mut inode = Inode::default();
                 inode.write(0, &[1; 5000]);
-                let layer = inode.sync_begins();
-                inode.synced(layer);
+                let layer = inode.begin_sync();
+                inode.complete_sync(layer);
                 inode.truncate(700);
                 inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
                 assert!(
                     inode.data().iter().all(|b| *b == 1),
-                    "seed {seed}: a hole in what was synced"
+                    "seed {seed}: the synced data has a hole"
                 );
                 inode.data().len()
             })
@@ -427,23 +436,28 @@ mod tests {
     }
 
     #[test]
-    fn what_a_failed_sync_left_in_the_cache_is_durable_only_once_it_is_written_anew() {
+    fn data_of_failed_sync_is_durable_only_after_rewrite() {
         let contents = |rewritten: bool| {
             let all = (0..60).map(|seed| {
                 let mut inode = Inode::default();
                 inode.write(0, &[1; SECTOR]);
-                let layer = inode.sync_begins();
-                inode.synced(layer);
+                let layer = inode.begin_sync();
+                inode.complete_sync(layer);
                 inode.write(0, &[2; SECTOR]);
-                let layer = inode.sync_begins();
-                inode.sync_failed(layer);
+                let layer = inode.begin_sync();
+                inode.fail_sync(layer);
                 if rewritten {
                     inode.write(0, &[2; SECTOR]);
                 }
-                // This one succeeds, and writes what is dirty: without a new write, nothing.
-                let layer = inode.sync_begins();
-                inode.synced(layer);
-                assert_eq!(inode.data(), [2; SECTOR], "the cache shows it all the same");
+                // This sync succeeds, but only writes dirty sectors. Without the rewrite there are
+                // none.
+                let layer = inode.begin_sync();
+                inode.complete_sync(layer);
+                assert_eq!(
+                    inode.data(),
+                    [2; SECTOR],
+                    "the cache must still hold the new data"
+                );
                 inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
                 inode.data()[0]
             });
@@ -456,20 +470,24 @@ mod tests {
     }
 
     #[test]
-    fn a_misdirected_write_is_seen_once_the_cache_is_gone_unless_it_was_written_again() {
+    fn misdirected_write_appears_after_power_loss_unless_rewritten() {
         for again in [false, true] {
             let mut inode = Inode::default();
             inode.write(0, &[1; 4 * SECTOR]);
-            let layer = inode.sync_begins();
-            inode.synced(layer);
+            let layer = inode.begin_sync();
+            inode.complete_sync(layer);
             inode.write(SECTOR, &[2; SECTOR]);
-            let layer = inode.sync_begins();
-            assert!(inode.misdirected(layer, 2));
-            assert_eq!(inode.data()[SECTOR], 2, "the cache hides it");
+            let layer = inode.begin_sync();
+            assert!(inode.misdirect_sync(layer, 2));
+            assert_eq!(
+                inode.data()[SECTOR],
+                2,
+                "the cache must hide the misdirected write"
+            );
             if again {
                 inode.write(SECTOR, &[2; 3 * SECTOR]);
-                let layer = inode.sync_begins();
-                inode.synced(layer);
+                let layer = inode.begin_sync();
+                inode.complete_sync(layer);
                 assert!(inode.is_clean());
             }
             inode.power_loss(PowerLoss::Everything, &mut stream(1, "disk"));
@@ -481,30 +499,30 @@ mod tests {
     #[test]
     fn a_power_loss_can_lose_or_tear_everything_that_was_not_synced() {
         for seed in 0..50 {
-            let after = |fate| {
+            let after = |mode| {
                 let mut inode = Inode::default();
                 inode.write(0, &[1; 2 * SECTOR]);
-                let layer = inode.sync_begins();
-                inode.synced(layer);
+                let layer = inode.begin_sync();
+                inode.complete_sync(layer);
                 inode.write(SECTOR, &[2; 3 * SECTOR]);
-                inode.power_loss(fate, &mut stream(seed, "disk"));
+                inode.power_loss(mode, &mut stream(seed, "disk"));
                 inode.data().to_vec()
             };
             assert_eq!(after(PowerLoss::Everything), [1; 2 * SECTOR]);
             let torn = after(PowerLoss::Torn);
             assert!(
                 torn[SECTOR..2 * SECTOR].is_sorted_by(|a, b| a >= b),
-                "a part of the new, then the old"
+                "a torn sector must hold new bytes followed by old ones"
             );
         }
     }
 
     #[test]
-    fn bits_flip_where_something_is_and_a_file_loses_its_end() {
+    fn flips_bits_in_nonzero_sectors_and_cuts_tail() {
         let mut inode = Inode::default();
         inode.truncate(8 * SECTOR);
         inode.write(3 * SECTOR, &[7; 100]);
-        assert_eq!(inode.flip(1, &mut stream(1, "disk")), 1);
+        assert_eq!(inode.flip_bits(1, &mut stream(1, "disk")), 1);
         let flipped: Vec<usize> = (0..8 * SECTOR)
             .filter(|at| {
                 inode.data()[*at]
@@ -517,12 +535,12 @@ mod tests {
             .collect();
         assert!(
             flipped.len() == 1 && flipped[0] / SECTOR == 3,
-            "one bit, in the one sector that holds something: {flipped:?}"
+            "expected one flip in the only non-zero sector, found {flipped:?}"
         );
         assert_eq!(
-            (inode.cut(SECTOR + 1), inode.data().len()),
+            (inode.cut_tail(SECTOR + 1), inode.data().len()),
             (SECTOR + 1, 7 * SECTOR - 1)
         );
-        assert_eq!(inode.cut(1 << 20), 7 * SECTOR - 1);
+        assert_eq!(inode.cut_tail(1 << 20), 7 * SECTOR - 1);
     }
 }

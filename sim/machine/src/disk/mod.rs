@@ -1,32 +1,34 @@
 //! The simulated disk: a page cache over 512-byte sectors, with POSIX durability.
 //!
 //! ```text
-//!   write ─► current contents  ── sync_data (latency) ─► durable
-//!                │ each unsynced sector keeps what it held before, in layers: one per sync in flight
-//!                └─ power loss: each sector of each layer is kept, lost or torn, on its own draw
-//!   create / rename / remove ─► names ── sync_dir ─► durable names   (power loss keeps a prefix of the rest)
+//! write ─► current contents ── sync_data ─► durable contents
+//!            │ unsynced sectors keep their old contents, in one layer per sync in flight
+//!            └─ power loss: each such sector is independently kept, lost or torn
+//! create / rename / remove ─► current names ── sync_dir ─► durable names
+//!                               └─ power loss: a prefix of the unsynced changes is kept
 //! ```
 //!
-//! A process' death loses nothing: the kernel lives. Syncs are served one after another, each with a
-//! latency drawn from the disk's profile. Cache misses are not modelled: reads take no time.
+//! Killing a process loses no data, because the kernel keeps its page cache. Syncs are served in
+//! order, each with a random latency from the disk's profile. Cache misses are not modelled, so
+//! reads take no time.
 //!
-//! **Architecture Invariant:** what a completed `sync_data` covered is never changed by a power loss, unless a fault
-//! says so: a sync that failed, a write that went astray ([`inode`]), or damage to what was on the disk.
+//! **Architecture Invariant:** a power loss never changes data that a completed `sync_data`
+//! covered, except after a fault: a failed sync, a misdirected write (see [`inode`]) or corruption.
 
 mod blocking;
+mod describe;
 mod dir;
 mod handle;
 mod inode;
-mod lost;
+mod loss_report;
 mod names;
-mod shown;
 
 pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
 
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::{Inode, Undo};
-use names::{Names, Node, is_of};
+use names::{Names, Node, matches_pattern};
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability};
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
@@ -36,15 +38,16 @@ use std::{
     time::Duration,
 };
 
-/// A disk sector: what is written whole or not at all by good hardware, and torn by bad luck.
+/// The size of a disk sector in bytes. A power loss keeps, loses or tears each unsynced sector
+/// independently.
 pub const SECTOR: usize = 512;
 
-/// How a disk behaves when nothing is wrong.
+/// The behaviour of a healthy disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskProfile {
     /// The shortest time that a sync takes.
     pub sync_min: Duration,
-    /// The longest.
+    /// The longest time that a sync takes.
     pub sync_max: Duration,
 }
 
@@ -53,42 +56,48 @@ enum SyncTarget {
         inode: u64,
         layer: u64,
     },
-    /// The directory, and how many changes ever made to the disk's names it covers.
+    /// A directory, and the number of the last name change that the sync covers.
     Dir {
         dir: u64,
         upto: u64,
     },
 }
 
-struct Sync {
+struct PendingSync {
     target: SyncTarget,
     waker: Option<Waker>,
     done: bool,
-    /// Which fault makes it fail, and how.
-    fails: Option<(DiskChange, Errno)>,
-    /// When it was asked for, and when the device began with it.
-    asked: SimTime,
-    began: SimTime,
-    /// How long it takes a disk that is well, and how much longer each fault makes that.
-    took: Duration,
-    longer: Vec<(DiskChange, Duration)>,
-    /// Where its end stands in the event queue.
-    due: Option<Key>,
+    /// The fault that makes the sync fail, and its error.
+    failure: Option<(DiskChange, Errno)>,
+    /// The time of the request. The device starts on it at `started_at`, after earlier syncs.
+    requested_at: SimTime,
+    started_at: SimTime,
+    /// The latency on a healthy disk. Each fault in `extra_latencies` adds to it.
+    base_latency: Duration,
+    extra_latencies: Vec<(DiskChange, Duration)>,
+    /// The sync's completion event in the event queue.
+    completion: Option<Key>,
 }
 
-impl Sync {
+impl PendingSync {
     fn max_duration(&self) -> Duration {
-        self.took + self.longer.iter().map(|(_, by)| *by).sum::<Duration>()
+        self.base_latency
+            + self
+                .extra_latencies
+                .iter()
+                .map(|(_, by)| *by)
+                .sum::<Duration>()
     }
 }
 
 /// A blocking sync in flight, and what the process did to the disk after starting it.
 struct Blocking {
     ticket: u64,
-    /// The number of name changes, and the next ticket, when the process began to run ahead of the sync.
+    /// The number of name changes, and the next ticket, when the process began to run ahead of the
+    /// sync.
     changes: u64,
     next_ticket: u64,
-    /// How to revert each later change to a file, oldest first.
+    /// The undo records of later changes to files, oldest first.
     undo: Vec<(u64, Undo)>,
 }
 
@@ -96,39 +105,40 @@ struct Blocking {
 pub(crate) struct DiskState {
     profile: DiskProfile,
     draws: SeededStream,
-    /// What is wrong with it, for each fault that makes it so; drawn from a stream of their own.
-    wrong: Vec<DiskChange>,
-    wrong_draws: SeededStream,
-    /// How many bytes can be allocated, while it is full.
+    /// The active faults. They draw from `fault_rng`, so they do not shift the normal latencies.
+    faults: Vec<DiskChange>,
+    fault_rng: SeededStream,
+    /// The number of bytes that can still be allocated. Only used while a fault limits the space.
     free: u64,
-    /// Somebody put an empty disk here.
+    /// True if the disk has been replaced with an empty one.
     pub(crate) wiped: bool,
     inodes: BTreeMap<u64, Inode>,
     names: Names,
     blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
-    syncs: BTreeMap<u64, Box<Sync>>,
+    syncs: BTreeMap<u64, Box<PendingSync>>,
     next_ticket: u64,
 }
 
 impl DiskState {
-    /// What is drawn of the disk of this host: its own times, and what goes wrong with it.
+    /// Returns the random streams for the disk of `host`: one for latencies and power losses, and
+    /// one for faults.
     pub(crate) fn draws(seed: u64, host: &str) -> [SeededStream; 2] {
-        ["disk", "slow disk"].map(|what| stream(seed, &format!("{what} {host}")))
+        ["disk", "slow disk"].map(|path| stream(seed, &format!("{path} {host}")))
     }
 
-    /// From now on it draws from other streams.
-    pub(crate) fn draw_anew(&mut self, draws: [SeededStream; 2]) {
-        [self.draws, self.wrong_draws] = draws;
+    /// Replaces the disk's random streams.
+    pub(crate) fn reseed(&mut self, rng: [SeededStream; 2]) {
+        [self.draws, self.fault_rng] = rng;
     }
 
-    pub(crate) fn new(profile: DiskProfile, [draws, wrong_draws]: [SeededStream; 2]) -> DiskState {
+    pub(crate) fn new(profile: DiskProfile, [rng, fault_rng]: [SeededStream; 2]) -> DiskState {
         DiskState {
             profile,
-            draws,
-            wrong: Vec::new(),
-            wrong_draws,
+            draws: rng,
+            faults: Vec::new(),
+            fault_rng,
             free: 0,
             wiped: false,
             inodes: BTreeMap::new(),
@@ -141,7 +151,7 @@ impl DiskState {
         }
     }
 
-    /// No file at all.
+    /// Returns whether the disk has no files.
     pub(crate) fn is_empty(&self) -> bool {
         self.names.current.files().is_empty()
     }
@@ -149,7 +159,7 @@ impl DiskState {
     fn inode(&mut self, id: u64) -> &mut Inode {
         self.inodes
             .get_mut(&id)
-            .expect("an open file has its inode")
+            .expect("an open file must have an inode")
     }
 
     fn create(&mut self, path: &str) -> io::Result<u64> {
@@ -160,70 +170,75 @@ impl DiskState {
         Ok(inode)
     }
 
-    /// Whether a sync that is done failed.
+    /// Returns whether the completed sync with this ticket failed.
     pub(crate) fn has_failed(&self, ticket: u64) -> bool {
         self.syncs
             .get(&ticket)
-            .is_some_and(|sync| sync.fails.is_some())
+            .is_some_and(|sync| sync.failure.is_some())
     }
 
-    /// Starts a sync; it is done at the returned moment, if nothing changes until then.
+    /// Starts a sync. Returns its ticket and its completion time, which the end of a fault may
+    /// bring forward.
     fn sync_start(&mut self, now: SimTime, target: SyncTarget) -> (u64, SimTime) {
-        let took = self
+        let base_latency = self
             .draws
             .duration(self.profile.sync_min, self.profile.sync_max);
-        let slow = self.wrong.iter().filter_map(|w| {
+        let slow = self.faults.iter().filter_map(|w| {
             if let DiskChange::Slow(by) = w {
                 Some((w, by))
             } else {
                 None
             }
         });
-        let longer = slow
-            .map(|(change, by)| (change.clone(), self.wrong_draws.duration(by.min, by.max)))
+        let extra_latencies = slow
+            .map(|(change, by)| (change.clone(), self.fault_rng.duration(by.min, by.max)))
             .collect();
         let ticket = self.next_ticket;
         self.next_ticket += 1;
-        let fails = self.fails(DiskAccess::Sync);
-        let began = self.free_at.max(now);
-        let sync = Sync {
+        let failure = self.injected_error(DiskAccess::Sync);
+        let started_at = self.free_at.max(now);
+        let sync = PendingSync {
             target,
             waker: None,
             done: false,
-            fails,
-            asked: now,
-            began,
-            took,
-            longer,
-            due: None,
+            failure,
+            requested_at: now,
+            started_at,
+            base_latency,
+            extra_latencies,
+            completion: None,
         };
-        self.free_at = began + sync.max_duration();
+        self.free_at = started_at + sync.max_duration();
         self.syncs.insert(ticket, Box::new(sync));
         (ticket, self.free_at)
     }
 
-    /// A fault is over: what it booked ends with it. Syncs that it held up are done when the device, as it is now, would have them
-    /// done, one after another; and those that were to fail by it do not. Answers the syncs that end earlier than they were to.
-    fn ends(&mut self, now: SimTime, is_over: impl Fn(&DiskChange) -> bool) -> Vec<(u64, SimTime)> {
-        let mut earlier = Vec::new();
+    /// Removes the delays and errors of the faults selected by `is_over` from the syncs in flight.
+    /// Returns the ticket and the new completion time of each of those syncs.
+    fn reschedule_syncs(
+        &mut self,
+        now: SimTime,
+        is_over: impl Fn(&DiskChange) -> bool,
+    ) -> Vec<(u64, SimTime)> {
+        let mut completions = Vec::new();
         let mut free: Option<SimTime> = None;
         for (ticket, sync) in self.syncs.iter_mut().filter(|(_, sync)| !sync.done) {
-            sync.fails.take_if(|(by, _)| is_over(by));
-            sync.longer.retain(|(by, _)| !is_over(by));
-            let began = free.map_or(sync.began, |free| free.max(sync.asked));
-            let ends = (began + sync.max_duration()).max(now);
-            sync.began = began;
+            sync.failure.take_if(|(by, _)| is_over(by));
+            sync.extra_latencies.retain(|(by, _)| !is_over(by));
+            let started_at = free.map_or(sync.started_at, |free| free.max(sync.requested_at));
+            let ends = (started_at + sync.max_duration()).max(now);
+            sync.started_at = started_at;
             free = Some(ends);
-            earlier.push((*ticket, ends));
+            completions.push((*ticket, ends));
         }
         self.free_at = free.unwrap_or(self.free_at.min(now));
-        earlier
+        completions
     }
 
-    /// Whether this access fails, by which fault, and how.
-    fn fails(&mut self, access: DiskAccess) -> Option<(DiskChange, Errno)> {
+    /// Decides whether a fault makes this access fail, and returns that fault and its error.
+    fn injected_error(&mut self, access: DiskAccess) -> Option<(DiskChange, Errno)> {
         let errors: Vec<(DiskChange, Errno, Probability)> = self
-            .wrong
+            .faults
             .iter()
             .filter_map(|w| match w {
                 DiskChange::Errors { on, errno, rate } => {
@@ -233,19 +248,19 @@ impl DiskState {
             })
             .collect();
         let hit = errors.into_iter().find(|(.., rate)| {
-            self.wrong_draws
+            self.fault_rng
                 .ratio(rate.numerator.into(), rate.denominator.into())
         });
         hit.map(|(by, errno, _)| (by, errno))
     }
 
     fn is_full(&self) -> bool {
-        self.wrong
+        self.faults
             .iter()
             .any(|w| matches!(w, DiskChange::Full { .. }))
     }
 
-    /// Takes this many bytes more of the disk, or returns `StorageFull`.
+    /// Allocates `bytes` of space, or fails with `StorageFull`.
     fn allocate(&mut self, bytes: usize) -> io::Result<()> {
         if self.is_full() {
             let left = self.free.checked_sub(bytes as u64);
@@ -254,15 +269,13 @@ impl DiskState {
         Ok(())
     }
 
-    /// What is given back is there for whoever asks next.
-    fn gives_back(&mut self, bytes: usize) {
+    /// Makes `bytes` of space available again.
+    fn release(&mut self, bytes: usize) {
         self.free += if self.is_full() { bytes as u64 } else { 0 };
     }
 
-    /// A sync is done: what it covers is durable. The kernel does this, whether or not the process
-    /// that asked still lives.
-    ///
-    /// True when what it wrote went astray.
+    /// Completes a sync, making the data that it covers durable, even if the requesting process has
+    /// died. Returns true if the write was misdirected.
     pub(crate) fn sync_done(&mut self, ticket: u64) -> bool {
         let Some(sync) = self.syncs.get_mut(&ticket) else {
             return false;
@@ -273,31 +286,31 @@ impl DiskState {
         }
         match &sync.target {
             SyncTarget::File { inode, layer } => {
-                let (inode, layer, failed) = (*inode, *layer, sync.fails.is_some());
-                let away = if failed { None } else { self.astray() };
+                let (inode, layer, failed) = (*inode, *layer, sync.failure.is_some());
+                let distance = if failed { None } else { self.misdirection() };
                 let Some(inode) = self.inodes.get_mut(&inode) else {
                     return false;
                 };
-                match (failed, away) {
-                    (true, _) => inode.sync_failed(layer),
-                    (false, None) => inode.synced(layer),
-                    (false, Some(away)) => return inode.misdirected(layer, away),
+                match (failed, distance) {
+                    (true, _) => inode.fail_sync(layer),
+                    (false, None) => inode.complete_sync(layer),
+                    (false, Some(distance)) => return inode.misdirect_sync(layer, distance),
                 }
             }
-            // Names are journalled: they stay to be made durable.
-            SyncTarget::Dir { .. } if sync.fails.is_some() => {}
+            // Name changes are journalled, so they remain pending after a failed sync.
+            SyncTarget::Dir { .. } if sync.failure.is_some() => {}
             SyncTarget::Dir { dir, upto } => {
                 self.names.synced(*dir, *upto);
-                self.collect();
+                self.drop_unreachable_inodes();
             }
         }
         false
     }
 
-    /// How many sectors away the next write lands, if it does.
-    fn astray(&mut self) -> Option<usize> {
+    /// Decides whether a fault misdirects the next write, and returns the distance in sectors.
+    fn misdirection(&mut self) -> Option<usize> {
         let rates: Vec<Probability> = self
-            .wrong
+            .faults
             .iter()
             .filter_map(|w| {
                 if let DiskChange::Misdirect { rate } = w {
@@ -308,25 +321,26 @@ impl DiskState {
             })
             .collect();
         let hit = rates.iter().any(|rate| {
-            self.wrong_draws
+            self.fault_rng
                 .ratio(rate.numerator.into(), rate.denominator.into())
         });
-        hit.then(|| self.wrong_draws.in_range(1..=16) as usize)
+        hit.then(|| self.fault_rng.in_range(1..=16) as usize)
     }
 
-    /// Forgets the files that no name, durable or not, and no handle leads to.
-    fn collect(&mut self) {
+    /// Drops the files that have no open handle and no name, durable or not.
+    fn drop_unreachable_inodes(&mut self) {
         let named = self.names.inodes();
         self.inodes
             .retain(|id, inode| inode.handles > 0 || named.contains(id));
     }
 
-    /// The power goes: syncs in flight never end, unsynced sectors and names take their chances, or share one fate.
-    fn cut_power(&mut self, fate: PowerLoss) {
+    /// Applies a power loss. Syncs in flight never complete, and `mode` decides what happens to
+    /// unsynced sectors and names.
+    fn cut_power(&mut self, mode: PowerLoss) {
         self.syncs.clear();
         self.free_at = SimTime(0);
         let kept = self.draws.below(self.names.pending() as u64 + 1) as usize;
-        let kept = if fate == PowerLoss::Everything {
+        let kept = if mode == PowerLoss::Everything {
             0
         } else {
             kept
@@ -335,41 +349,45 @@ impl DiskState {
         let live = self.names.inodes();
         self.inodes.retain(|id, _| live.contains(id));
         for inode in self.inodes.values_mut() {
-            inode.power_loss(fate, &mut self.draws);
+            inode.power_loss(mode, &mut self.draws);
         }
     }
 }
 
 impl DiskState {
-    /// What is on the disk is damaged; how, in words, or `None` when there was nothing to damage.
+    /// Corrupts one file and returns a description, or `None` if there was nothing to corrupt.
     pub(crate) fn damage(&mut self, damage: &Damage) -> Option<String> {
         let (Damage::Flip { files, .. } | Damage::Cut { files, .. }) = damage;
-        let mut there = self.names.current.files();
-        there.retain(|(name, inode)| {
-            files.as_ref().is_none_or(|f| is_of(name, f)) && !self.inodes[inode].data().is_empty()
+        let mut candidates = self.names.current.files();
+        candidates.retain(|(name, inode)| {
+            files.as_ref().is_none_or(|f| matches_pattern(name, f))
+                && !self.inodes[inode].data().is_empty()
         });
-        if there.is_empty() {
+        if candidates.is_empty() {
             return None;
         }
-        let (name, inode) = self.wrong_draws.pick(&there).clone();
-        let draws = &mut self.wrong_draws;
+        let (name, inode) = self.fault_rng.pick(&candidates).clone();
+        let rng = &mut self.fault_rng;
         let inode = self
             .inodes
             .get_mut(&inode)
-            .expect("a name leads to its file");
+            .expect("a named file must have an inode");
         match damage {
             Damage::Flip { bits, .. } => {
-                let flipped = inode.flip(*bits, draws);
+                let flipped = inode.flip_bits(*bits, rng);
                 (flipped > 0).then(|| format!("{flipped} bits of {name} flip"))
             }
             Damage::Cut { bytes, .. } => {
-                let most = draws.in_range(1..=*bytes) as usize;
-                Some(format!("{name} loses its last {} bytes", inode.cut(most)))
+                let most = rng.in_range(1..=*bytes) as usize;
+                Some(format!(
+                    "{name} loses its last {} bytes",
+                    inode.cut_tail(most)
+                ))
             }
         }
     }
 
-    /// An empty disk takes its place.
+    /// Replaces the disk with an empty one.
     pub(crate) fn wipe(&mut self) {
         self.names = Names::default();
         self.syncs.clear();
@@ -379,31 +397,31 @@ impl DiskState {
 }
 
 impl DiskState {
-    /// Puts the end of a sync into the event queue.
-    fn book_sync(&mut self, queue: &mut Queue, host: usize, ticket: u64, at: SimTime) {
+    /// Schedules the completion of a sync, replacing any earlier event for it.
+    fn schedule_sync(&mut self, queue: &mut Queue, host: usize, ticket: u64, at: SimTime) {
         let due = queue.push(at, TimerEvent::Synced { host, ticket });
         let Some(sync) = self.syncs.get_mut(&ticket) else {
             return;
         };
-        if let Some(before) = sync.due.replace(due) {
+        if let Some(before) = sync.completion.replace(due) {
             queue.cancel(before);
         }
     }
 
-    fn fault_ends(
+    fn end_faults(
         &mut self,
         queue: &mut Queue,
         host: usize,
         now: SimTime,
         is_over: impl Fn(&DiskChange) -> bool,
     ) {
-        for (ticket, at) in self.ends(now, is_over) {
-            self.book_sync(queue, host, ticket, at);
+        for (ticket, at) in self.reschedule_syncs(now, is_over) {
+            self.schedule_sync(queue, host, ticket, at);
         }
     }
 
-    /// Something is wrong with it from now on; several such things add up.
-    pub(crate) fn worsen(&mut self, change: DiskChange) {
+    /// Adds a fault. The effects of several faults are combined.
+    pub(crate) fn add_fault(&mut self, change: DiskChange) {
         if let DiskChange::Full { leaves } = change {
             self.free = if self.is_full() {
                 self.free.min(leaves)
@@ -411,30 +429,30 @@ impl DiskState {
                 leaves
             };
         }
-        self.wrong.push(change);
+        self.faults.push(change);
     }
 
-    /// Takes one of these back, and what it booked.
-    pub(crate) fn mend(
+    /// Removes one instance of a fault, along with its effect on the syncs in flight.
+    pub(crate) fn remove_fault(
         &mut self,
         queue: &mut Queue,
         host: usize,
         now: SimTime,
         change: &DiskChange,
     ) {
-        let Some(at) = self.wrong.iter().position(|other| other == change) else {
+        let Some(at) = self.faults.iter().position(|other| other == change) else {
             return;
         };
-        self.wrong.remove(at);
-        // Another fault of the very same kind goes on.
-        if !self.wrong.contains(change) {
-            self.fault_ends(queue, host, now, |by| by == change);
+        self.faults.remove(at);
+        // An identical fault may still be active.
+        if !self.faults.contains(change) {
+            self.end_faults(queue, host, now, |by| by == change);
         }
     }
 
-    /// Takes all of them back, and what they booked.
-    pub(crate) fn mend_entirely(&mut self, queue: &mut Queue, host: usize, now: SimTime) {
-        self.wrong.clear();
-        self.fault_ends(queue, host, now, |_| true);
+    /// Removes all faults, along with their effects on the syncs in flight.
+    pub(crate) fn clear_faults(&mut self, queue: &mut Queue, host: usize, now: SimTime) {
+        self.faults.clear();
+        self.end_faults(queue, host, now, |_| true);
     }
 }

@@ -1,4 +1,5 @@
-//! The directory tree. A change is visible at once, and durable after a sync of the directory that holds the entry.
+//! The directory tree. A change is visible at once, and durable after a sync of the directory that
+//! holds the entry.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,7 +9,7 @@ use std::{
 /// The id of the root directory.
 const ROOT: u64 = 0;
 
-/// What a name refers to: a file's inode, or a directory's id.
+/// The target of a directory entry: a file's inode, or a directory's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Node {
     File(u64),
@@ -30,7 +31,8 @@ struct Change {
     to: Option<Entry>,
     /// The directory that this change removes or replaces.
     removes_dir: Option<u64>,
-    /// Directories whose entries must be durable first, so that moving a durable node cannot make it unreachable.
+    /// Directories whose entries must be durable first, so that moving a durable node cannot make
+    /// it unreachable.
     needs_dirs: Vec<u64>,
 }
 
@@ -40,7 +42,7 @@ pub(super) struct Names {
     pub(super) current: Tree,
     pub(super) durable: Tree,
     pending: Vec<Change>,
-    /// How many changes were ever made: the ordinal of the latest one.
+    /// The number of changes so far, which is also the ordinal of the latest one.
     pub(super) changes: u64,
     last_dir: u64,
 }
@@ -55,7 +57,7 @@ fn error(kind: ErrorKind, path: &str) -> io::Error {
 }
 
 impl Tree {
-    /// The node at `path`, and the directories that lead to it, from the root.
+    /// Returns the node at `path` and its ancestor directories, starting at the root.
     fn walk(&self, path: &str) -> io::Result<(Node, Vec<u64>)> {
         let (mut node, mut dirs) = (Node::Dir(ROOT), Vec::new());
         for name in components(path) {
@@ -71,7 +73,7 @@ impl Tree {
         Ok((node, dirs))
     }
 
-    /// The entry for `path`, which need not exist, and the directories that lead to it.
+    /// Returns the entry for `path`, which need not exist, and its ancestor directories.
     fn entry(&self, path: &str) -> io::Result<(Entry, Vec<u64>)> {
         let mut names: Vec<&str> = components(path).collect();
         let name = names
@@ -90,7 +92,7 @@ impl Tree {
         self.walk(path).map(|(node, _)| node)
     }
 
-    /// The id of the directory at `path`.
+    /// Returns the id of the directory at `path`.
     pub(super) fn dir(&self, path: &str) -> io::Result<u64> {
         match self.get(path)? {
             Node::Dir(dir) => Ok(dir),
@@ -98,14 +100,14 @@ impl Tree {
         }
     }
 
-    /// The entries of a directory, sorted by name.
+    /// Returns the entries of a directory, sorted by name.
     pub(super) fn children(&self, dir: u64) -> impl Iterator<Item = (&str, Node)> {
         self.0
             .range((dir, String::new())..(dir + 1, String::new()))
             .map(|((_, name), node)| (name.as_str(), *node))
     }
 
-    /// Every node below the root, by path. The path of a directory ends in a slash.
+    /// Returns every node below the root, by path. The path of a directory ends in a slash.
     pub(super) fn paths(&self) -> BTreeMap<String, Node> {
         let (mut paths, mut unvisited) = (BTreeMap::new(), vec![(ROOT, String::new())]);
         while let Some((dir, prefix)) = unvisited.pop() {
@@ -121,7 +123,7 @@ impl Tree {
         paths
     }
 
-    /// The path and inode of every file, sorted by path.
+    /// Returns the path and inode of every file, sorted by path.
     pub(super) fn files(&self) -> Vec<(String, u64)> {
         self.paths()
             .into_iter()
@@ -212,7 +214,8 @@ impl Names {
         Ok(())
     }
 
-    /// Checks that `node` may be removed or replaced by an operation on a directory (`is_dir`) or on a file.
+    /// Checks that `node` may be removed or replaced by an operation on a directory (`is_dir`) or
+    /// on a file.
     fn check_removable(&self, node: Node, is_dir: bool, path: &str) -> io::Result<()> {
         match (node, is_dir) {
             (Node::File(_), true) => Err(error(ErrorKind::NotADirectory, path)),
@@ -269,7 +272,8 @@ impl Names {
         Ok(replaced)
     }
 
-    /// Completes a sync of `dir` that began after change number `upto`. A rename belongs to its target's directory.
+    /// Completes a sync of `dir` that began after change number `upto`. A rename belongs to its
+    /// target's directory.
     pub(super) fn synced(&mut self, dir: u64, upto: u64) {
         self.commit(|change| {
             change.ordinal <= upto
@@ -281,8 +285,8 @@ impl Names {
         });
     }
 
-    /// Makes the selected changes durable, with the earlier changes that they depend on: those to the same node or entry,
-    /// and those that emptied a removed directory.
+    /// Makes the selected changes durable, with the earlier changes that they depend on: those to
+    /// the same node or entry, and those that emptied a removed directory.
     fn commit(&mut self, selected: impl Fn(&Change) -> bool) {
         let (mut nodes, mut entries, mut emptied) =
             (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
@@ -325,12 +329,13 @@ impl Names {
             .for_each(|change| self.current.apply(change));
     }
 
-    /// The number of changes that are not durable.
+    /// Returns the number of changes that are not durable.
     pub(super) fn pending(&self) -> usize {
         self.pending.len()
     }
 
-    /// Keeps the first `kept` pending changes and loses the others. A lost directory takes its contents with it.
+    /// Keeps the first `kept` pending changes and loses the others. A lost directory takes its
+    /// contents with it.
     pub(super) fn power_loss(&mut self, kept: usize) {
         for change in self.pending.drain(..).take(kept) {
             self.durable.apply(&change);
@@ -346,7 +351,7 @@ impl Names {
         self.current = self.durable.clone();
     }
 
-    /// The inodes that have a name now or could have one after a power loss.
+    /// Returns the inodes that have a name now or could have one after a power loss.
     pub(super) fn inodes(&self) -> BTreeSet<u64> {
         let named = self
             .current
@@ -361,8 +366,9 @@ impl Names {
     }
 }
 
-/// Whether a scenario's `files` pattern selects this path: it matches from the start of any component.
-pub(super) fn is_of(name: &str, files: &str) -> bool {
+/// Returns whether a scenario's `files` pattern selects the path `name`. The pattern is a prefix
+/// that may start at any path component.
+pub(super) fn matches_pattern(name: &str, files: &str) -> bool {
     name.starts_with(files)
         || name
             .match_indices('/')
@@ -373,12 +379,13 @@ pub(super) fn is_of(name: &str, files: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// Random moves and syncs never remove anything, so no power loss may lose or duplicate a node that was durable before them.
+    /// Random moves and syncs never remove anything, so no power loss may lose or duplicate a node
+    /// that was durable before them.
     #[test]
     fn renames_never_lose_or_duplicate_a_durable_node() {
         let mut renames = 0;
         for seed in 0..300 {
-            let mut draws = squall_history::stream(seed, "renames");
+            let mut rng = squall_history::stream(seed, "renames");
             let mut names = Names::default();
             for (inode, dir) in ["a", "a/b", "c"].into_iter().enumerate() {
                 names.create_dir(dir).unwrap();
@@ -396,15 +403,15 @@ mod tests {
                     .filter(|path| path.ends_with('/'))
                     .chain([""])
                     .collect();
-                let dir = *draws.pick(&dirs);
-                let target = format!("{dir}{}", draws.pick(&["a", "b", "x", "y"]));
-                match draws.below(4) {
+                let dir = *rng.pick(&dirs);
+                let target = format!("{dir}{}", rng.pick(&["a", "b", "x", "y"]));
+                match rng.below(4) {
                     0 => names.synced(names.current.dir(dir).unwrap(), names.changes),
                     _ if names.current.get(&target).is_ok() => {}
                     1 => names.create_dir(&target).unwrap(),
                     _ => {
                         renames +=
-                            usize::from(names.rename(draws.pick(&paths).as_str(), &target).is_ok())
+                            usize::from(names.rename(rng.pick(&paths).as_str(), &target).is_ok())
                     }
                 }
             }
@@ -415,7 +422,7 @@ mod tests {
                 before,
                 "seed {seed}: the pending changes must lead to the current tree"
             );
-            names.power_loss(draws.below(names.pending() as u64 + 1) as usize);
+            names.power_loss(rng.below(names.pending() as u64 + 1) as usize);
             let after = names.current.paths();
             for node in durable.values() {
                 assert_eq!(

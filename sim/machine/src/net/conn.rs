@@ -5,16 +5,17 @@ use crate::queue::Key;
 use squall_history::SimTime;
 use std::{collections::VecDeque, io, net::SocketAddr, task::Waker, time::Duration};
 
-/// What a segment carries.
+/// The payload of a segment.
 pub(super) enum Body {
-    /// The handshake's last part: the accepting side learns that the connection stands.
+    /// The final ACK of the handshake, which tells the accepting side that the connection is
+    /// established.
     Hello,
     Data(Vec<u8>),
     Fin,
 }
 
 impl Body {
-    /// How many bytes of data.
+    /// Returns the number of data bytes.
     pub(super) fn len(&self) -> usize {
         if let Body::Data(bytes) = self {
             bytes.len()
@@ -24,32 +25,32 @@ impl Body {
     }
 }
 
-/// What travels as one.
+/// A unit of transmission.
 pub(super) struct Segment {
     pub(super) body: Body,
     pub(super) sent: SimTime,
-    /// `SimTime::MAX` while it waits for a retransmission.
+    /// The arrival time, or `SimTime::MAX` while the segment waits for a retransmission.
     pub(super) arrives: SimTime,
 }
 
-/// What the kernel at one end knows of the connection.
+/// The kernel's state for one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EndState {
     /// A handle is open.
     Open,
-    /// The handle was dropped; what was written before is still delivered.
+    /// The handle was dropped. Data written before that is still delivered.
     Closed,
-    /// Nothing is known of it: it was reset, or its host lost power.
+    /// The kernel has forgotten the connection, after a reset or a power loss.
     Gone,
 }
 
-/// What one end sent and the other has not acknowledged.
+/// The data that one end has sent and the other has not acknowledged.
 #[derive(Default)]
 pub(super) struct Pipe {
     pub(super) queue: VecDeque<Segment>,
     /// Bytes written and not yet both read and acknowledged.
     pub(super) unacked: usize,
-    /// Bytes that the peer read while it could not say so.
+    /// Bytes that the peer has read while its acknowledgements could not get through.
     pub(super) unreported: usize,
     pub(super) last_arrival: SimTime,
     pub(super) fin_queued: bool,
@@ -57,7 +58,7 @@ pub(super) struct Pipe {
     pub(super) ack_stall: Option<Stall>,
 }
 
-/// Silence on a pipe, since when, and the timer that tries again.
+/// A period in which a pipe makes no progress, and its retransmission timer.
 pub(super) struct Stall {
     pub(super) since: SimTime,
     pub(super) rto: Duration,
@@ -68,11 +69,11 @@ pub(super) struct Stall {
 /// TCP keepalive settings. The default values are Linux's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keepalive {
-    /// How long the connection is idle before the first probe.
+    /// The idle time before the first probe.
     pub idle: Duration,
     /// The time between unanswered probes.
     pub interval: Duration,
-    /// How many unanswered probes end the connection.
+    /// The number of unanswered probes after which the connection fails.
     pub retries: u32,
 }
 
@@ -100,11 +101,12 @@ pub(super) struct End {
     pub(super) addr: SocketAddr,
     pub(super) state: EndState,
     pub(super) inbox: VecDeque<Vec<u8>>,
-    /// How much of the inbox' first chunk was read.
+    /// The number of bytes already read from the first chunk of the inbox.
     pub(super) consumed: usize,
     pub(super) fin_received: bool,
     pub(super) error: Option<io::ErrorKind>,
-    /// Linux returns a socket's error once. Later reads see end-of-file, and later writes `BrokenPipe`.
+    /// Linux returns a socket's error once. Later reads see end-of-file, and later writes
+    /// `BrokenPipe`.
     error_reported: bool,
     /// Whether `connect` or `accept` has handed this end to its process.
     pub(super) is_owned: bool,
@@ -114,7 +116,7 @@ pub(super) struct End {
     pub(super) held: usize,
     pub(super) user_timeout: Option<Duration>,
     pub(super) keepalive: Option<Probing>,
-    /// When a segment or an acknowledgement last arrived from the peer.
+    /// The time at which a segment or an acknowledgement last arrived from the peer.
     pub(super) last_received: SimTime,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
@@ -122,7 +124,6 @@ pub(super) struct End {
 }
 
 impl End {
-    /// One that nothing was sent to yet.
     pub(super) fn new(host: usize, incarnation: u32, addr: SocketAddr, state: EndState) -> End {
         End {
             host,
@@ -146,12 +147,12 @@ impl End {
         }
     }
 
-    /// How many bytes may be written now.
-    pub(super) fn room(&self) -> usize {
+    /// Returns the number of bytes that may be written now.
+    pub(super) fn send_capacity(&self) -> usize {
         WINDOW.saturating_sub(self.pipe.unacked + self.held)
     }
 
-    /// How long sent data may stay unacknowledged before the connection fails.
+    /// Returns how long sent data may stay unacknowledged before the connection fails.
     pub(super) fn retransmit_limit(&self) -> Duration {
         self.user_timeout
             .unwrap_or(if self.state == EndState::Closed {
@@ -161,20 +162,19 @@ impl End {
             })
     }
 
-    /// The connection's error, unless a read or a write has already returned it.
+    /// Returns the connection's error, unless a read or a write has already returned it.
     pub(super) fn take_error(&mut self) -> Option<io::ErrorKind> {
         let error = self.error?;
         (!std::mem::replace(&mut self.error_reported, true)).then_some(error)
     }
 
-    /// There is something to read.
     pub(super) fn wake_reader(&mut self) {
         if let Some(reader) = self.reader.take() {
             reader.wake();
         }
     }
 
-    /// Whoever waits looks again.
+    /// Wakes both the reader and the writer.
     pub(super) fn wake(&mut self) {
         for waker in [self.reader.take(), self.writer.take()]
             .into_iter()
@@ -185,7 +185,7 @@ impl End {
     }
 }
 
-/// A connection: the end that connected, and the one that accepted.
+/// A connection. End 0 connected, and end 1 accepted.
 pub(super) struct Conn {
     pub(super) ends: [End; 2],
 }

@@ -1,6 +1,7 @@
-//! The connections that there are, by their numbers.
+//! The table of connections, indexed by id.
 //!
-//! Every segment asks for its connection several times. Their numbers follow each other, and few are gone between the oldest and the newest.
+//! Each segment looks up its connection several times. Ids are consecutive and the live ones are
+//! dense, so the table is a deque rather than a map.
 
 use super::conn::Conn;
 use crate::ids::ConnId;
@@ -8,7 +9,7 @@ use std::collections::VecDeque;
 
 #[derive(Default)]
 pub(super) struct Conns {
-    /// The number of the first slot.
+    /// The id of the connection in the first slot.
     first: u64,
     slots: VecDeque<Option<Box<Conn>>>,
 }
@@ -27,12 +28,12 @@ impl Conns {
         self.slots.get_mut(slot)?.as_deref_mut()
     }
 
-    /// Puts one there that was not.
+    /// Inserts a connection, unless one with this id exists.
     pub(super) fn insert_new(&mut self, id: ConnId, conn: impl FnOnce() -> Conn) {
         if self.slots.is_empty() {
             self.first = id.0;
         }
-        // One that was slower to be made than later ones.
+        // This connection's handshake was overtaken by those of later ones.
         while id.0 < self.first {
             self.slots.push_front(None);
             self.first -= 1;
@@ -54,14 +55,14 @@ impl Conns {
         }
     }
 
-    /// In the order of their numbers.
+    /// Iterates over the connections in order of id.
     pub(super) fn iter(&self) -> impl Iterator<Item = (ConnId, &Conn)> {
         let ids = (self.first..).map(ConnId);
         ids.zip(&self.slots)
             .filter_map(|(id, conn)| Some((id, conn.as_deref()?)))
     }
 
-    /// The same.
+    /// Iterates mutably over the connections in order of id.
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (ConnId, &mut Conn)> {
         let ids = (self.first..).map(ConnId);
         ids.zip(&mut self.slots)
@@ -75,7 +76,7 @@ mod tests {
     use crate::net::conn::{End, EndState};
 
     #[test]
-    fn each_is_found_by_its_number_whatever_the_order_of_their_making() {
+    fn finds_connections_by_id_in_any_insertion_order() {
         let addr = "10.0.0.1:1".parse().unwrap();
         let conn = |host| {
             move || Conn {

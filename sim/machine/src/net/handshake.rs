@@ -1,4 +1,4 @@
-//! Listening, and becoming connected: SYN, its answer, its retries, the accept queue.
+//! Listening and connecting: the SYN, its response, its retries and the accept queue.
 
 use super::{
     BACKLOG, CONNECT_TIMEOUT,
@@ -110,7 +110,7 @@ impl Traffic<'_> {
         };
         self.net.connecting.insert(id, connecting);
         if let Some(to) = target {
-            self.net.tell(now, id, 0, (host, to), WireEvent::Connects);
+            self.net.emit(now, id, 0, (host, to), WireEvent::Connects);
         }
         self.send_syn(now, id);
         id
@@ -143,12 +143,12 @@ impl Traffic<'_> {
             return;
         }
         match now >= c.started + CONNECT_TIMEOUT {
-            true => self.attempt_ends(now, id, Attempt::Failed(io::ErrorKind::TimedOut)),
+            true => self.finish_attempt(now, id, Attempt::Failed(io::ErrorKind::TimedOut)),
             false => self.send_syn(now, id),
         }
     }
 
-    fn attempt_ends(&mut self, now: SimTime, id: ConnId, attempt: Attempt) {
+    fn finish_attempt(&mut self, now: SimTime, id: ConnId, attempt: Attempt) {
         let Some(c) = self.net.connecting.get_mut(&id) else {
             return;
         };
@@ -160,13 +160,13 @@ impl Traffic<'_> {
             self.queue.cancel(key);
         }
         let hosts = c.target.map(|to| (c.host, to));
-        let what = match attempt {
+        let event = match attempt {
             Attempt::Waiting => None,
             Attempt::Established => Some(WireEvent::Connected),
             Attempt::Failed(why) => Some(WireEvent::Closed(Some(why))),
         };
-        if let (Some(hosts), Some(what)) = (hosts, what) {
-            self.net.tell(now, id, 0, hosts, what);
+        if let (Some(hosts), Some(event)) = (hosts, event) {
+            self.net.emit(now, id, 0, hosts, event);
         }
     }
 
@@ -187,7 +187,7 @@ impl Traffic<'_> {
             Some(listening) => {
                 let server = listening.incarnation;
                 self.net.conns.insert_new(id, || Conn {
-                    // Neither application holds it yet.
+                    // Neither application owns its end yet.
                     ends: [
                         End::new(from, incarnation, local, EndState::Open),
                         End::new(to, server, remote, EndState::Open),
@@ -198,10 +198,10 @@ impl Traffic<'_> {
         };
         let arrives = self.net.link(to, from).transit(now, id.0, 0).0;
         self.queue
-            .push(arrives, TimerEvent::SynAnswer { conn: id, accepted });
+            .push(arrives, TimerEvent::SynResponse { conn: id, accepted });
     }
 
-    pub(crate) fn syn_answer_arrives(&mut self, now: SimTime, id: ConnId, accepted: bool) {
+    pub(crate) fn syn_response_arrives(&mut self, now: SimTime, id: ConnId, accepted: bool) {
         let Some(c) = self.net.connecting.get(&id) else {
             return;
         };
@@ -215,10 +215,10 @@ impl Traffic<'_> {
             return;
         }
         if accepted {
-            self.attempt_ends(now, id, Attempt::Established);
+            self.finish_attempt(now, id, Attempt::Established);
             self.send(now, id, 0, Body::Hello);
         } else {
-            self.attempt_ends(now, id, Attempt::Failed(io::ErrorKind::ConnectionRefused));
+            self.finish_attempt(now, id, Attempt::Failed(io::ErrorKind::ConnectionRefused));
         }
     }
 
@@ -232,7 +232,7 @@ impl Traffic<'_> {
             .is_some_and(|l| l.ready.len() >= BACKLOG)
     }
 
-    /// The handshake is complete at the accepting host.
+    /// Completes the handshake at the accepting host.
     pub(super) fn hello_arrives(&mut self, now: SimTime, id: ConnId) {
         let Some(conn) = self.net.conns.get(id) else {
             return;
@@ -253,7 +253,7 @@ impl Traffic<'_> {
         }
     }
 
-    /// A `connect` future was dropped before its end, or its stream was never taken.
+    /// Cleans up after a `connect` future that was dropped before it returned a stream.
     pub(super) fn connect_dropped(&mut self, now: SimTime, id: ConnId) {
         let Some(c) = self.net.connecting.remove(&id) else {
             return;
@@ -267,11 +267,11 @@ impl Traffic<'_> {
         }
         if let (Attempt::Waiting, Some(to)) = (c.attempt, c.target) {
             self.net
-                .tell(now, id, 0, (c.host, to), WireEvent::Closed(None));
+                .emit(now, id, 0, (c.host, to), WireEvent::Closed(None));
         }
     }
 
-    pub(super) fn handshakes_die(&mut self, now: SimTime, host: usize, incarnation: u32) {
+    pub(super) fn abort_handshakes(&mut self, now: SimTime, host: usize, incarnation: u32) {
         let dead: Vec<ConnId> = self
             .net
             .connecting

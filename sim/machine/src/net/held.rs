@@ -1,7 +1,8 @@
 //! Output that waits for a blocking sync.
 //!
-//! A simulated process cannot be suspended inside a function call, so the code after a blocking sync runs before the sync completes.
-//! Whatever that code sends is held here until then, and is discarded if the process dies first.
+//! A simulated process cannot be suspended inside a function call, so the code after a blocking
+//! sync runs before the sync completes. Whatever that code sends is held here until then, and is
+//! discarded if the process dies first.
 
 use super::{network::Output, traffic::Traffic};
 use crate::ids::ConnId;

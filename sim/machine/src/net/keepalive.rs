@@ -1,8 +1,9 @@
-//! TCP keepalive: probes that detect a dead peer on an idle connection. It is off unless the process enables it.
+//! TCP keepalive: probes that detect a dead peer on an idle connection. It is off unless the
+//! process enables it.
 
 use super::{
     conn::{EndState, Keepalive, Probing},
-    traffic::Traffic,
+    traffic::{ROUTED, Traffic},
 };
 use crate::{ids::ConnId, queue::TimerEvent};
 use squall_history::SimTime;
@@ -36,14 +37,15 @@ impl Traffic<'_> {
         });
     }
 
-    /// Handles the keepalive timer of one end. Like acknowledgements, probes take no time but need both links.
+    /// Handles the keepalive timer of one end. Like acknowledgements, probes take no time but need
+    /// both links.
     pub(crate) fn keepalive_due(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
         let reachable =
             !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
-        let conn = self.net.conns.get_mut(id).expect("routed");
+        let conn = self.net.conns.get_mut(id).expect(ROUTED);
         let peer_gone =
             conn.ends[1 - end].state == EndState::Gone || conn.ends[1 - end].error.is_some();
         let this = &mut conn.ends[end];

@@ -1,53 +1,56 @@
-//! One directed link between two hosts. Its draws come from a stream of its own.
+//! A directed link between two hosts. Each link has its own random stream.
 
 use squall_effect::{LinkChange, Probability};
 use squall_history::{SeededStream, SimTime};
 use std::time::Duration;
 
-/// Random loss stops delaying a segment once its retransmission timeout reaches this value, so loss alone never ends a connection.
+/// Random loss stops delaying a segment once its retransmission timeout reaches this value, so loss
+/// alone never ends a connection.
 const LOSS_RTO_MAX: Duration = Duration::from_secs(20);
 
-/// Whether it happens this time. It spends some of the luck: what is left of it is uniform again.
-fn happens(how_often: Probability, luck: &mut u64) -> bool {
-    let wide = u128::from(*luck) * u128::from(how_often.denominator);
-    *luck = wide as u64;
-    ((wide >> 64) as u64) < u64::from(how_often.numerator)
+/// Returns true with the given probability. It consumes part of `entropy` and leaves the remainder
+/// uniformly distributed.
+fn occurs(probability: Probability, entropy: &mut u64) -> bool {
+    let wide = u128::from(*entropy) * u128::from(probability.denominator);
+    *entropy = wide as u64;
+    ((wide >> 64) as u64) < u64::from(probability.numerator)
 }
 
-/// How a link behaves.
+/// The behaviour of a link without faults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkProfile {
     /// The shortest one-way latency.
     pub latency_min: Duration,
-    /// The longest; uniform between the two.
+    /// The longest one-way latency. Latencies are uniformly distributed between the two bounds.
     pub latency_max: Duration,
-    /// How often a segment is lost: it then arrives a retransmission timeout later.
+    /// The probability that a segment is lost. A lost segment arrives one retransmission timeout
+    /// later.
     pub loss: Probability,
-    /// Bytes a second; `None` is unlimited.
+    /// The bandwidth in bytes per second, or `None` for no limit.
     pub bandwidth: Option<u64>,
 }
 
 pub(crate) struct Link {
     profile: LinkProfile,
-    /// What faults made of it: they add up.
+    /// The changes made by active faults. Their effects are combined.
     changes: Vec<LinkChange>,
     cuts: u32,
     free_at: SimTime,
-    draws: SeededStream,
+    rng: SeededStream,
 }
 
 impl Link {
-    pub(crate) fn new(profile: LinkProfile, draws: SeededStream) -> Link {
+    pub(crate) fn new(profile: LinkProfile, rng: SeededStream) -> Link {
         Link {
             profile,
             changes: Vec::new(),
             cuts: 0,
             free_at: SimTime(0),
-            draws,
+            rng,
         }
     }
 
-    pub(crate) fn loopback(draws: SeededStream) -> Link {
+    pub(crate) fn loopback(rng: SeededStream) -> Link {
         let latency = Duration::from_micros(20);
         Link::new(
             LinkProfile {
@@ -56,12 +59,12 @@ impl Link {
                 loss: Probability::NEVER,
                 bandwidth: None,
             },
-            draws,
+            rng,
         )
     }
 
-    pub(crate) fn draw_anew(&mut self, draws: SeededStream) {
-        self.draws = draws;
+    pub(crate) fn reseed(&mut self, rng: SeededStream) {
+        self.rng = rng;
     }
 
     pub(crate) fn is_cut(&self) -> bool {
@@ -76,16 +79,16 @@ impl Link {
         self.cuts = self
             .cuts
             .checked_sub(1)
-            .expect("a link is healed as often as it was cut, not oftener");
+            .expect("cannot heal a link that is not cut");
     }
 
-    pub(crate) fn heal_entirely(&mut self) {
+    pub(crate) fn heal_all(&mut self) {
         self.cuts = 0;
         self.changes.clear();
         self.free_at = SimTime(0);
     }
 
-    /// The longest that a segment takes now which neither waits for its turn nor is lost.
+    /// Returns the current maximum latency of a segment that is neither queued nor lost.
     pub(crate) fn latency_max(&self) -> Duration {
         let more = |change: &LinkChange| match change {
             LinkChange::Delay(by) | LinkChange::Reorder(by) => by.max,
@@ -102,8 +105,8 @@ impl Link {
     pub(crate) fn unshape(&mut self, change: LinkChange) {
         let at = self.changes.iter().position(|c| *c == change);
         self.changes
-            .remove(at.expect("a change is taken back as often as it was made, not oftener"));
-        // What waited for a narrow link does not wait for what it is now.
+            .remove(at.expect("cannot revert a link change that is not active"));
+        // New segments must not queue behind those that were sent under the old bandwidth limit.
         self.free_at = SimTime(0);
     }
 
@@ -111,8 +114,8 @@ impl Link {
         self.profile = profile;
     }
 
-    /// Whether a request that is sent now is to be sent twice.
-    pub(crate) fn sends_twice(&self, draws: &mut SeededStream) -> bool {
+    /// Decides whether a fault duplicates a request that is sent now.
+    pub(crate) fn should_duplicate(&self, rng: &mut SeededStream) -> bool {
         let rates = self.changes.iter().filter_map(|change| {
             if let LinkChange::Duplicate(rate) = change {
                 Some(rate)
@@ -121,17 +124,18 @@ impl Link {
             }
         });
         rates
-            .filter(|rate| draws.ratio(rate.numerator.into(), rate.denominator.into()))
+            .filter(|rate| rng.ratio(rate.numerator.into(), rate.denominator.into()))
             .count()
             > 0
     }
 
-    /// The first retransmission timeout on this link: twice its longest round trip, or the floor.
+    /// Returns the initial retransmission timeout: twice the longest round trip, and at least
+    /// `RTO_MIN`.
     pub(crate) fn rto(&self) -> Duration {
         (self.latency_max() * 4).max(super::RTO_MIN)
     }
 
-    /// Bytes a second, now; `None` is unlimited.
+    /// Returns the current bandwidth in bytes per second, or `None` if it is unlimited.
     pub(crate) fn bandwidth(&self) -> Option<u64> {
         let limits = self.changes.iter().filter_map(|c| {
             if let LinkChange::Bandwidth(limit) = c {
@@ -143,9 +147,11 @@ impl Link {
         self.profile.bandwidth.into_iter().chain(limits).min()
     }
 
-    /// When `bytes` sent now over the connection of this number arrive, and which bit of them flips, if one does. Three draws a segment, always, so that no profile and no fault
-    /// shifts another segment's draws: its latency, its losses and its delays (the bits of one draw each,
-    /// spent one by one).
+    /// Returns the arrival time of a segment of `bytes` bytes that is sent now, and the bit to flip
+    /// if the segment is corrupted.
+    ///
+    /// Every segment takes exactly three random values, for its latency, its losses and its extra
+    /// delays. Profiles and faults therefore never shift the values that later segments get.
     pub(crate) fn transit(
         &mut self,
         now: SimTime,
@@ -153,9 +159,9 @@ impl Link {
         bytes: usize,
     ) -> (SimTime, Option<u32>) {
         let latency = self
-            .draws
+            .rng
             .duration(self.profile.latency_min, self.profile.latency_max);
-        let (mut luck, mut more) = (self.draws.bits(), self.draws.bits());
+        let (mut entropy, mut delay_entropy) = (self.rng.bits(), self.rng.bits());
         let mut depart = now;
         if let Some(bandwidth) = self.bandwidth() {
             let nanos = bytes as u128 * 1_000_000_000 / u128::from(bandwidth.max(1));
@@ -169,8 +175,8 @@ impl Link {
         for change in &self.changes {
             if let LinkChange::Delay(by) = change {
                 let span = (by.max - by.min).as_nanos() + 1;
-                let wide = u128::from(more) * span;
-                more = wide as u64;
+                let wide = u128::from(delay_entropy) * span;
+                delay_entropy = wide as u64;
                 arrives = arrives + by.min + Duration::from_nanos((wide >> 64) as u64);
             }
         }
@@ -183,7 +189,7 @@ impl Link {
         });
         arrives = arrives
             + slower
-                .map(|by| of_connection(connection, by))
+                .map(|by| connection_delay(connection, by))
                 .sum::<Duration>();
         let mut corrupt = self.changes.iter().filter_map(|change| {
             if let LinkChange::Corrupt(rate) = change {
@@ -193,18 +199,18 @@ impl Link {
             }
         });
         let flips = corrupt
-            .any(|rate| happens(*rate, &mut more))
-            .then_some((more >> 61) as u32);
+            .any(|rate| occurs(*rate, &mut delay_entropy))
+            .then_some((delay_entropy >> 61) as u32);
         let mut rto = self.rto();
-        while self.is_lost(&mut luck) && rto < LOSS_RTO_MAX {
+        while self.is_lost(&mut entropy) && rto < LOSS_RTO_MAX {
             arrives = arrives + rto;
             rto *= 2;
         }
         (arrives, flips)
     }
 
-    /// Whether one transmission is lost, to the profile or to a fault.
-    fn is_lost(&self, luck: &mut u64) -> bool {
+    /// Decides whether one transmission is lost, by the profile's loss rate or a fault's.
+    fn is_lost(&self, entropy: &mut u64) -> bool {
         let faults = self.changes.iter().filter_map(|change| match change {
             LinkChange::Loss(rate) => Some(*rate),
             LinkChange::Delay(_)
@@ -217,12 +223,13 @@ impl Link {
         std::iter::once(self.profile.loss)
             .chain(faults)
             .filter(lossy)
-            .any(|ratio| happens(ratio, luck))
+            .any(|ratio| occurs(ratio, entropy))
     }
 }
 
-/// A connection's own share of a range: the same for all that it carries.
-fn of_connection(connection: u64, by: &squall_effect::Span) -> Duration {
+/// Returns a delay in the range `by` that depends only on the connection, so that all of its
+/// segments get the same one.
+fn connection_delay(connection: u64, by: &squall_effect::Span) -> Duration {
     // SplitMix64's finalizer (Steele et al., OOPSLA 2014).
     let mut z = connection.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -19,13 +19,14 @@ pub(super) struct Listening {
 #[derive(Default)]
 pub(super) struct Listeners(BTreeMap<(usize, SocketAddr), Listening>);
 
-/// Whether a socket bound to `bound` receives what is sent to `target`. As on Linux, `[::]` also covers IPv4.
+/// Returns whether a socket bound to `bound` receives traffic for `target`. As on Linux, `[::]`
+/// also covers IPv4.
 fn covers(bound: IpAddr, target: IpAddr) -> bool {
     bound == target || (bound.is_unspecified() && (bound.is_ipv6() || target.is_ipv4()))
 }
 
 impl Listeners {
-    /// Whether a listener on `host` prevents binding `addr`.
+    /// Returns whether a listener on `host` prevents binding `addr`.
     pub(super) fn is_in_use(&self, host: usize, addr: SocketAddr) -> bool {
         let overlaps = |other: IpAddr| covers(other, addr.ip()) || covers(addr.ip(), other);
         self.0
@@ -33,7 +34,7 @@ impl Listeners {
             .any(|(on, bound)| *on == host && bound.port() == addr.port() && overlaps(bound.ip()))
     }
 
-    /// The listener on `host` that receives connections to `target`.
+    /// Returns the listener on `host` that receives connections to `target`.
     pub(super) fn receiving(&mut self, host: usize, target: SocketAddr) -> Option<&mut Listening> {
         let receives = |(on, bound): &(usize, SocketAddr)| {
             *on == host && bound.port() == target.port() && covers(bound.ip(), target.ip())
@@ -44,12 +45,12 @@ impl Listeners {
             .map(|(_, listening)| listening)
     }
 
-    /// The listener on `host` that is bound to exactly `addr`.
+    /// Returns the listener on `host` that is bound to exactly `addr`.
     pub(super) fn bound_to(&mut self, host: usize, addr: SocketAddr) -> Option<&mut Listening> {
         self.0.get_mut(&(host, addr))
     }
 
-    /// The addresses on which one process listens.
+    /// Returns the addresses on which one process listens.
     pub(super) fn of_process(&self, host: usize, incarnation: u32) -> Vec<SocketAddr> {
         self.0
             .iter()

@@ -5,18 +5,19 @@
 //!   write ─► pipe (ordered segments) ─► link: latency, loss, bandwidth, cut ─► inbox ─► read
 //! ```
 //!
-//! Data is ordered and reliable until the connection fails. A lost segment is a retransmission delay (RFC 6298's timer, doubling).
-//! A cut link is silence, then late delivery after the heal, or `TimedOut` after [`RETRANSMIT_TIMEOUT`] or the socket's own timeout.
-//! The kernel closes a killed process's sockets, a host without power is silent, a segment for an unknown connection is answered
-//! with a reset, and a full backlog drops.
+//! Data is ordered and reliable until the connection fails. A lost segment is delayed by a
+//! retransmission timeout, which doubles as in RFC 6298. A cut link delivers nothing. Its data
+//! arrives after the heal, unless [`RETRANSMIT_TIMEOUT`] or the socket's own timeout fails the
+//! connection with `TimedOut` first. The kernel closes a killed process's sockets, and a host
+//! without power is silent. A segment for an unknown connection causes a reset, and a listener
+//! with a full backlog drops SYNs.
 //!
-//! Deliberately not here: IP, packets, congestion control, selective acknowledgement. An
-//! acknowledgement takes no time of its own, but it needs the way back: while that is cut the sender
-//! keeps what it sent, its window fills, and its timer runs.
+//! IP, packets, congestion control and selective acknowledgement are not modelled. An
+//! acknowledgement takes no time, but it needs the reverse link. While that link is cut, the
+//! sender's window fills and its retransmission timer runs.
 
 mod conn;
 mod conns;
-mod dying;
 mod handshake;
 mod held;
 mod keepalive;
@@ -24,6 +25,7 @@ mod link;
 mod listeners;
 mod network;
 mod stream;
+mod teardown;
 mod traffic;
 
 pub use conn::Keepalive;
@@ -34,26 +36,30 @@ pub(crate) use traffic::Traffic;
 
 use std::time::Duration;
 
-/// The most bytes that a sender may have unread or in flight: the socket buffers of both ends.
+/// The maximum number of bytes that a sender may have unread or in flight. It models the socket
+/// buffers of both ends.
 pub const WINDOW: usize = 512 << 10;
 
-/// The shortest retransmission timeout (Linux: 200 ms; RFC 6298 says 1 s).
+/// The shortest retransmission timeout (Linux: 200 ms; RFC 6298: 1 s).
 pub const RTO_MIN: Duration = Duration::from_millis(200);
 
-/// The longest (Linux: 120 s).
+/// The longest retransmission timeout (Linux: 120 s).
 pub const RTO_MAX: Duration = Duration::from_secs(120);
 
-/// How long a connect waits for a response (Linux: `tcp_syn_retries` = 6).
+/// The time for which a connect waits for a response (Linux: `tcp_syn_retries` = 6).
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(127);
 
-/// How long data may stay unacknowledged on a socket without a user timeout (Linux: `tcp_retries2` = 15).
+/// The time for which data may stay unacknowledged on a socket without a user timeout (Linux:
+/// `tcp_retries2` = 15).
 pub const RETRANSMIT_TIMEOUT: Duration = Duration::from_millis(924_600);
 
-/// The same limit for a socket that its process has closed (Linux: `tcp_orphan_retries`, effectively 8).
+/// The replacement for [`RETRANSMIT_TIMEOUT`] on a socket that its process has closed (Linux:
+/// `tcp_orphan_retries`, effectively 8).
 const ORPHAN_TIMEOUT: Duration = Duration::from_millis(102_200);
 
-/// The user timeout (RFC 5482) that gRPC sets by default. A socket has none until [`SimStream::set_user_timeout`] is called.
+/// The user timeout (RFC 5482) that gRPC sets by default. A socket has none until
+/// [`SimStream::set_user_timeout`] is called.
 pub const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// How many established connections wait for `accept` at the most; more SYNs are dropped.
+/// The maximum number of established connections that wait for `accept`. Further SYNs are dropped.
 pub const BACKLOG: usize = 128;

@@ -22,13 +22,13 @@ use std::{
     time::Duration,
 };
 
-/// What a process does to a connection that its peer can observe.
+/// An action of a process on a connection that its peer can observe.
 pub(super) enum Output {
     Send(Body),
     Close,
 }
 
-/// What became of an attempt to connect.
+/// The status of a connection attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Attempt {
     Waiting,
@@ -53,15 +53,15 @@ pub(super) struct Connecting {
 /// The ports that the kernel assigns (Linux: `ip_local_port_range`).
 pub(super) const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
-/// What the network knows of a host: its interface.
+/// A host's network interface.
 pub(crate) struct Nic {
     /// The host's name.
     pub(crate) label: String,
-    /// Its address.
+    /// The host's address.
     pub(crate) ip: IpAddr,
-    /// Whether its host has power: otherwise nothing is heard, and nothing is answered.
+    /// False while the host has no power. It then neither receives nor responds.
     pub(crate) powered: bool,
-    /// Where the next connection from here comes from.
+    /// The next ephemeral port to assign.
     next_port: u16,
     /// The ticket of the last blocking sync in flight on this host.
     pub(super) blocked_on: Option<u64>,
@@ -70,7 +70,7 @@ pub(crate) struct Nic {
 }
 
 impl Nic {
-    /// That of a host with power.
+    /// Creates the interface of a host that has power.
     pub(crate) fn new(label: String, ip: IpAddr) -> Nic {
         Nic {
             label,
@@ -82,7 +82,7 @@ impl Nic {
         }
     }
 
-    /// A port for a connection from here.
+    /// Assigns the next ephemeral port.
     pub(super) fn take_port(&mut self) -> u16 {
         let port = self.next_port;
         self.next_port = if port == *EPHEMERAL_PORTS.end() {
@@ -94,19 +94,20 @@ impl Nic {
     }
 }
 
-/// The label of the draws that say which requests are sent twice.
-const TWICE: &str = "requests that are sent twice";
+/// The label of the random stream that selects requests to duplicate.
+const DUPLICATE_LABEL: &str = "requests that are sent twice";
 
-/// The draws of each link, from each host to each, and whether it is the host's own.
-fn link_draws(seed: u64, nics: &[Nic]) -> impl Iterator<Item = (bool, SeededStream)> {
-    let draws = move |from: &Nic, to: &Nic| {
+/// Returns the random stream of the link for each ordered pair of hosts, with a flag that is true
+/// for a loopback link.
+fn link_rngs(seed: u64, nics: &[Nic]) -> impl Iterator<Item = (bool, SeededStream)> {
+    let rng = move |from: &Nic, to: &Nic| {
         (
             from.label == to.label,
             stream(seed, &format!("link {}>{}", from.label, to.label)),
         )
     };
     nics.iter()
-        .flat_map(move |from| nics.iter().map(move |to| draws(from, to)))
+        .flat_map(move |from| nics.iter().map(move |to| rng(from, to)))
 }
 
 /// The state of the network.
@@ -118,13 +119,12 @@ pub(crate) struct Network {
     pub(super) connecting: BTreeMap<ConnId, Connecting>,
     pub(super) listening: Listeners,
     pub(super) next_conn: u64,
-    /// How many links are cut.
+    /// The number of links that are cut.
     cuts: usize,
-    /// Hosts that refuse new connections, and how many faults make them.
+    /// For each host, the number of faults that make it refuse new connections.
     refusing: BTreeMap<usize, u32>,
-    /// Which requests are sent twice.
-    twice: SeededStream,
-    /// Who listens.
+    /// The random stream that selects requests to duplicate.
+    duplicate_rng: SeededStream,
     tap: Option<Arc<dyn Tap>>,
 }
 
@@ -135,14 +135,14 @@ impl Network {
         profile: LinkProfile,
         tap: Option<Arc<dyn Tap>>,
     ) -> Network {
-        let link = |(is_loopback, draws)| {
+        let link = |(is_loopback, rng)| {
             if is_loopback {
-                Link::loopback(draws)
+                Link::loopback(rng)
             } else {
-                Link::new(profile.clone(), draws)
+                Link::new(profile.clone(), rng)
             }
         };
-        let links = link_draws(world_seed, &nics).map(link).collect();
+        let links = link_rngs(world_seed, &nics).map(link).collect();
         Network {
             links,
             nics,
@@ -152,28 +152,28 @@ impl Network {
             next_conn: 1,
             cuts: 0,
             refusing: BTreeMap::new(),
-            twice: stream(world_seed, TWICE),
+            duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
             tap,
         }
     }
 
-    /// From now on, it draws with another key.
-    pub(crate) fn draw_anew(&mut self, seed: u64) {
+    /// Restarts the network's random streams from `seed`.
+    pub(crate) fn reseed(&mut self, seed: u64) {
         self.links
             .iter_mut()
-            .zip(link_draws(seed, &self.nics))
-            .for_each(|(link, (_, draws))| link.draw_anew(draws));
-        self.twice = stream(seed, TWICE);
+            .zip(link_rngs(seed, &self.nics))
+            .for_each(|(link, (_, rng))| link.reseed(rng));
+        self.duplicate_rng = stream(seed, DUPLICATE_LABEL);
     }
 
-    /// Tells whoever listens what happens on a connection.
-    pub(super) fn tell(
+    /// Reports an event on a connection to the tap, if there is one.
+    pub(super) fn emit(
         &self,
         at: SimTime,
         id: ConnId,
         end: usize,
         (from, to): (usize, usize),
-        what: WireEvent<'_>,
+        event: WireEvent<'_>,
     ) {
         if let Some(tap) = &self.tap {
             tap.wire(Wire {
@@ -182,81 +182,81 @@ impl Network {
                 end,
                 from: HostId(from),
                 to: HostId(to),
-                what,
+                what: event,
             });
         }
     }
 
-    /// The link from one host to another.
+    /// Returns the link from one host to another.
     pub(crate) fn link(&mut self, from: usize, to: usize) -> &mut Link {
         &mut self.links[from * self.nics.len() + to]
     }
 
-    /// Whether a request from a host to this address is to be sent twice.
-    pub(crate) fn sends_twice(&mut self, from: usize, to: SocketAddr) -> bool {
+    /// Decides whether a fault duplicates a request from host `from` to the address `to`.
+    pub(crate) fn should_duplicate(&mut self, from: usize, to: SocketAddr) -> bool {
         let Some(to) = self.host_of(to.ip()) else {
             return false;
         };
-        self.links[from * self.nics.len() + to].sends_twice(&mut self.twice)
+        self.links[from * self.nics.len() + to].should_duplicate(&mut self.duplicate_rng)
     }
 
-    /// The host that has this address.
+    /// Returns the host that has this address.
     pub(super) fn host_of(&self, ip: IpAddr) -> Option<usize> {
         self.nics.iter().position(|nic| nic.ip == ip)
     }
 
-    /// Whether any link is cut.
+    /// Returns whether any link is cut.
     pub(crate) fn any_cut(&self) -> bool {
         self.cuts > 0
     }
 
-    /// Whether new connections to a host are answered with a reset.
+    /// Returns whether a fault makes the host reset new connections.
     pub(super) fn refuses(&self, host: usize) -> bool {
         self.refusing.get(&host).is_some_and(|times| *times > 0)
     }
 
-    /// Whether nothing gets through from one host to another.
+    /// Returns whether the link from one host to another is cut.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         self.links[from * self.nics.len() + to].is_cut()
     }
 
-    /// Cuts one directed link, once more: as many heals are needed.
+    /// Cuts one directed link. Cuts are counted, so each needs its own heal.
     pub(crate) fn cut(&mut self, from: usize, to: usize) {
         let newly = !self.is_cut(from, to);
         self.cuts += usize::from(newly);
         self.link(from, to).cut();
     }
 
-    /// Takes one cut back.
+    /// Reverts one cut.
     pub(crate) fn heal(&mut self, from: usize, to: usize) {
         self.link(from, to).heal();
         let open = !self.is_cut(from, to);
         self.cuts -= usize::from(open);
     }
 
-    /// Takes every cut, every change of a link and every refusal back.
-    pub(crate) fn heal_entirely(&mut self) {
+    /// Reverts all cuts, link changes and connection refusals.
+    pub(crate) fn heal_all(&mut self) {
         self.cuts = 0;
-        self.links.iter_mut().for_each(Link::heal_entirely);
+        self.links.iter_mut().for_each(Link::heal_all);
         self.refusing.clear();
     }
 
-    /// A host answers new connections with a reset, once more (or once less).
-    pub(crate) fn refuse(&mut self, host: usize, more: bool) {
+    /// Makes a host reset new connections (`enable` is true), or reverts one such call.
+    pub(crate) fn refuse(&mut self, host: usize, enable: bool) {
         let times = self.refusing.entry(host).or_default();
-        *times = if more {
+        *times = if enable {
             *times + 1
         } else {
             times
                 .checked_sub(1)
-                .expect("accepted as often as refused, not oftener")
+                .expect("cannot revert a refusal that is not active")
         };
     }
 
-    /// The connections between two hosts.
+    /// Returns the live connections between two hosts.
     pub(crate) fn between(&self, a: usize, b: usize) -> Vec<ConnId> {
         let ends = [[a, b], [b, a]];
-        // One that is dead already may wait for its handles to be dropped.
+        // A failed connection stays in the table until its handles are dropped.
         let between = |conn: &Conn| {
             ends.contains(&[conn.ends[0].host, conn.ends[1].host])
                 && conn.ends.iter().any(|e| e.error.is_none())

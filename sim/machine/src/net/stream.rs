@@ -1,5 +1,7 @@
-//! What a process holds of the network: the port's `Net`, `Listener` and stream.
-//! A dead process' handles do nothing: reads and writes never end, a drop sends nothing.
+//! A process's network handles: the implementations of `Net`, `Listener` and the byte stream.
+//!
+//! The handles of a dead process have no effect. Their reads and writes never complete, and
+//! dropping them sends nothing.
 
 use super::{
     conn::{Body, Keepalive},
@@ -26,26 +28,29 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// The kernel stores a user timeout as an `int` of milliseconds.
 const USER_TIMEOUT_MAX: Duration = Duration::from_millis(i32::MAX as u64);
 
-/// The network of a process' host.
+/// The network of a process's host.
 #[derive(Clone)]
 pub struct SimNet {
     process: Arc<Process>,
 }
 
 impl SimNet {
-    /// The network of the running task's host.
+    /// Returns the network of the running task's host.
+    ///
+    /// # Panics
+    /// If called outside a simulated process.
     pub fn current() -> SimNet {
         SimNet {
             process: Process::current(),
         }
     }
 
-    /// The host's own address.
+    /// Returns the host's own address.
     pub fn ip(&self) -> IpAddr {
         self.process.machine().lock().1.net.nics[self.process.host].ip
     }
 
-    /// The address of a host of this name: `n1`, `c2`.
+    /// Returns the address of the host with this name, such as `n1` or `c2`.
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let (_, state) = self.process.machine().lock();
         state
@@ -199,16 +204,17 @@ impl SimListener {
     /// Accepts the next connection. Any number of tasks may wait here at once.
     ///
     /// # Errors
-    /// None today.
+    /// Never fails. The `Result` matches the signature of a real listener.
     pub async fn accept_shared(&self) -> io::Result<(SimStream, SocketAddr)> {
         let waiter = Waiter(self, self.next_waiter.fetch_add(1, Ordering::Relaxed));
         poll_fn(|cx| self.poll_accept_as(waiter.1, cx)).await
     }
 
-    /// Polls for the next connection and its peer's address. As in tokio, only the most recent caller is woken.
+    /// Polls for the next connection and its peer's address. As in tokio, only the most recent
+    /// caller is woken.
     ///
     /// # Errors
-    /// None today.
+    /// Never fails. The `Result` matches the signature of a real listener.
     pub fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<io::Result<(SimStream, SocketAddr)>> {
         self.poll_accept_as(POLLING_WAITER, cx)
     }
@@ -273,12 +279,12 @@ pub struct SimStream {
 }
 
 impl SimStream {
-    /// The address of this end.
+    /// Returns the address of this end.
     pub fn local_addr(&self) -> SocketAddr {
         self.local
     }
 
-    /// The addresses of this end and of its peer.
+    /// Returns the addresses of this end and of its peer.
     ///
     /// # Errors
     /// `NotConnected`, once the connection has been reset or has timed out.
@@ -296,8 +302,9 @@ impl SimStream {
         }
     }
 
-    /// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut`, like `TCP_USER_TIMEOUT`.
-    /// `None` or zero restores the default, [`RETRANSMIT_TIMEOUT`](crate::RETRANSMIT_TIMEOUT).
+    /// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut`,
+    /// like `TCP_USER_TIMEOUT`. `None` or zero restores the default,
+    /// [`RETRANSMIT_TIMEOUT`](crate::RETRANSMIT_TIMEOUT).
     pub fn set_user_timeout(&self, timeout: Option<Duration>) {
         let Some((_, mut state)) = self.live() else {
             return;
@@ -312,7 +319,8 @@ impl SimStream {
     /// Enables TCP keepalive with these settings, or disables it.
     ///
     /// # Errors
-    /// `InvalidInput` if a setting is outside the range that Linux accepts: 1 to 32,767 seconds, and 1 to 127 retries.
+    /// `InvalidInput` if a setting is outside the range that Linux accepts: 1 to 32,767 seconds,
+    /// and 1 to 127 retries.
     pub fn set_keepalive(&self, settings: Option<Keepalive>) -> io::Result<()> {
         if let Some(Keepalive {
             idle,
@@ -325,7 +333,8 @@ impl SimStream {
                 && (1..=127).contains(&retries))
         {
             let message = format!(
-                "keepalive needs times of 1 to 32767 s and 1 to 127 retries, found {idle:?}, {interval:?} and {retries}"
+                "keepalive needs times of 1 to 32767 s and 1 to 127 retries, found {idle:?}, \
+                 {interval:?} and {retries}"
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
@@ -337,7 +346,7 @@ impl SimStream {
         Ok(())
     }
 
-    /// The machine's state, unless the process is dead.
+    /// Locks the machine's state, or returns `None` if the process is dead.
     #[inline(always)]
     fn live(&self) -> Option<(SimTime, MutexGuard<'_, State>)> {
         self.process
@@ -368,7 +377,7 @@ impl SimStream {
         if this.error.is_some() || this.is_shut_down {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
-        let n = len.min(this.room());
+        let n = len.min(this.send_capacity());
         if n == 0 && len > 0 {
             this.writer = Some(cx.waker().clone());
             return Poll::Pending;
@@ -424,7 +433,7 @@ impl AsyncRead for SimStream {
         if buf.remaining() == 0 || this.fin_received {
             return Poll::Ready(Ok(()));
         }
-        // As on Linux: what arrived before the reset can still be read, then the error is seen.
+        // As on Linux, data that arrived before a reset can be read before the error is returned.
         if this.error.is_some() {
             return Poll::Ready(this.take_error().map_or(Ok(()), |error| Err(error.into())));
         }

@@ -1,9 +1,9 @@
-//! Traffic: what happens to the segments in the pipes of a connection.
+//! The transmission, retransmission and acknowledgement of segments.
 //!
 //! ```text
-//!   pipe of end 0:  [seg seg seg] ──link 0>1──► inbox of end 1
-//!        cut at departure or arrival ─► nothing is delivered; retransmitted after rto, 2 rto, 4 rto ...
-//!        delivered, but link 1>0 cut ─► the acknowledgement is lost: window stays used, probe runs
+//! pipe of end 0:  [seg seg seg] ──link 0>1──► inbox of end 1
+//!   link cut at departure or arrival ─► not delivered; retransmitted after rto, 2 rto, 4 rto ...
+//!   delivered, but link 1>0 is cut   ─► not acknowledged; the window stays used, probes are sent
 //! ```
 
 use super::{
@@ -19,19 +19,21 @@ use crate::{
 use squall_history::SimTime;
 use std::io;
 
-/// The network at work: its state, and the queue in which its events are due.
+/// The panic message for a connection that is missing although `route` has just found it.
+pub(super) const ROUTED: &str = "a connection with a route must exist";
+
+/// The network together with the event queue in which it schedules its events.
 pub(crate) struct Traffic<'m> {
     pub(crate) net: &'m mut Network,
     pub(crate) queue: &'m mut Queue,
 }
 
 impl Traffic<'_> {
-    /// A connection, if it is known.
     pub(super) fn conn(&mut self, id: ConnId) -> Option<&mut Conn> {
         self.net.conns.get_mut(id)
     }
 
-    /// The link that `end`'s segments take: (from, to).
+    /// Returns the source and destination hosts of `end`'s segments.
     pub(super) fn route(&self, id: ConnId, end: usize) -> Option<(usize, usize)> {
         self.net
             .conns
@@ -39,7 +41,7 @@ impl Traffic<'_> {
             .map(|c| (c.ends[end].host, c.ends[1 - end].host))
     }
 
-    /// Puts something into `end`'s pipe.
+    /// Queues a segment in `end`'s pipe, and transmits it if possible.
     pub(super) fn send(&mut self, now: SimTime, id: ConnId, end: usize, body: Body) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -49,14 +51,14 @@ impl Traffic<'_> {
             Body::Hello => {}
             Body::Data(bytes) => self
                 .net
-                .tell(now, id, end, (from, to), WireEvent::Sent(bytes)),
+                .emit(now, id, end, (from, to), WireEvent::Sent(bytes)),
             Body::Fin => self
                 .net
-                .tell(now, id, end, (from, to), WireEvent::Closed(None)),
+                .emit(now, id, end, (from, to), WireEvent::Closed(None)),
         }
         let cut = self.net.is_cut(from, to);
-        let narrow = self.net.link(from, to).bandwidth().is_some();
-        let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
+        let is_throttled = self.net.link(from, to).bandwidth().is_some();
+        let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
         pipe.unacked += size;
         pipe.fin_queued |= matches!(body, Body::Fin);
         if pipe.stall.is_some() {
@@ -67,8 +69,8 @@ impl Traffic<'_> {
             });
             return;
         }
-        // Writes of one instant travel together, but for those that wait for their turn byte by byte.
-        if !narrow
+        // Writes at the same instant are merged into one segment, unless the bandwidth is limited.
+        if !is_throttled
             && let (
                 Body::Data(more),
                 Some(Segment {
@@ -94,13 +96,13 @@ impl Traffic<'_> {
         }
     }
 
-    /// Sends the segments that wait, all at once.
+    /// Transmits all waiting segments together.
     fn transmit(&mut self, now: SimTime, id: ConnId, end: usize, size: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
         let (arrives, flips) = self.net.link(from, to).transit(now, id.0, size);
-        let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
+        let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
         let arrives = arrives.max(pipe.last_arrival);
         pipe.last_arrival = arrives;
         for segment in pipe.queue.iter_mut().filter(|s| s.arrives == SimTime::MAX) {
@@ -113,14 +115,14 @@ impl Traffic<'_> {
             .push(arrives, TimerEvent::Arrival { conn: id, end });
     }
 
-    /// Nothing gets through: everything in the pipe waits for a retransmission.
+    /// Marks all segments in the pipe as undelivered, and schedules a retransmission.
     fn stall(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
-        self.net.tell(now, id, end, (from, to), WireEvent::HeldUp);
+        self.net.emit(now, id, end, (from, to), WireEvent::HeldUp);
         let first_rto = self.net.link(from, to).rto();
-        let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
+        let sender = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end];
         let limit = sender.retransmit_limit();
         let pipe = &mut sender.pipe;
         // A socket that was reset, or whose host lost power, retransmits nothing.
@@ -143,7 +145,7 @@ impl Traffic<'_> {
         let key = self
             .queue
             .push(retry, TimerEvent::Retransmit { conn: id, end });
-        self.net.conns.get_mut(id).expect("routed").ends[end]
+        self.net.conns.get_mut(id).expect(ROUTED).ends[end]
             .pipe
             .stall = Some(Stall {
             since,
@@ -157,7 +159,7 @@ impl Traffic<'_> {
             return;
         };
         let cut = self.net.is_cut(from, to);
-        let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
+        let sender = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end];
         let limit = sender.retransmit_limit();
         let pipe = &mut sender.pipe;
         let Some(stall) = &mut pipe.stall else { return };
@@ -172,14 +174,14 @@ impl Traffic<'_> {
         }
     }
 
-    /// Segments that `end` sent reach the other host.
+    /// Delivers the segments from `end` that have reached the other host.
     pub(crate) fn segments_arrive(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
         let cut = self.net.is_cut(from, to) || !self.net.nics[to].powered;
         let due = |s: &Segment| s.arrives <= now;
-        let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
+        let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
         if !pipe.queue.front().is_some_and(due) {
             return;
         }
@@ -190,7 +192,8 @@ impl Traffic<'_> {
                 ..
             })
         );
-        // As Linux does: with a full accept queue, the handshake's last part is dropped, and sent again.
+        // As on Linux, a full accept queue drops the final ACK of the handshake, which is then
+        // resent.
         if cut || (hello && self.backlog_is_full(id)) {
             return self.stall(now, id, end);
         }
@@ -213,8 +216,8 @@ impl Traffic<'_> {
                 | (Body::Fin, EndState::Gone) => false,
             };
             if !wanted {
-                // Nobody there knows this connection, or wants the data: a reset comes back. Should it
-                // be lost, the sender retransmits, as for any silence.
+                // The peer has forgotten the connection or no longer reads, so it responds with a
+                // reset. If the reset is lost, the sender retransmits as usual.
                 self.send_reset(now, id, 1 - end);
                 self.stall(now, id, end);
                 break;
@@ -233,24 +236,24 @@ impl Traffic<'_> {
                     peer.fin_received = true;
                     peer.wake_reader();
                 }
-                None => unreachable!("it was at the front"),
+                None => unreachable!("the queue was checked to be non-empty"),
             }
         }
         if acked > 0 {
             self.net
-                .tell(now, id, end, (from, to), WireEvent::Arrived(bytes_in));
+                .emit(now, id, end, (from, to), WireEvent::Arrived(bytes_in));
             self.acknowledge(now, id, end);
         }
-        self.send_what_waits(now, id, end);
+        self.send_queued(now, id, end);
     }
 
-    /// What was written while a retransmission was in flight goes out now that it arrived.
-    fn send_what_waits(&mut self, now: SimTime, id: ConnId, end: usize) {
+    /// Transmits the segments that were written while a retransmission was in flight.
+    fn send_queued(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
         let cut = self.net.is_cut(from, to);
-        let pipe = &self.net.conns.get(id).expect("routed").ends[end].pipe;
+        let pipe = &self.net.conns.get(id).expect(ROUTED).ends[end].pipe;
         let waiting = pipe.queue.iter().filter(|s| s.arrives == SimTime::MAX);
         let (count, size) = waiting.fold((0, 0), |(n, size), s| (n + 1, size + s.body.len()));
         if count == 0 || pipe.stall.is_some() {
@@ -262,7 +265,8 @@ impl Traffic<'_> {
         }
     }
 
-    /// The receiver's acknowledgement goes back to `end`, if the way back is open.
+    /// Delivers the receiver's acknowledgement to `end`, or starts probing if the reverse link is
+    /// cut.
     fn acknowledge(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -271,7 +275,7 @@ impl Traffic<'_> {
             .net
             .is_cut(to, from)
             .then(|| self.net.link(from, to).rto());
-        let sender = &mut self.net.conns.get_mut(id).expect("routed").ends[end];
+        let sender = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end];
         match (rto_if_cut, &mut sender.pipe.ack_stall) {
             (None, None) => sender.last_received = now,
             (Some(_), Some(_)) => {}
@@ -315,7 +319,7 @@ impl Traffic<'_> {
         };
         let open =
             !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
-        let conn = self.net.conns.get_mut(id).expect("routed");
+        let conn = self.net.conns.get_mut(id).expect(ROUTED);
         let peer_gone = conn.ends[1 - end].state == EndState::Gone;
         let limit = conn.ends[end].retransmit_limit();
         let Some(stall) = &mut conn.ends[end].pipe.ack_stall else {
@@ -334,13 +338,13 @@ impl Traffic<'_> {
                 .push(retry, TimerEvent::AckProbe { conn: id, end }),
         );
         if open {
-            // The probe reached a host that knows nothing of the connection.
+            // The probe reached a host that has forgotten the connection.
             self.send_reset(now, id, 1 - end);
         }
     }
 
-    /// The application at the receiving end of `end`'s pipe read this many bytes: the window opens,
-    /// as soon as the receiver can say so.
+    /// Reopens `end`'s window after its peer has read `read` bytes. This is deferred while
+    /// acknowledgements cannot get through.
     pub(super) fn window_opens(&mut self, now: SimTime, id: ConnId, end: usize, read: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -358,16 +362,19 @@ impl Traffic<'_> {
         }
     }
 
-    /// Segments on their way over these links arrive no later than the links as they are now would have
-    /// them: the fault that held them up is over.
-    pub(crate) fn hurry(&mut self, now: SimTime, over: impl Fn(usize, usize) -> bool) {
+    /// Brings forward the segments in flight on the selected links, so that they arrive within the
+    /// links' current maximum latency. Call this when the fault that delayed them has ended.
+    pub(crate) fn expedite(&mut self, now: SimTime, is_selected: impl Fn(usize, usize) -> bool) {
         let ids: Vec<ConnId> = self.net.conns.iter().map(|(id, _)| id).collect();
         for (id, end) in ids.into_iter().flat_map(|id| [(id, 0), (id, 1)]) {
-            let Some((from, to)) = self.route(id, end).filter(|(from, to)| over(*from, *to)) else {
+            let Some((from, to)) = self
+                .route(id, end)
+                .filter(|(from, to)| is_selected(*from, *to))
+            else {
                 continue;
             };
             let latest = now + self.net.link(from, to).latency_max();
-            let pipe = &mut self.net.conns.get_mut(id).expect("routed").ends[end].pipe;
+            let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
             let late = |s: &&mut Segment| s.arrives != SimTime::MAX && s.arrives > latest;
             if pipe
                 .queue

@@ -1,6 +1,6 @@
-//! The four kinds of calls, as a client makes them. A `path` is `/package.Service/Method`.
+//! The client side of the four kinds of gRPC call. A `path` is `/package.Service/Method`.
 
-use super::codec::{Calling, Messages, RAW, Reading, decode, encode};
+use super::codec::{BytesCodec, Calling, Messages, RAW, decode, encode};
 use crate::Channel;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, stream};
@@ -18,8 +18,8 @@ fn encoded(messages: impl Stream<Item: Message + 'static> + Send + 'static) -> M
     Messages(messages.map(encode).boxed())
 }
 
-/// The one message that will answer a call.
-#[must_use = "nothing is sent before it is awaited"]
+/// A future that resolves to a call's single response message.
+#[must_use = "the request is not sent until this future is awaited"]
 pub struct Answer<'a, A>(Calling<'a, Bytes>, PhantomData<fn() -> A>);
 
 impl<A: Message + Default> Future for Answer<'_, A> {
@@ -35,7 +35,7 @@ impl<A: Message + Default> Future for Answer<'_, A> {
     }
 }
 
-/// One message each way.
+/// Makes a call with one request message and one response message.
 pub fn unary<'a, E: Env, Q: Message, A>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
@@ -52,7 +52,7 @@ pub fn unary<'a, E: Env, Q: Message, A>(
     Answer(call(grpc, path, request.map(encode)), PhantomData)
 }
 
-/// Many messages, answered by one.
+/// Makes a call with a stream of request messages and one response message.
 pub fn client_streaming<'a, E: Env, A>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
@@ -64,7 +64,7 @@ pub fn client_streaming<'a, E: Env, A>(
     )
 }
 
-/// One message, answered by many.
+/// Makes a call with one request message and a stream of response messages.
 pub fn server_streaming<'a, E: Env, A: Message + Default + 'static>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
@@ -73,7 +73,7 @@ pub fn server_streaming<'a, E: Env, A: Message + Default + 'static>(
     streaming(grpc, path, request.map(|message| stream::iter([message])))
 }
 
-/// Many messages each way.
+/// Makes a call with a stream of messages in each direction.
 pub fn streaming<'a, E: Env, A: Message + Default + 'static>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
@@ -82,6 +82,6 @@ pub fn streaming<'a, E: Env, A: Message + Default + 'static>(
     Box::pin(grpc.streaming(
         request.map(encoded),
         PathAndQuery::from_static(path),
-        Reading(decode),
+        BytesCodec(decode),
     ))
 }

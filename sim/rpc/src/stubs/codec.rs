@@ -1,6 +1,7 @@
-//! Messages as gRPC has them.
+//! The codec for gRPC messages.
 //!
-//! tonic's codec reads a message where it arrives, byte by byte through two buffers. This one cuts it out first, which costs no copy either.
+//! tonic's prost codec decodes a message in place, byte by byte through two layers of buffers. This
+//! codec first splits the message off as `Bytes`, which needs no copy either.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use futures_util::{Stream, future::BoxFuture, stream::BoxStream};
@@ -14,15 +15,16 @@ use tonic::{
     codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
 };
 
-/// Room for a usual message; a larger one makes its own.
-const ROOM: usize = 1 << 10;
+/// The initial buffer size in bytes. The buffer grows for larger messages.
+const BUFFER_SIZE: usize = 1 << 10;
 /// Small messages are sent together, up to this number of bytes. It is tonic's default.
-const AT_ONCE: usize = 32 << 10;
+const YIELD_THRESHOLD: usize = 32 << 10;
 
-/// A call under way.
+/// The future of a call in progress.
 pub type Calling<'a, A> = BoxFuture<'a, Result<Response<A>, Status>>;
 
-/// A stream of any type. With a bare `BoxStream`, rustc cannot prove that tonic's futures are `Send`.
+/// A stream of any type. With a bare `BoxStream`, rustc cannot prove that tonic's futures are
+/// `Send`.
 pub(super) struct Messages<T>(pub(super) BoxStream<'static, T>);
 
 impl<T> Stream for Messages<T> {
@@ -44,17 +46,17 @@ pub(super) fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
 }
 
 #[cold]
-fn malformed(why: prost::DecodeError) -> Status {
-    Status::internal(why.to_string())
+fn malformed(reason: prost::DecodeError) -> Status {
+    Status::internal(reason.to_string())
 }
 
-/// Sends what is encoded already, and reads what comes with this function.
-pub(super) struct Reading<M>(pub(super) fn(Bytes) -> Result<M, Status>);
+/// A codec that sends already encoded messages, and decodes incoming ones with the given function.
+pub(super) struct BytesCodec<M>(pub(super) fn(Bytes) -> Result<M, Status>);
 
-/// Leaves both to its user.
-pub(super) const RAW: Reading<Bytes> = Reading(Ok);
+/// The codec that leaves both encoding and decoding to the caller.
+pub(super) const RAW: BytesCodec<Bytes> = BytesCodec(Ok);
 
-impl<M: Send + 'static> Codec for Reading<M> {
+impl<M: Send + 'static> Codec for BytesCodec<M> {
     type Encode = Vec<u8>;
     type Decode = M;
     type Encoder = Verbatim;
@@ -65,11 +67,11 @@ impl<M: Send + 'static> Codec for Reading<M> {
     }
 
     fn decoder(&mut self) -> Self {
-        Reading(self.0)
+        BytesCodec(self.0)
     }
 }
 
-impl<M> Decoder for Reading<M> {
+impl<M> Decoder for BytesCodec<M> {
     type Item = M;
     type Error = Status;
 
@@ -78,7 +80,7 @@ impl<M> Decoder for Reading<M> {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        BufferSettings::new(ROOM, AT_ONCE)
+        BufferSettings::new(BUFFER_SIZE, YIELD_THRESHOLD)
     }
 }
 
@@ -94,6 +96,6 @@ impl Encoder for Verbatim {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        BufferSettings::new(ROOM, AT_ONCE)
+        BufferSettings::new(BUFFER_SIZE, YIELD_THRESHOLD)
     }
 }

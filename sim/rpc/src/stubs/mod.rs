@@ -1,7 +1,8 @@
-//! What the clients and servers stand on that `squall-protogen` writes.
+//! Runtime support for the clients and servers that `squall-protogen` generates.
 //!
-//! tonic's own generator has all of a call compiled anew for each method. Here a message is encoded before tonic sees it, so that methods
-//! share that code (ADR 22). The bytes on the wire are the same.
+//! With tonic's generator, the whole call path is compiled again for each method. Here a message is
+//! encoded before tonic sees it, so all methods share that code (ADR 22). The bytes on the wire are
+//! the same.
 
 mod client;
 mod codec;

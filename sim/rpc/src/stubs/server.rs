@@ -1,9 +1,9 @@
-//! The four kinds of calls, as a server answers them. A `path` is `/package.Service/Method`.
+//! The server side of the four kinds of gRPC call. A `path` is `/package.Service/Method`.
 
-use super::codec::{Calling, Messages, RAW, Reading, decode, encode};
+use super::codec::{BytesCodec, Calling, Messages, RAW, decode, encode};
 use crate::{
     body::Incoming,
-    routes::{Answering, Routes, refused, unknown_method},
+    routes::{ResponseFuture, Routes, reject, unknown_method},
 };
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _};
@@ -14,13 +14,13 @@ use std::{
 };
 use tonic::{Request, Status, Streaming, server::Grpc};
 
-/// How long a message may be, unless a service says otherwise: as everywhere in gRPC.
+/// The default limit on the size of a request message, in bytes. It is the usual gRPC default.
 const MESSAGE_BYTES_MAX: usize = 4 << 20;
 
-/// A method as its service has it.
+/// A method of the service `S`, with request type `Q` and response type `A`.
 type Method<S, Q, A> = for<'s> fn(&'s S, Request<Q>) -> Calling<'s, A>;
-/// Answers a request. The second argument limits the bytes of each message.
-type Endpoint = Box<dyn Fn(http::Request<Incoming>, usize) -> Answering + Send + Sync>;
+/// A request handler. The second argument limits the size of each message, in bytes.
+type Endpoint = Box<dyn Fn(http::Request<Incoming>, usize) -> ResponseFuture + Send + Sync>;
 type Guard = Box<dyn Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync>;
 
 /// The methods of one service, for [`Routes::add_methods`].
@@ -32,20 +32,20 @@ pub struct Methods {
 }
 
 impl Routes {
-    /// With one more service.
+    /// Adds a service from its methods.
     ///
     /// # Panics
-    /// If it has one of that name.
+    /// If a service with the same name has already been added.
     pub fn add_methods(self, methods: Methods) -> Routes {
         self.add_route(
             methods.service,
-            Arc::new(move |request| methods.call(request).unwrap_or_else(refused)),
+            Arc::new(move |request| methods.call(request).unwrap_or_else(reject)),
         )
     }
 }
 
 impl Methods {
-    /// None yet, of `package.Service`.
+    /// Creates an empty set of methods for `service`, which is named `package.Service`.
     pub fn of(service: &'static str) -> Methods {
         Methods {
             service,
@@ -55,7 +55,7 @@ impl Methods {
         }
     }
 
-    /// A request with a message of more bytes is refused. Without this, 4 MiB.
+    /// Sets the size limit for request messages, in bytes. The default is 4 MiB.
     pub fn max_decoding_message_size(self, bytes: usize) -> Methods {
         Methods {
             message_bytes_max: bytes,
@@ -63,7 +63,7 @@ impl Methods {
         }
     }
 
-    /// Looks at the headers of each request first, and may refuse it.
+    /// Sets a function that checks the headers of each request first, and may reject the request.
     pub fn guarded(
         self,
         guard: impl Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync + 'static,
@@ -74,16 +74,16 @@ impl Methods {
         }
     }
 
-    fn call(&self, request: http::Request<Incoming>) -> Result<Answering, Status> {
+    fn call(&self, request: http::Request<Incoming>) -> Result<ResponseFuture, Status> {
         if let Some(guard) = &self.guard {
             guard(request.headers())?;
         }
-        let asked = request.uri().path();
+        let requested = request.uri().path();
         let (_, endpoint) = self
             .endpoints
             .iter()
-            .find(|(path, _)| *path == asked)
-            .ok_or_else(|| unknown_method(asked))?;
+            .find(|(path, _)| *path == requested)
+            .ok_or_else(|| unknown_method(requested))?;
         Ok(endpoint(request, self.message_bytes_max))
     }
 
@@ -91,15 +91,15 @@ impl Methods {
         &mut self,
         path: &'static str,
         handler: Handler<Q, A>,
-        answer: fn(Handler<Q, A>, http::Request<Incoming>, usize) -> Answering,
+        response: fn(Handler<Q, A>, http::Request<Incoming>, usize) -> ResponseFuture,
     ) {
         self.endpoints.push((
             path,
-            Box::new(move |request, limit| answer(Handler(handler.0.clone()), request, limit)),
+            Box::new(move |request, limit| response(Handler(handler.0.clone()), request, limit)),
         ));
     }
 
-    /// One message each way.
+    /// Adds a method with one request message and one response message.
     pub fn unary<S, Q, A>(&mut self, path: &'static str, service: &Arc<S>, method: Method<S, Q, A>)
     where
         S: Send + Sync + 'static,
@@ -115,7 +115,7 @@ impl Methods {
         });
     }
 
-    /// One message, answered by many.
+    /// Adds a method with one request message and a stream of response messages.
     pub fn server_streaming<S, Q, A, M>(
         &mut self,
         path: &'static str,
@@ -136,7 +136,7 @@ impl Methods {
         });
     }
 
-    /// Many messages, answered by one.
+    /// Adds a method with a stream of request messages and one response message.
     pub fn client_streaming<S, Q, A>(
         &mut self,
         path: &'static str,
@@ -152,7 +152,7 @@ impl Methods {
             Handler::new(service, Ok, method, encode),
             |handler, request, limit| {
                 Box::pin(async move {
-                    grpc(Reading(decode), limit)
+                    grpc(BytesCodec(decode), limit)
                         .client_streaming(handler, request)
                         .await
                 })
@@ -160,7 +160,7 @@ impl Methods {
         );
     }
 
-    /// Many messages each way.
+    /// Adds a method with a stream of messages in each direction.
     pub fn streaming<S, Q, A, M>(
         &mut self,
         path: &'static str,
@@ -177,7 +177,7 @@ impl Methods {
             Handler::new(service, Ok, method, encoded),
             |handler, request, limit| {
                 Box::pin(async move {
-                    grpc(Reading(decode), limit)
+                    grpc(BytesCodec(decode), limit)
                         .streaming(handler, request)
                         .await
                 })
@@ -186,11 +186,11 @@ impl Methods {
     }
 }
 
-fn grpc<M: Send + 'static>(codec: Reading<M>, limit: usize) -> Grpc<Reading<M>> {
+fn grpc<M: Send + 'static>(codec: BytesCodec<M>, limit: usize) -> Grpc<BytesCodec<M>> {
     Grpc::new(codec).max_decoding_message_size(limit)
 }
 
-/// A method as tonic calls it: its type says nothing of its service.
+/// A method in the form that tonic calls, with the service's type erased.
 struct Handler<Q, A>(Arc<dyn Fn(Request<Q>) -> Calling<'static, A> + Send + Sync>);
 
 impl<In: Send + 'static, Out: 'static> Handler<In, Out> {
@@ -229,9 +229,11 @@ impl<Q, A> tower::Service<Request<Q>> for Handler<Q, A> {
     }
 }
 
-/// Answers, each of them encoded.
+/// A stream of encoded response messages.
 type Encoded = Messages<Result<Vec<u8>, Status>>;
 
-fn encoded<M: Message>(answers: impl Stream<Item = Result<M, Status>> + Send + 'static) -> Encoded {
-    Messages(answers.map(|answer| answer.map(encode)).boxed())
+fn encoded<M: Message>(
+    responses: impl Stream<Item = Result<M, Status>> + Send + 'static,
+) -> Encoded {
+    Messages(responses.map(|response| response.map(encode)).boxed())
 }

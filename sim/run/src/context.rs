@@ -1,22 +1,22 @@
-//! What every part of a run stands on: the machine, the recorder, the plan.
+//! The context that all parts of a run share.
 
-use crate::{pen::Pen, recorder::Recorder};
+use crate::{history_sink::Pen, recorder::Recorder};
 use squall_effect::{Party, Spared};
 use squall_history::{ClientId, Effect, EffectChange, EffectResult, EntryKind, FaultRef, SimTime};
 use squall_machine::{HostId, Machine};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
 
-/// The machine, the recorder, the plan.
-pub(crate) struct Stage {
+/// The machine, the recorder and the plan of a run.
+pub(crate) struct RunContext {
     pub(crate) machine: Arc<Machine>,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) plan: Plan,
-    /// Whom faults leave alone.
+    /// The target that faults must not affect.
     pub(crate) spared: Option<Spared>,
 }
 
-impl Stage {
+impl RunContext {
     pub(crate) fn now(&self) -> SimTime {
         self.machine.now()
     }
@@ -25,13 +25,13 @@ impl Stage {
         self.machine.sleep_until(self.machine.now() + lasts).await;
     }
 
-    /// Writes a line of the history.
+    /// Appends an entry to the history.
     pub(crate) fn record(&self, what: EntryKind) {
         self.recorder.record(self.machine.now_and_cut(), what);
     }
 
-    /// Writes down what a fault did.
-    pub(crate) fn tell(
+    /// Records the effect of a fault in the history.
+    pub(crate) fn record_effect(
         &self,
         fault: &FaultRef,
         on: Vec<Party>,
@@ -46,7 +46,7 @@ impl Stage {
         })));
     }
 
-    /// The host of a node or a client.
+    /// Returns the host of a node or a client.
     pub(crate) fn host(&self, party: Party) -> HostId {
         match party {
             Party::Node(id) => self.machine.node(id),
@@ -55,7 +55,7 @@ impl Stage {
     }
 }
 
-impl Pen for Stage {
+impl Pen for RunContext {
     fn now(&self) -> SimTime {
         self.machine.now()
     }

@@ -1,16 +1,16 @@
 //! The server's end of an HTTP/2 connection.
 //!
-//! By h2, without hyper's server: that runs each call's task once more for every message that the call sends, and asks its clock twice
-//! whenever the connection does anything.
+//! This uses h2 directly. hyper's server polls each call's task an extra time for every message
+//! that the call sends, and reads the clock twice for any activity on the connection.
 
 use crate::{
     body::{Incoming, Outgoing},
-    calls::Call,
+    calls::ObservedCall,
     deadline,
+    keepalive::{ActivityStream, Keepalive},
     options::ServerOptions,
     parse_timeout,
     routes::Routes,
-    silence::{Heard, Silence},
 };
 use bytes::Bytes;
 use h2::{
@@ -30,23 +30,24 @@ use tonic::{Status, body::Body};
 
 const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 4 << 20;
-/// How long the headers of a request may be together.
+/// The maximum total size of a request's headers, in bytes.
 const HEADERS_MAX: u32 = 16 << 10;
-/// After a heal, a burst of cancelled calls arrives at once: h2's default of 20 would end the connection for it (ENHANCE_YOUR_CALM).
+/// The limit on pending reset streams. After a heal, many cancelled calls arrive at once, and h2's
+/// default of 20 would close the connection with ENHANCE_YOUR_CALM.
 const CANCELLED_MAX: usize = 4096;
 
-/// Answers the calls of one connection until it ends.
+/// Serves the calls of one connection until it closes.
 pub(crate) async fn connection<E: Env>(
     stream: impl ByteStream,
     routes: Routes,
     options: ServerOptions,
 ) {
-    let listed = E::http2().map(|http2| http2.accepts(E::now()));
-    let streams_max = listed
+    let registration = E::http2().map(|http2| http2.accepts(E::now()));
+    let streams_max = registration
         .as_ref()
         .and_then(Listed::limit)
         .map_or(options.streams_max, |limit| limit.min(options.streams_max));
-    let (stream, heard) = Heard::<E, _>::new(stream);
+    let (stream, last_received) = ActivityStream::<E, _>::new(stream);
     let handshake = server::Builder::new()
         .initial_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
@@ -55,22 +56,29 @@ pub(crate) async fn connection<E: Env>(
         .max_pending_accept_reset_streams(CANCELLED_MAX)
         .max_local_error_reset_streams(Some(CANCELLED_MAX))
         .handshake(stream);
-    // Whoever dials and says nothing is not waited for longer than for anybody else.
+    // A client that connects and sends nothing gets the same time as any other silent peer.
     let Ok(Ok(mut connection)) =
         timeout::<E, _>(options.ping_after + options.ping_timeout, handshake).await
     else {
         return;
     };
-    let pings = connection.ping_pong().expect("nobody else has taken it");
-    let mut silence = Silence::<E>::new(heard, pings, options.ping_after, options.ping_timeout);
-    let mut is_to_end = pin!(is_to_end(&options, listed.as_ref()));
+    let pings = connection
+        .ping_pong()
+        .expect("the ping handle is taken only once");
+    let mut keepalive = Keepalive::<E>::new(
+        last_received,
+        pings,
+        options.ping_after,
+        options.ping_timeout,
+    );
+    let mut shutdown = pin!(shutdown_requested(&options, registration.as_ref()));
     let mut is_ending = false;
-    // How it ends is its clients' business; the server goes on.
+    // Connection errors are ignored. They affect only this client, and the server continues.
     poll_fn(|cx| {
-        if silence.poll(cx).is_ready() {
+        if keepalive.poll(cx).is_ready() {
             return Poll::Ready(());
         }
-        if !is_ending && is_to_end.as_mut().poll(cx).is_ready() {
+        if !is_ending && shutdown.as_mut().poll(cx).is_ready() {
             is_ending = true;
             connection.graceful_shutdown();
         }
@@ -89,14 +97,15 @@ pub(crate) async fn connection<E: Env>(
     .await;
 }
 
-/// Ends when a connection is to take no new call: its server stops, or a fault drains it.
-async fn is_to_end(options: &ServerOptions, listed: Option<&Listed>) {
-    let Some(listed) = listed else {
+/// Completes when the connection must stop taking calls, because the server is shutting down or a
+/// fault drains the connection.
+async fn shutdown_requested(options: &ServerOptions, registration: Option<&Listed>) {
+    let Some(registration) = registration else {
         return options.stopping.requested().await;
     };
     let mut requested = pin!(options.stopping.requested());
     poll_fn(|cx| {
-        if listed.poll_over(cx).is_ready() {
+        if registration.poll_over(cx).is_ready() {
             Poll::Ready(())
         } else {
             requested.as_mut().poll(cx)
@@ -105,42 +114,44 @@ async fn is_to_end(options: &ServerOptions, listed: Option<&Listed>) {
     .await;
 }
 
-/// Answers one call, until it is answered or its client wants no answer any more.
+/// Serves one call until the response is complete or the client cancels it.
 async fn call<E: Env>(
     request: http::Request<RecvStream>,
     mut respond: SendResponse<Bytes>,
     routes: Routes,
     deadline_max: Option<Duration>,
-    observed: Option<Call>,
+    observed: Option<ObservedCall>,
 ) {
-    // A malformed header is rejected by `answer`.
+    // `handle_request` rejects a malformed header.
     let requested = timeout_in(request.headers(), &deadline::HEADER)
         .ok()
         .flatten();
     let deadline = requested
         .map(|requested| E::now() + deadline_max.map_or(requested, |max| requested.min(max)));
     let expired = observed.as_ref().map(|call| call.expired.clone());
-    let answered = {
-        let mut answer = pin!(answer::<E>(
+    let pending_response = {
+        let mut response = pin!(handle_request::<E>(
             routes,
             request.map(Incoming::new),
             deadline_max
         ));
-        poll_fn(|cx| match answer.as_mut().poll(cx) {
-            Poll::Ready(answer) => Poll::Ready(Some(answer)),
+        poll_fn(|cx| match response.as_mut().poll(cx) {
+            Poll::Ready(response) => Poll::Ready(Some(response)),
             Poll::Pending => respond.poll_reset(cx).map(|_| None),
         })
         .await
     };
-    let Some(answer) = answered else { return };
+    let Some(response) = pending_response else {
+        return;
+    };
     let (head, body) = match observed {
-        Some(call) => call.answered(answer),
-        None => answer,
+        Some(call) => call.observe_response(response),
+        None => response,
     }
     .into_parts();
-    let is_all = body.is_end_stream();
-    match respond.send_response(http::Response::from_parts(head, ()), is_all) {
-        Ok(stream) if !is_all => {
+    let is_complete = body.is_end_stream();
+    match respond.send_response(http::Response::from_parts(head, ()), is_complete) {
+        Ok(stream) if !is_complete => {
             let mut sending = Outgoing::new(body, stream);
             if !send_until::<E>(&mut sending, deadline).await {
                 expired.inspect(|expired| expired.store(true, Ordering::Relaxed));
@@ -180,7 +191,7 @@ fn deadline_exceeded() -> Status {
     Status::deadline_exceeded("the server's deadline passed")
 }
 
-/// The timeout in the header `name`, if the request has one.
+/// Parses the timeout in the header `name`, if the request has one.
 fn timeout_in(
     headers: &http::HeaderMap,
     name: &http::HeaderName,
@@ -196,13 +207,13 @@ fn timeout_in(
         .ok_or_else(|| Status::internal(format!("malformed {name} header")))
 }
 
-/// The response to a request, or `DeadlineExceeded` if it does not begin in time.
-async fn answer<E: Env>(
+/// Returns the response to a request, or `DeadlineExceeded` if it does not begin in time.
+async fn handle_request<E: Env>(
     routes: Routes,
     request: http::Request<Incoming>,
     deadline_max: Option<Duration>,
 ) -> http::Response<Body> {
-    // A probe that asks for something else must not take an answer for a good one.
+    // gRPC errors use HTTP status 200, which a non-gRPC health check would mistake for success.
     if !request
         .headers()
         .get(http::header::CONTENT_TYPE)

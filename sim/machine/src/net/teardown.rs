@@ -1,4 +1,4 @@
-//! How connections end: in good order, by a reset, by silence, and with the process or the host that had them.
+//! Connection teardown: orderly closes, resets, timeouts, and the death of a process or host.
 
 use super::{
     conn::{Body, EndState},
@@ -25,12 +25,12 @@ impl Traffic<'_> {
         }
     }
 
-    /// `end`'s kernel gives the connection up. The peer is not told.
+    /// Fails the connection at `end` with `error`, without notifying the peer.
     pub(super) fn abort(&mut self, now: SimTime, id: ConnId, end: usize, error: io::ErrorKind) {
         self.clear_pipe(id, end);
         if let Some(hosts) = self.route(id, end) {
             self.net
-                .tell(now, id, end, hosts, WireEvent::Closed(Some(error)));
+                .emit(now, id, end, hosts, WireEvent::Closed(Some(error)));
         }
         if let Some(conn) = self.conn(id) {
             let this = &mut conn.ends[end];
@@ -43,7 +43,8 @@ impl Traffic<'_> {
         self.reap(id);
     }
 
-    /// `end`'s host sends a reset to the other end. It is not retransmitted: a cut link eats it.
+    /// Sends a reset from `end` to the other end. A reset is not retransmitted, so it is lost on a
+    /// cut link.
     pub(super) fn send_reset(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -70,13 +71,13 @@ impl Traffic<'_> {
         self.abort(now, id, end, io::ErrorKind::ConnectionReset);
     }
 
-    /// Somebody in between resets the connection at both ends.
+    /// Resets the connection at both ends, as a middlebox would.
     pub(crate) fn reset(&mut self, now: SimTime, id: ConnId) {
         self.abort(now, id, 0, io::ErrorKind::ConnectionReset);
         self.abort(now, id, 1, io::ErrorKind::ConnectionReset);
     }
 
-    /// The application dropped `end`'s handle.
+    /// Closes `end` because the application dropped its handle.
     pub(super) fn close(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some(conn) = self.conn(id) else { return };
         let this = &mut conn.ends[end];
@@ -102,7 +103,7 @@ impl Traffic<'_> {
         self.reap(id);
     }
 
-    /// Forgets a connection that no application holds any more.
+    /// Removes the connection if neither end is open.
     pub(super) fn reap(&mut self, id: ConnId) {
         let Some(conn) = self.conn(id) else { return };
         if conn.ends.iter().all(|end| end.state != EndState::Open) {
@@ -113,9 +114,10 @@ impl Traffic<'_> {
         }
     }
 
-    /// Ends the sockets of a dead process. After a power loss they are silent. Otherwise the kernel closes them as `close` would:
-    /// it delivers what was written and then FIN, or resets a connection that has unread data or was never accepted.
-    pub(crate) fn process_sockets_die(
+    /// Ends the sockets of a dead process. After a power loss they are silent. Otherwise the kernel
+    /// closes them as `close` would: it delivers what was written and then FIN, or resets a
+    /// connection that has unread data or was never accepted.
+    pub(crate) fn close_process_sockets(
         &mut self,
         now: SimTime,
         host: usize,
@@ -126,9 +128,11 @@ impl Traffic<'_> {
         for (id, conn) in self.net.conns.iter_mut() {
             for end in [0, 1] {
                 let this = &mut conn.ends[end];
-                let ours = this.host == host && (power_loss || this.incarnation == incarnation);
-                // The kernel keeps delivering for a socket that was closed earlier, unless it loses power.
-                if !(ours
+                let is_affected =
+                    this.host == host && (power_loss || this.incarnation == incarnation);
+                // The kernel keeps delivering for a socket that was closed earlier, unless it loses
+                // power.
+                if !(is_affected
                     && (this.state == EndState::Open
                         || (power_loss && this.state == EndState::Closed)))
                 {
@@ -154,10 +158,11 @@ impl Traffic<'_> {
             }
             self.reap(id);
         }
-        self.handshakes_die(now, host, incarnation);
+        self.abort_handshakes(now, host, incarnation);
     }
 
-    /// A dead sender retransmits nothing; what is on the wire already still arrives.
+    /// Stops the retransmissions of a dead sender. Segments that are already in flight still
+    /// arrive.
     fn clear_stalled(&mut self, id: ConnId, end: usize) {
         let Some(conn) = self.net.conns.get_mut(id) else {
             return;

@@ -1,4 +1,4 @@
-//! What a power loss took, for whoever looks for the sync that is missing.
+//! Reports which files a power loss changed, to help users find a missing sync.
 
 use super::{DiskState, names::Node};
 use squall_effect::PowerLoss;
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 impl DiskState {
     /// Cuts the power, and returns what happened to each file and directory that changed.
-    pub(crate) fn power_loss(&mut self, fate: PowerLoss) -> BTreeMap<String, Loss> {
+    pub(crate) fn power_loss(&mut self, mode: PowerLoss) -> BTreeMap<String, Loss> {
         let at_risk = |inode: u64| {
             self.inodes[&inode]
                 .is_at_risk()
@@ -20,7 +20,7 @@ impl DiskState {
             .into_iter()
             .map(|(path, node)| (path, (node, node.inode().and_then(at_risk))))
             .collect();
-        self.cut_power(fate);
+        self.cut_power(mode);
         let after = self.names.current.paths();
         let back = after
             .keys()

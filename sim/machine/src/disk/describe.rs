@@ -1,11 +1,11 @@
-//! What people are shown of a disk.
+//! Describes a disk's state for traces and reports.
 
 use super::{DiskState, SyncTarget, names::Node};
 use std::collections::BTreeMap;
 
 impl DiskState {
-    /// The path that a sync applies to. The path of a directory ends in a slash.
-    pub(super) fn named(&self, target: &SyncTarget) -> String {
+    /// Returns the path that a sync applies to. The path of a directory ends in a slash.
+    pub(super) fn path_of(&self, target: &SyncTarget) -> String {
         let node = match *target {
             SyncTarget::Dir { dir, .. } => Node::Dir(dir),
             SyncTarget::File { inode, .. } => Node::File(inode),
@@ -24,11 +24,12 @@ impl DiskState {
         path.unwrap_or_else(|| "a file without a name".to_string())
     }
 
-    /// The files that a power loss could change, with their unsynced bytes. That is 0 if only the file's path is not durable.
-    pub(crate) fn not_durable(&self) -> BTreeMap<String, usize> {
+    /// Returns the files that a power loss could change, each with its number of unsynced bytes.
+    /// The number is 0 if only the file's name is not durable.
+    pub(crate) fn unsynced_files(&self) -> BTreeMap<String, usize> {
         let durable = self.names.durable.paths();
         let at_risk = |(path, inode): (String, u64)| {
-            let bytes = self.inodes[&inode].not_durable();
+            let bytes = self.inodes[&inode].unsynced_bytes();
             (bytes > 0 || durable.get(&path) != Some(&Node::File(inode))).then_some((path, bytes))
         };
         self.names

@@ -1,4 +1,4 @@
-//! A peer that says nothing: one is asked whether it is there, and given up if it does not answer.
+//! HTTP/2 keepalive: pings a silent peer, and closes the connection if the peer does not respond.
 
 use h2::{Ping, PingPong};
 use squall_env::{ByteStream, Env, LocalInstant};
@@ -16,22 +16,22 @@ use std::{
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// A stream that knows when something came last.
-pub(crate) struct Heard<E, S> {
+/// A stream that records when it last received data.
+pub(crate) struct ActivityStream<E, S> {
     stream: S,
-    /// By the node's clock.
-    at: Arc<AtomicU64>,
+    /// The time in nanoseconds on the node's monotonic clock.
+    last_received: Arc<AtomicU64>,
     env: PhantomData<fn() -> E>,
 }
 
-impl<E: Env, S> Heard<E, S> {
-    /// That, and the moment.
+impl<E: Env, S> ActivityStream<E, S> {
+    /// Wraps `stream`, and also returns the shared time at which it last received data.
     pub(crate) fn new(stream: S) -> (Self, Arc<AtomicU64>) {
         let at = Arc::new(AtomicU64::new(E::now().0));
         (
-            Heard {
+            ActivityStream {
                 stream,
-                at: at.clone(),
+                last_received: at.clone(),
                 env: PhantomData,
             },
             at,
@@ -39,51 +39,51 @@ impl<E: Env, S> Heard<E, S> {
     }
 }
 
-/// Whether the other end of a connection is there.
-pub(crate) struct Silence<E: Env> {
-    heard: Arc<AtomicU64>,
+/// The keepalive state of one connection.
+pub(crate) struct Keepalive<E: Env> {
+    last_received: Arc<AtomicU64>,
     pings: PingPong,
-    /// A ping is sent when nothing was heard for this long,
+    /// The time without incoming data after which a ping is sent.
     ping_after: Duration,
-    /// and is to be answered within this time.
+    /// The time to wait for the response to a ping.
     ping_timeout: Duration,
     timer: E::Sleep,
-    /// Whether a ping waits for its answer, until `timer`.
-    is_asked: bool,
+    /// True while a ping is outstanding. `timer` is then its deadline.
+    awaits_pong: bool,
 }
 
-impl<E: Env> Silence<E> {
-    /// Of the connection with these pings, over a stream where something came last at that moment.
+impl<E: Env> Keepalive<E> {
+    /// Starts keepalive for a connection. `last_received` comes from [`ActivityStream::new`].
     pub(crate) fn new(
-        heard: Arc<AtomicU64>,
+        last_received: Arc<AtomicU64>,
         pings: PingPong,
         ping_after: Duration,
         ping_timeout: Duration,
-    ) -> Silence<E> {
-        Silence {
-            heard,
+    ) -> Keepalive<E> {
+        Keepalive {
+            last_received,
             pings,
             ping_after,
             ping_timeout,
             timer: E::sleep(ping_after),
-            is_asked: false,
+            awaits_pong: false,
         }
     }
 
-    /// Ready once a ping was not answered in time.
+    /// Sends pings as needed. Returns `Ready` once a ping has timed out or cannot be sent.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         loop {
-            if self.is_asked && self.pings.poll_pong(cx).is_ready() {
-                self.is_asked = false;
+            if self.awaits_pong && self.pings.poll_pong(cx).is_ready() {
+                self.awaits_pong = false;
                 self.timer = E::sleep(self.ping_after);
             }
             ready!(Pin::new(&mut self.timer).poll(cx));
-            if self.is_asked {
+            if self.awaits_pong {
                 return Poll::Ready(());
             }
-            let due = LocalInstant(self.heard.load(Ordering::Relaxed)) + self.ping_after;
-            self.is_asked = due <= E::now();
-            if !self.is_asked {
+            let due = LocalInstant(self.last_received.load(Ordering::Relaxed)) + self.ping_after;
+            self.awaits_pong = due <= E::now();
+            if !self.awaits_pong {
                 self.timer = E::sleep_until(due);
             } else if self.pings.send_ping(Ping::opaque()).is_ok() {
                 self.timer = E::sleep(self.ping_timeout);
@@ -94,7 +94,7 @@ impl<E: Env> Silence<E> {
     }
 }
 
-impl<E: Env, S: ByteStream> AsyncRead for Heard<E, S> {
+impl<E: Env, S: ByteStream> AsyncRead for ActivityStream<E, S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -103,13 +103,13 @@ impl<E: Env, S: ByteStream> AsyncRead for Heard<E, S> {
         let before = buf.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
         if buf.filled().len() > before {
-            self.at.store(E::now().0, Ordering::Relaxed);
+            self.last_received.store(E::now().0, Ordering::Relaxed);
         }
         Poll::Ready(Ok(()))
     }
 }
 
-impl<E: Env, S: ByteStream> AsyncWrite for Heard<E, S> {
+impl<E: Env, S: ByteStream> AsyncWrite for ActivityStream<E, S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -1,9 +1,10 @@
-//! How much clients ask, beside what their workloads say.
+//! The factor by which faults scale the clients' request rate.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::Notify;
 
-/// How many times as often as their workloads say clients ask. Several faults may change that at once.
+/// A multiplier for the request rate of all workloads. The default is 1, and the factors of
+/// overlapping faults are multiplied.
 #[derive(Default)]
 pub struct Tempo {
     times: Mutex<Vec<u32>>,
@@ -12,17 +13,17 @@ pub struct Tempo {
 
 impl Tempo {
     fn lock(&self) -> MutexGuard<'_, Vec<u32>> {
-        self.times.lock().expect("no panic under this lock")
+        self.times.lock().expect("this mutex is never poisoned")
     }
 
-    /// Clients ask this many times as often, or, with 0, not at all; faults multiply.
-    pub(crate) fn quicken(&self, times: u32) {
+    /// Multiplies the rate by `times`. A factor of 0 stops the load.
+    pub(crate) fn push(&self, times: u32) {
         self.lock().push(times);
         self.changes.notify_waiters();
     }
 
-    /// Takes one such change back.
-    pub(crate) fn take_back(&self, times: u32) {
+    /// Reverts one [`push`](Self::push) of this factor.
+    pub(crate) fn remove(&self, times: u32) {
         let mut all = self.lock();
         if let Some(at) = all.iter().position(|other| *other == times) {
             all.remove(at);
@@ -31,14 +32,14 @@ impl Tempo {
         self.changes.notify_waiters();
     }
 
-    /// Takes all of them back.
-    pub(crate) fn normal(&self) {
+    /// Restores the normal rate.
+    pub(crate) fn reset(&self) {
         self.lock().clear();
         self.changes.notify_waiters();
     }
 
-    /// How many times as often clients ask, and what tells that this changed.
-    pub(crate) fn now(&self) -> (u32, Arc<Notify>) {
+    /// Returns the current factor, and a `Notify` that fires when it changes.
+    pub(crate) fn current(&self) -> (u32, Arc<Notify>) {
         let times = self
             .lock()
             .iter()

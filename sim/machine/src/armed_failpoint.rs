@@ -1,0 +1,27 @@
+//! Armed failpoints, and those that were hit.
+
+use crate::ids::HostId;
+use squall_effect::Armed;
+use squall_history::FaultRef;
+use std::sync::Arc;
+use tokio::sync::Notify;
+
+/// An armed failpoint, with counts of how often it was reached and how often it triggered.
+pub(crate) struct ArmedFailpoint {
+    pub(crate) fault: FaultRef,
+    pub(crate) armed: Armed,
+    pub(crate) passes: u32,
+    pub(crate) hits: u32,
+    /// Wakes the tasks that are delayed at the failpoint when it is disarmed.
+    pub(crate) disarmed: Arc<Notify>,
+}
+
+/// A record of a failpoint that triggered.
+pub struct Hit {
+    /// The host on which the failpoint triggered.
+    pub host: HostId,
+    /// The fault that armed the failpoint.
+    pub fault: FaultRef,
+    /// The failpoint's settings, including any later restart.
+    pub armed: Armed,
+}

@@ -1,0 +1,60 @@
+//! The state of one boot of a host, shared between the host and its process.
+
+use crate::signal_state::Signals;
+use squall_history::SeededStream;
+use std::sync::{
+    Mutex,
+    atomic::{AtomicBool, Ordering},
+};
+
+/// The state of a process from its boot until it ends.
+pub(crate) struct Boot {
+    /// The number of this boot on its host, counted from 1.
+    pub(crate) incarnation: u32,
+    /// The madsim node that runs the process's tasks.
+    pub(crate) node: madsim::runtime::NodeHandle,
+    /// The signals that the process has received or listens for.
+    pub(crate) signals: Signals,
+    alive: AtomicBool,
+    rng: Mutex<SeededStream>,
+}
+
+impl Boot {
+    pub(crate) fn new(
+        incarnation: u32,
+        node: madsim::runtime::NodeHandle,
+        rng: SeededStream,
+    ) -> Boot {
+        Boot {
+            incarnation,
+            node,
+            signals: Signals::default(),
+            alive: AtomicBool::new(true),
+            rng: Mutex::new(rng),
+        }
+    }
+
+    /// Returns whether the process may still have effects.
+    #[inline]
+    pub(crate) fn is_alive(&self) -> bool {
+        self.alive.load(Ordering::Relaxed)
+    }
+
+    /// Marks the process as dead, so that its handles have no further effect.
+    pub(crate) fn mark_dead(&self) {
+        self.alive.store(false, Ordering::Relaxed);
+    }
+
+    /// Replaces the process's random stream.
+    pub(crate) fn reseed(&self, rng: SeededStream) {
+        *self.rng.lock().expect("this mutex is never poisoned") = rng;
+    }
+
+    /// Returns a new generator, seeded from the process's stream.
+    pub(crate) fn fork_rng(&self) -> rand_chacha::ChaCha8Rng {
+        self.rng
+            .lock()
+            .expect("this mutex is never poisoned")
+            .fork()
+    }
+}

@@ -1,0 +1,38 @@
+//! Records which node a client sends its requests to.
+
+use crate::StreamSink;
+use squall_history::NodeId;
+
+/// A tracker of a client's target node, which records each change in the history.
+pub struct Whom {
+    nodes: Vec<NodeId>,
+    sink: StreamSink,
+    current: Option<usize>,
+}
+
+impl Whom {
+    /// Creates a tracker for a client that may contact `nodes`.
+    pub fn new(nodes: impl IntoIterator<Item = NodeId>, sink: StreamSink) -> Whom {
+        Whom {
+            nodes: nodes.into_iter().collect(),
+            sink,
+            current: None,
+        }
+    }
+
+    /// Returns how many times the client has written to a connection. See [`StreamSink::sends`].
+    pub fn sends(&self) -> Option<u64> {
+        self.sink.sends()
+    }
+
+    /// Sets the target to the node at `index`, counted from 0, and records it if it changed.
+    ///
+    /// # Panics
+    /// If `index` is out of range.
+    pub fn at(&mut self, index: usize) {
+        if self.current != Some(index) {
+            self.current = Some(index);
+            self.sink.asks(self.nodes[index]);
+        }
+    }
+}
