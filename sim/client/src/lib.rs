@@ -1,14 +1,14 @@
-//! Clients of gRPC services: of a simulated service, or of one that really runs.
+//! gRPC clients for simulated and real clusters.
 //!
-//! A pack says how one attempt is made at one node ([`Stub`]). [`Retrying`] makes a client of that: it stays with a node while that one
-//! serves, goes on to the next one while it is certain that nothing happened, and ends each operation as what it is: answered, failed for
-//! certain, or of unknown outcome. The manual's `docs/reference/outcomes.md` has a table of what can become of a call, and what each
-//! code says about it.
+//! A pack implements [`Stub`], which makes one attempt on one node. [`Retrying`] turns it into a
+//! client that stays with a node while it responds, retries on the next node when that is safe, and
+//! classifies each operation as ok, failed or unknown. The manual's `docs/reference/outcomes.md`
+//! lists the outcome of each status.
 
 mod nodes;
-mod refusal;
 mod retrying;
+mod status;
 
 pub use nodes::Nodes;
-pub use refusal::{failure, within, words};
 pub use retrying::{Retrying, Stub};
+pub use status::{failure, within, words};

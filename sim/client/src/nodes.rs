@@ -1,4 +1,4 @@
-//! The nodes that a client may talk to.
+//! The nodes that a client can contact.
 
 use squall_env::Env;
 use squall_rpc::{Channel, ChannelOptions};
@@ -10,7 +10,7 @@ use std::{
     },
 };
 
-/// The nodes that a client may talk to, and which one it prefers.
+/// A channel to each node, and the index of the node that the client currently uses.
 pub struct Nodes<E: Env> {
     channels: Vec<Channel<E>>,
     current: usize,
@@ -29,10 +29,11 @@ impl<E: Env> Clone for Nodes<E> {
 }
 
 impl<E: Env> Nodes<E> {
-    /// These nodes. The `ordinal`th client (from 1) prefers another one than its neighbours.
+    /// Creates a channel to each node. `ordinal`, the client's number, selects the first node to
+    /// use, which spreads clients over the nodes.
     ///
     /// # Panics
-    /// Where there are none.
+    /// Panics if `nodes` is empty.
     pub fn new(
         net: &E::Net,
         nodes: impl IntoIterator<Item = SocketAddr>,
@@ -43,7 +44,7 @@ impl<E: Env> Nodes<E> {
             .into_iter()
             .map(|addr| Channel::new(net.clone(), addr, options.clone()))
             .collect();
-        assert!(!channels.is_empty(), "a client of no node");
+        assert!(!channels.is_empty(), "a client needs at least one node");
         Nodes {
             current: ordinal as usize % channels.len(),
             channels,
@@ -51,12 +52,13 @@ impl<E: Env> Nodes<E> {
         }
     }
 
-    /// The way to the node that is preferred.
+    /// Returns the channel to the current node.
     pub fn current(&self) -> Channel<E> {
         self.channels[self.current].flagging_sends(self.sent.clone())
     }
 
-    /// Starts a new attempt. Requests over channels that were handed out earlier, such as background renewals, are not part of it.
+    /// Starts a new attempt. Requests on channels returned earlier, such as background renewals,
+    /// are not part of it.
     pub(crate) fn begin_attempt(&mut self) {
         self.sent = Arc::default();
     }
@@ -66,17 +68,17 @@ impl<E: Env> Nodes<E> {
         self.sent.load(Ordering::Relaxed)
     }
 
-    /// Which one that is, from 0.
+    /// Returns the index of the current node, counted from 0.
     pub fn position(&self) -> usize {
         self.current
     }
 
-    /// How many there are.
+    /// Returns the number of nodes.
     pub fn count(&self) -> usize {
         self.channels.len()
     }
 
-    /// Prefers the next one.
+    /// Switches to the next node.
     pub fn rotate(&mut self) {
         self.current = (self.current + 1) % self.channels.len();
     }

@@ -1,8 +1,8 @@
-//! A client that tries elsewhere while it is certain that nothing happened.
+//! A gRPC client that retries on other nodes when that is safe.
 
 use crate::{
     nodes::Nodes,
-    refusal::{failure, words},
+    status::{failure, words},
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{Answer, Ask, Body, Failure, NodeId, Op, Outcome};
@@ -10,66 +10,60 @@ use squall_rpc::{
     ChannelOptions, Refusals,
     outcome::{Certainty, NeverSent, classify},
 };
-use squall_run::{BoxFuture, Client, ClientContext, RealContext, SimEnv, Whom};
+use squall_run::{
+    BoxFuture, Client, ClientContext, RealContext, SimEnv, Whom,
+    retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
+};
 use std::{future::Future, time::Duration};
 use tonic::{Code, Status};
 
-/// The pause before a refused operation is tried at the next node.
-const RETRY: Duration = Duration::from_millis(25);
-
-/// How a service is asked.
+/// The service-specific part of a client, which sends one request to one node.
 pub trait Stub<E: Env>: Send + 'static {
-    /// What is asked.
+    /// The type of operations.
     type Ask: Ask;
-    /// What is answered.
+    /// The type of responses.
     type Answer: Body;
 
-    /// How the service refuses what it has not begun.
+    /// Returns the statuses with which the service rejects a request before it has any effect.
     fn refusals(&self) -> &Refusals;
 
-    /// Asks the node that is [preferred](Nodes::current), within the time that is left.
+    /// Sends the operation to the [current node](Nodes::current). The attempt must end within
+    /// `left`.
     fn attempt(
         &mut self,
         nodes: &Nodes<E>,
-        ask: &Self::Ask,
+        request: &Self::Ask,
         left: Duration,
     ) -> impl Future<Output = Result<Answer<Self::Answer>, Status>> + Send;
 
-    /// What a refusal is, in a word that checkers and events may compare: gRPC's code, unless it says otherwise.
+    /// Converts a rejection to a failure whose code checkers and events can match. The default code
+    /// is the name of the gRPC code.
     fn failure(&self, status: &Status) -> Failure {
         failure(status)
     }
 
-    /// It is asked nothing more.
+    /// Called after the client's last operation.
     fn close(&mut self) {}
 }
 
-/// How an operation ended that was not answered.
-#[derive(Debug)]
-enum Unanswered {
-    /// It certainly did not happen.
-    Failed(Status),
-    /// Nobody knows.
-    Unknown(Status),
-}
-
-/// A client: nodes, how they are asked, and how long an operation may take.
+/// A client that makes attempts with a [`Stub`] until an operation succeeds, cannot be retried
+/// safely, or times out.
 pub struct Retrying<E: Env, S> {
     nodes: Nodes<E>,
     stub: S,
     op_timeout: Duration,
     retries: Option<u32>,
-    whom: Whom,
+    tracker: Whom,
 }
 
 impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
-    /// A client in the simulation.
+    /// Creates a client of a simulated cluster.
     pub fn simulated(
         context: &ClientContext,
         options: &ChannelOptions,
         stub: S,
     ) -> Box<dyn Client> {
-        // The operation timeout is scaled to the links, so a quarter of it always covers a round trip.
+        // The operation timeout is scaled to the links, so a quarter of it covers a round trip.
         let round_trip = context.op_timeout / 4;
         let (dial_timeout, ping_timeout) = (
             options.dial_timeout.max(round_trip),
@@ -86,19 +80,19 @@ impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
             context.ordinal,
             &options,
         );
-        let whom = Whom::new(context.members.keys().copied(), context.sink.clone());
+        let tracker = Whom::new(context.members.keys().copied(), context.sink.clone());
         Box::new(Retrying {
             nodes,
             stub,
             op_timeout: context.op_timeout,
             retries: context.retries,
-            whom,
+            tracker,
         })
     }
 }
 
 impl<E: Env, S: Stub<E>> Retrying<E, S> {
-    /// A client of a cluster that really runs.
+    /// Creates a client of a real cluster.
     pub fn real(
         net: &E::Net,
         context: &RealContext,
@@ -111,7 +105,7 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
             context.ordinal,
             options,
         );
-        let whom = Whom::new(
+        let tracker = Whom::new(
             (1..=context.endpoints.len() as u32).map(NodeId),
             context.sink.clone(),
         );
@@ -120,66 +114,88 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
             stub,
             op_timeout: context.op_timeout,
             retries: context.retries,
-            whom,
+            tracker,
         })
     }
 
-    /// Asks until it is certain how the operation ended, or time is up.
-    ///
-    /// Of an operation that changes nothing it is certain that it changed nothing, whatever became of it.
-    async fn persist(&mut self, ask: &S::Ask) -> Result<Answer<S::Answer>, Unanswered> {
-        let patience = self.op_timeout + ask.max_duration();
-        let deadline: LocalInstant = E::now() + patience;
-        let mut retries = self.retries;
-        loop {
-            let left = deadline.since(E::now());
-            self.whom.at(self.nodes.position());
-            self.nodes.begin_attempt();
-            let status = match self.stub.attempt(&self.nodes, ask, left).await {
-                Ok(answer) => return Ok(answer),
-                Err(status) => status,
-            };
-            let refusals = self.stub.refusals();
-            // A failed connection proves only that the last request was not sent. An earlier one of this attempt may have taken effect.
-            let partly_sent = self.nodes.has_sent()
-                && std::error::Error::source(&status)
-                    .is_some_and(|source| source.is::<NeverSent>());
-            let certainty = if partly_sent {
-                Certainty::Unknown
-            } else {
-                classify(&status, refusals)
-            };
-            if !partly_sent && refusals.is_for_good(&status) {
-                return Err(Unanswered::Failed(status));
-            }
-            // Whoever had too little time left to answer is asked first the next time: with many dead nodes before it,
-            // it would never have its turn.
-            let had_no_time = status.code() == Code::DeadlineExceeded && left * 2 < patience;
-            if !had_no_time && !(refusals.everywhere)(&status) {
-                self.nodes.rotate();
-            }
-            if certainty == Certainty::Unknown && ask.may_write() {
-                return Err(Unanswered::Unknown(status));
-            }
-            if retries == Some(0) || E::now() + RETRY >= deadline {
-                return Err(Unanswered::Failed(status));
-            }
-            retries = retries.map(|left| left - 1);
-            E::sleep(RETRY).await;
+    async fn execute(&mut self, request: &S::Ask) -> Result<Answer<S::Answer>, RetryError<Status>> {
+        let timeout = self.op_timeout + request.max_duration();
+        let policy = RetryPolicy {
+            timeout,
+            retries: self.retries,
+            may_write: request.may_write(),
+        };
+        retry::<E, _>(
+            &mut Call {
+                client: self,
+                request,
+                timeout,
+            },
+            policy,
+        )
+        .await
+    }
+}
+
+/// An operation in progress.
+struct Call<'a, E: Env, S: Stub<E>> {
+    client: &'a mut Retrying<E, S>,
+    request: &'a S::Ask,
+    /// The time allowed for all attempts together.
+    timeout: Duration,
+}
+
+impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
+    type Output = Answer<S::Answer>;
+    type Error = Status;
+
+    async fn attempt(
+        &mut self,
+        deadline: LocalInstant,
+    ) -> Result<Self::Output, AttemptError<Status>> {
+        let Retrying {
+            nodes,
+            stub,
+            tracker,
+            ..
+        } = &mut *self.client;
+        let left = deadline.since(E::now());
+        tracker.at(nodes.position());
+        nodes.begin_attempt();
+        let status = match stub.attempt(nodes, self.request, left).await {
+            Ok(response) => return Ok(response),
+            Err(status) => status,
+        };
+        let refusals = stub.refusals();
+        // A failed connection proves only that the last request was not sent. An earlier request
+        // of this attempt may have taken effect.
+        let partly_sent = nodes.has_sent()
+            && std::error::Error::source(&status).is_some_and(|source| source.is::<NeverSent>());
+        if !partly_sent && refusals.is_for_good(&status) {
+            return Err(AttemptError::Permanent(status));
+        }
+        // A node that had too little time stays current. Otherwise, dead nodes before it could use
+        // up the timeout of every operation.
+        let had_no_time = status.code() == Code::DeadlineExceeded && left * 2 < self.timeout;
+        if !had_no_time && !(refusals.everywhere)(&status) {
+            nodes.rotate();
+        }
+        if partly_sent || classify(&status, refusals) == Certainty::Unknown {
+            Err(AttemptError::Unknown(status))
+        } else {
+            Err(AttemptError::Retryable(status))
         }
     }
 }
 
 impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
-        let ask: &S::Ask = op
-            .get()
-            .expect("clients of a service are asked what its workloads ask");
+        let request: &S::Ask = op.get().expect("the operation belongs to this service");
         Box::pin(async move {
-            match self.persist(ask).await {
+            match self.execute(request).await {
                 Ok(answer) => Outcome::Ok(answer).untyped(),
-                Err(Unanswered::Failed(status)) => Outcome::Fail(self.stub.failure(&status)),
-                Err(Unanswered::Unknown(status)) => Outcome::Info(words(&status)),
+                Err(RetryError::Failed(status)) => Outcome::Fail(self.stub.failure(&status)),
+                Err(RetryError::Unknown(status)) => Outcome::Info(words(&status)),
             }
         })
     }
@@ -194,30 +210,30 @@ mod tests {
     use super::*;
     use serde::Serialize;
     use squall_env::real::{RealNet, TokioEnv};
-    use squall_run::StreamSink;
+    use squall_run::{StreamSink, retry::RETRY_PAUSE};
     use std::fmt;
 
-    const OURS: Refusals = Refusals {
+    const REFUSALS: Refusals = Refusals {
         before_proposing: &[
-            (Code::FailedPrecondition, "ours: not leader"),
-            (Code::Unavailable, "ours: unhealthy"),
+            (Code::FailedPrecondition, "test: not leader"),
+            (Code::Unavailable, "test: unhealthy"),
         ],
         for_good: &[],
-        own: "ours:",
-        everywhere: |status| status.message() == "ours: unhealthy",
+        own: "test:",
+        everywhere: |status| status.message() == "test: unhealthy",
     };
 
-    /// Whether it may write.
+    /// An operation that is a write if the field is true.
     #[derive(Clone, Debug, PartialEq, Serialize)]
-    struct Question(bool);
+    struct TestOp(bool);
 
-    impl fmt::Display for Question {
+    impl fmt::Display for TestOp {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             write!(f, "{self:?}")
         }
     }
 
-    impl Ask for Question {
+    impl Ask for TestOp {
         fn verb(&self) -> &'static str {
             "ask"
         }
@@ -227,34 +243,35 @@ mod tests {
         }
     }
 
-    /// What it is told, in order, and whom it asked.
-    struct Told {
-        answers: Vec<Result<u8, Status>>,
-        asked: Vec<usize>,
-        /// Of the time that is left, how much an attempt takes.
-        takes: f64,
+    /// Returns prepared results in order, repeating the last, and records the nodes that it
+    /// contacted.
+    struct ScriptedStub {
+        responses: Vec<Result<u8, Status>>,
+        contacted: Vec<usize>,
+        /// The fraction of the remaining time that an attempt takes.
+        time_fraction: f64,
     }
 
-    impl Stub<TokioEnv> for Told {
-        type Ask = Question;
+    impl Stub<TokioEnv> for ScriptedStub {
+        type Ask = TestOp;
         type Answer = u8;
 
         fn refusals(&self) -> &Refusals {
-            &OURS
+            &REFUSALS
         }
 
         async fn attempt(
             &mut self,
             nodes: &Nodes<TokioEnv>,
-            _ask: &Question,
+            _ask: &TestOp,
             left: Duration,
         ) -> Result<Answer<u8>, Status> {
-            self.asked.push(nodes.position());
-            TokioEnv::sleep(left.mul_f64(self.takes)).await;
-            let output = if self.answers.len() > 1 {
-                self.answers.remove(0)
+            self.contacted.push(nodes.position());
+            TokioEnv::sleep(left.mul_f64(self.time_fraction)).await;
+            let output = if self.responses.len() > 1 {
+                self.responses.remove(0)
             } else {
-                self.answers[0].clone()
+                self.responses[0].clone()
             }?;
             Ok(Answer {
                 output,
@@ -267,41 +284,41 @@ mod tests {
     fn client(
         ordinal: u32,
         op_timeout: Duration,
-        takes: f64,
-        answers: Vec<Result<u8, Status>>,
-    ) -> Retrying<TokioEnv, Told> {
+        time_fraction: f64,
+        responses: Vec<Result<u8, Status>>,
+    ) -> Retrying<TokioEnv, ScriptedStub> {
         let nodes = (1..=3).map(|port| ([127, 0, 0, 1], port).into());
         let nodes = Nodes::new(&RealNet, nodes, ordinal, &ChannelOptions::default());
-        let whom = Whom::new((1..=3).map(NodeId), StreamSink::new(|_| {}));
+        let tracker = Whom::new((1..=3).map(NodeId), StreamSink::new(|_| {}));
         Retrying {
             nodes,
-            stub: Told {
-                answers,
-                asked: vec![],
-                takes,
+            stub: ScriptedStub {
+                responses,
+                contacted: vec![],
+                time_fraction,
             },
             op_timeout,
             retries: None,
-            whom,
+            tracker,
         }
     }
 
     #[tokio::test]
-    async fn it_is_asked_again_only_while_it_is_certain_that_nothing_happened() {
+    async fn retries_only_attempts_that_had_no_effect() {
         let long = Duration::from_secs(3600);
-        let not_leader = || Err(Status::failed_precondition("ours: not leader"));
+        let not_leader = || Err(Status::failed_precondition("test: not leader"));
         let reset = || Err(Status::unavailable("connection reset"));
-        let of_the_past = || Err(Status::out_of_range("ours: the past is gone"));
-        let unhealthy = || Err(Status::unavailable("ours: unhealthy"));
-        for (may_write, patience, answers, word, asked) in [
+        let compacted = || Err(Status::out_of_range("test: compacted"));
+        let unhealthy = || Err(Status::unavailable("test: unhealthy"));
+        for (may_write, timeout, responses, expected, contacted) in [
             (true, long, vec![not_leader(), Ok(1)], "ok", vec![0, 1]),
-            // Who was on the way to change something is not asked twice.
+            // A write that may have been sent is not retried.
             (true, long, vec![reset(), Ok(1)], "unknown", vec![0]),
             (false, long, vec![reset(), Ok(1)], "ok", vec![0, 1]),
-            // It would be refused again, and another node would say the same.
-            (true, long, vec![of_the_past(), Ok(1)], "failed", vec![0]),
+            // A permanent rejection is not retried.
+            (true, long, vec![compacted(), Ok(1)], "failed", vec![0]),
             (true, long, vec![unhealthy(), Ok(1)], "ok", vec![0, 0]),
-            // It goes through all nodes, and starts over.
+            // After the last node, the client returns to the first.
             (
                 false,
                 long,
@@ -310,17 +327,17 @@ mod tests {
                 vec![0, 1, 2, 0],
             ),
             // No time is left for the pause before a retry.
-            (false, RETRY, vec![reset(), Ok(1)], "failed", vec![0]),
+            (false, RETRY_PAUSE, vec![reset(), Ok(1)], "failed", vec![0]),
         ] {
-            let mut client = client(0, patience, 0.0, answers);
-            let ended = match client.persist(&Question(may_write)).await {
+            let mut client = client(0, timeout, 0.0, responses);
+            let outcome = match client.execute(&TestOp(may_write)).await {
                 Ok(_) => "ok",
-                Err(Unanswered::Failed(_)) => "failed",
-                Err(Unanswered::Unknown(_)) => "unknown",
+                Err(RetryError::Failed(_)) => "failed",
+                Err(RetryError::Unknown(_)) => "unknown",
             };
             assert_eq!(
-                (ended, client.stub.asked),
-                (word, asked),
+                (outcome, client.stub.contacted),
+                (expected, contacted),
                 "writes: {may_write}"
             );
         }
@@ -330,39 +347,40 @@ mod tests {
     async fn retries_stop_at_the_deadline() {
         let mut client = client(
             0,
-            3 * RETRY,
+            3 * RETRY_PAUSE,
             0.0,
             vec![Err(Status::unavailable("connection reset"))],
         );
         assert!(matches!(
-            client.persist(&Question(false)).await,
-            Err(Unanswered::Failed(_))
+            client.execute(&TestOp(false)).await,
+            Err(RetryError::Failed(_))
         ));
         // Only two pauses fit. A slow machine makes fewer attempts, never more.
         assert!(
-            [0, 1, 2].starts_with(&client.stub.asked),
+            [0, 1, 2].starts_with(&client.stub.contacted),
             "{:?}",
-            client.stub.asked
+            client.stub.contacted
         );
     }
 
     #[tokio::test]
-    async fn it_is_asked_again_as_often_as_it_may_be() {
-        let refused = Err(Status::failed_precondition("ours: not leader"));
-        for (retries, asked) in [(0, vec![0]), (2, vec![0, 1, 2])] {
+    async fn honours_the_retry_limit() {
+        let refused = Err(Status::failed_precondition("test: not leader"));
+        for (retries, contacted) in [(0, vec![0]), (2, vec![0, 1, 2])] {
             let mut client = client(0, Duration::from_secs(3600), 0.0, vec![refused.clone()]);
             client.retries = Some(retries);
             assert!(matches!(
-                client.persist(&Question(true)).await,
-                Err(Unanswered::Failed(_))
+                client.execute(&TestOp(true)).await,
+                Err(RetryError::Failed(_))
             ));
-            assert_eq!(client.stub.asked, asked);
+            assert_eq!(client.stub.contacted, contacted);
         }
     }
 
     #[tokio::test]
-    async fn who_had_too_little_time_is_asked_first_the_next_time() {
-        // The first node takes most of the time. If the machine is slow it takes all of it, with the same result.
+    async fn stays_with_a_node_that_had_too_little_time() {
+        // The first node uses most of the timeout. On a slow machine it uses all of it, with the
+        // same result.
         let mut client = client(
             1,
             Duration::from_millis(500),
@@ -370,10 +388,11 @@ mod tests {
             vec![Err(Status::deadline_exceeded("no answer"))],
         );
         assert!(matches!(
-            client.persist(&Question(false)).await,
-            Err(Unanswered::Failed(_))
+            client.execute(&TestOp(false)).await,
+            Err(RetryError::Failed(_))
         ));
-        // The first one had all of it, and the second one too little.
+        // The first node had the whole timeout and the second had too little, so the second is
+        // current.
         assert_eq!(client.nodes.position(), 2);
     }
 
@@ -383,24 +402,24 @@ mod tests {
     }
 
     impl Stub<TokioEnv> for Resending {
-        type Ask = Question;
+        type Ask = TestOp;
         type Answer = u8;
 
         fn refusals(&self) -> &Refusals {
-            &OURS
+            &REFUSALS
         }
 
         async fn attempt(
             &mut self,
             nodes: &Nodes<TokioEnv>,
-            _ask: &Question,
+            _ask: &TestOp,
             _left: Duration,
         ) -> Result<Answer<u8>, Status> {
             for _ in 0..self.requests {
                 let request = tonic::codegen::http::Request::new(tonic::body::Body::empty());
                 let sent = tonic::codegen::Service::call(&mut nodes.current(), request).await;
                 assert!(
-                    sent.is_err_and(|status| classify(&status, &OURS) == Certainty::Unknown),
+                    sent.is_err_and(|status| classify(&status, &REFUSALS) == Certainty::Unknown),
                     "the request must reach the server"
                 );
             }
@@ -433,7 +452,7 @@ mod tests {
                     .await
                     .unwrap();
             }));
-            let (stub, whom) = (
+            let (stub, tracker) = (
                 Resending { requests },
                 Whom::new([NodeId(1)], StreamSink::new(|_| {})),
             );
@@ -442,13 +461,13 @@ mod tests {
                 stub,
                 op_timeout: Duration::from_secs(3600),
                 retries: Some(0),
-                whom,
+                tracker,
             };
-            let ended = client.persist(&Question(true)).await.map(drop).unwrap_err();
+            let outcome = client.execute(&TestOp(true)).await.map(drop).unwrap_err();
             assert_eq!(
-                matches!(ended, Unanswered::Failed(_)),
+                matches!(outcome, RetryError::Failed(_)),
                 definite,
-                "{ended:?}"
+                "{outcome:?}"
             );
         }
     }

@@ -108,6 +108,7 @@ mod pack;
 mod progress;
 mod quorum;
 mod recorder;
+pub mod retry;
 mod service_events;
 mod session;
 mod settle;

@@ -1,31 +1,30 @@
-//! What a refusal is, in a word that can be compared.
+//! Helpers for gRPC statuses and requests.
 
 use squall_history::Failure;
 use std::time::Duration;
 use tonic::{Code, Request, Status};
 
-/// The failure that a status is: its code is gRPC's.
+/// Converts a status to a failure whose code is the name of the gRPC code, such as `not-found`.
 pub fn failure(status: &Status) -> Failure {
     Failure {
-        code: word(status.code()),
+        code: code_name(status.code()),
         why: words(status),
     }
 }
 
-/// A status in words: its code and its message.
+/// Formats a status as its code and message.
 pub fn words(status: &Status) -> String {
     format!("{:?}: {}", status.code(), status.message())
 }
 
-/// A request that must be answered within this time.
+/// Wraps `message` in a request that times out after `left`.
 pub fn within<T>(left: Duration, message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(left);
     request
 }
 
-/// gRPC's codes.
-fn word(code: Code) -> &'static str {
+fn code_name(code: Code) -> &'static str {
     match code {
         Code::Ok => "ok",
         Code::Cancelled => "cancelled",
