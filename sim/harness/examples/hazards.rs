@@ -3,7 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "an ordinary tokio service")]
 
 use serde::{Deserialize, Serialize};
-use squall_harness::{Draws, Harness, Node, Operation, Unanswered};
+use squall_harness::{CallError, Harness, Node, Operation, Rng};
 use std::{
     hint::black_box,
     process::ExitCode,
@@ -53,8 +53,8 @@ async fn serve(node: Node, hazard: String, real_pid: u32) -> Result<(), String> 
             return Err("this is the first boot".to_string());
         }
         // What hashbrown and ahash seed their hashers from.
-        "addresses" => node.shows(&(stack_address(), (&raw const RUNS).addr())),
-        "pid" => node.shows(&real_pid),
+        "addresses" => node.report_state(&(stack_address(), (&raw const RUNS).addr())),
+        "pid" => node.report_state(&real_pid),
         _ => {}
     }
     std::future::pending().await
@@ -72,8 +72,8 @@ fn main() -> ExitCode {
     );
     Harness::new("hazards")
         .service(move |node| serve(node, hazard.clone(), real_pid))
-        .asks(|_, _| async { Ok::<bool, Unanswered>(true) })
-        .workload("pings", "operations that need no node", |_: &mut Draws| {
+        .client_fn(|_, _| async { Ok::<bool, CallError>(true) })
+        .workload("pings", "operations that need no node", |_: &mut Rng| {
             Op::Ping
         })
         .specification((), |(), _, _| Some(()))

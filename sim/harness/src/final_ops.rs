@@ -2,8 +2,8 @@
 
 use crate::{
     canonical::to_json,
-    loads::Draw,
-    operation::{Asked, Operation},
+    operation::{OpPayload, Operation},
+    workload::GenerateFn,
 };
 use squall_history::{Ask, Op, stream};
 use squall_run::Leftovers;
@@ -13,14 +13,14 @@ use std::collections::BTreeMap;
 const CANDIDATES: usize = 500;
 
 pub(crate) struct FinalOps<O> {
-    generators: Vec<Draw<O>>,
+    generators: Vec<GenerateFn<O>>,
     /// Every distinct final read, by its JSON text.
     reads: BTreeMap<String, O>,
     last_write: Option<Op>,
 }
 
 impl<O> FinalOps<O> {
-    pub(crate) fn new(generators: Vec<Draw<O>>) -> FinalOps<O> {
+    pub(crate) fn new(generators: Vec<GenerateFn<O>>) -> FinalOps<O> {
         FinalOps {
             generators,
             reads: BTreeMap::new(),
@@ -34,7 +34,10 @@ impl<O: Operation> Leftovers for FinalOps<O> {
         if op.may_write() {
             self.last_write = Some(op.clone());
         }
-        if let Some(read) = op.get::<Asked<O>>().and_then(|ask| ask.0.looked_at_by()) {
+        if let Some(read) = op
+            .get::<OpPayload<O>>()
+            .and_then(|request| request.0.final_read())
+        {
             let key = to_json(&read).map_or_else(|_| format!("{read:?}"), |json| json.to_string());
             self.reads.entry(key).or_insert(read);
         }
@@ -44,23 +47,23 @@ impl<O: Operation> Leftovers for FinalOps<O> {
         self.reads
             .values()
             .cloned()
-            .map(Asked)
+            .map(OpPayload)
             .map(Op::new)
             .collect()
     }
 
-    /// A newly drawn write of the same kind as the run's last one, and if possible on the same object. If no workload generates that
-    /// kind, it is the last write again.
+    /// Returns a new write of the same kind as the run's last one, on the same object if possible.
+    /// If no workload generates that kind, returns the last write again.
     fn write_probe(&self, attempt: u64) -> Option<Op> {
-        let last: &Asked<O> = self.last_write.as_ref()?.get()?;
-        let (verb, object, mut draws) =
+        let last: &OpPayload<O> = self.last_write.as_ref()?.get()?;
+        let (verb, object, mut rng) =
             (last.verb(), last.0.object(), stream(attempt, "write probe"));
         let drawn = self
             .generators
             .iter()
             .cycle()
             .take(CANDIDATES * self.generators.len())
-            .map(|draw| Asked(draw(&mut draws)));
+            .map(|generate| OpPayload(generate(&mut rng)));
         let mut on_other_object = None;
         for write in drawn.filter(|op| op.may_write() && op.verb() == verb) {
             if write.0.object() == object {

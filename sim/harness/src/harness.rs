@@ -1,14 +1,15 @@
-//! What a harness is given, one thing after another.
+//! The [`Harness`] builder.
 
 use crate::{
-    client::{Answering, Asking, Client, Makes, Making, Unanswered},
-    kept::kept,
-    loads::Load,
+    client::{CallError, CallFuture, Client, FnClient},
+    client_task::ClientFactory,
+    leak::leak,
     node::Node,
-    operation::{Answer, Asked, Operation, Told},
+    operation::{OpPayload, Operation, Response, ResponsePayload},
     shared_memory::check_isolated,
+    workload::Generator,
 };
-use squall_history::{CompletedOp, OpEnd, SeededStream as Draws, View};
+use squall_history::{CompletedOp, OpEnd, SeededStream as Rng, View};
 use squall_judge::{Checker, Verdict, by_model_of};
 use squall_linear::{Model, Nature};
 use squall_run::{Named, Schema};
@@ -23,36 +24,79 @@ use std::{
     sync::Arc,
 };
 
-/// The life of one process of a node.
-pub(crate) type Boot =
+/// Starts the service on a node. The future runs as long as the node's process.
+pub(crate) type ServiceFn =
     dyn Fn(Node) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync;
 
-/// What is tested, and by what: see the [crate](crate).
-pub struct Harness<O: Operation, A: Answer> {
+/// A service under test, together with its client, workloads and checkers.
+///
+/// `O` is the type of operations and `A` the type of responses. A harness needs a
+/// [service](Self::service), a [client](Self::client_fn) and a [workload](Self::workload). Finish
+/// it with [`test`](Self::test) in a test function, or with [`main`](Self::main) to get a program
+/// with all of `squall`'s commands. For a key-value store, start from [`Harness::kv`].
+///
+/// ```no_run
+/// # use squall_harness as squall;
+/// use serde::{Deserialize, Serialize};
+/// use squall::{Harness, Operation};
+///
+/// #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// enum Op {
+///     Increment,
+///     Read,
+/// }
+///
+/// impl Operation for Op {
+///     fn is_read(&self) -> bool {
+///         *self == Op::Read
+///     }
+/// }
+///
+/// /// Both operations respond with the counter's new value.
+/// fn counter(count: &u64, op: &Op, response: Option<&u64>) -> Option<u64> {
+///     let next = count + u64::from(*op == Op::Increment);
+///     response.is_none_or(|value| *value == next).then_some(next)
+/// }
+///
+/// fn main() -> std::process::ExitCode {
+///     Harness::new("counter")
+///         .service(|node| serve(node.addr()))
+///         .client_fn(call)
+///         .workload("mixed", "increments and reads", |rng| {
+///             if rng.ratio(1, 2) { Op::Increment } else { Op::Read }
+///         })
+///         .specification(0, counter)
+///         .main()
+/// }
+/// # async fn serve(_: std::net::SocketAddr) -> std::io::Result<()> { Ok(()) }
+/// # async fn call(_: std::net::SocketAddr, _: Op) -> Result<u64, squall::CallError> { Ok(0) }
+/// ```
+pub struct Harness<O: Operation, A: Response> {
     pub(crate) name: String,
     pub(crate) about: String,
     pub(crate) has_leaders: bool,
-    pub(crate) on_ports: bool,
-    pub(crate) boot: Option<Box<Boot>>,
-    pub(crate) clients: Option<Arc<dyn Makes<O, A>>>,
-    pub(crate) loads: Vec<Load<O>>,
+    pub(crate) use_env: bool,
+    pub(crate) boot: Option<Box<ServiceFn>>,
+    pub(crate) clients: Option<Arc<dyn ClientFactory<O, A>>>,
+    pub(crate) workloads: Vec<Generator<O>>,
     pub(crate) checkers: Vec<Checker>,
     pub(crate) bugs: Vec<Named>,
     pub(crate) probe: Option<O>,
     pub(crate) schema: Option<Schema>,
 }
 
-impl<O: Operation, A: Answer> Harness<O, A> {
-    /// A harness of the service of this name: scenarios say `system: NAME`. The name is of letters, digits and dashes.
+impl<O: Operation, A: Response> Harness<O, A> {
+    /// Creates a harness for the service called `name`, which scenarios select with `system: NAME`.
+    /// The name may contain letters, digits and dashes.
     pub fn new(name: &str) -> Harness<O, A> {
         Harness {
             name: name.to_string(),
-            about: "a service of your own".to_string(),
+            about: "a custom service".to_string(),
             has_leaders: false,
-            on_ports: false,
+            use_env: false,
             boot: None,
             clients: None,
-            loads: vec![],
+            workloads: vec![],
             checkers: vec![],
             bugs: vec![],
             probe: None,
@@ -60,14 +104,16 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         }
     }
 
-    /// One sentence about it.
+    /// Sets the one-line description that `list systems` prints.
     pub fn about(mut self, about: &str) -> Self {
         self.about = about.to_string();
         self
     }
 
-    /// The service: the life of one process of one node, on a tokio runtime of its own. Its end is the process' own; an error is its
-    /// refusal to go on.
+    /// Sets the function that runs the service. It is called each time a node boots, on a new tokio
+    /// runtime.
+    ///
+    /// The node's process exits when the future completes. `Err` is a fatal exit.
     pub fn service<F, E: Display>(
         mut self,
         service: impl Fn(Node) -> F + Send + Sync + 'static,
@@ -76,104 +122,119 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         F: Future<Output = Result<(), E>> + Send + 'static,
     {
         self.boot = Some(Box::new(move |node| {
-            let life = service(node);
-            Box::pin(async move { life.await.map_err(|e| e.to_string()) })
+            let task = service(node);
+            Box::pin(async move { task.await.map_err(|e| e.to_string()) })
         }));
         self
     }
 
-    /// Service and clients are written on the ports of `squall-env` instead of tokio's functions: each runs on the machine itself, as
-    /// [`SimEnv`](squall_run::SimEnv). There is no tokio runtime then, and `record` has no clients.
-    pub fn on_ports(mut self) -> Self {
-        self.on_ports = true;
+    /// Runs the service and its clients directly on [`SimEnv`](squall_run::SimEnv), for code that
+    /// is written against the traits of `squall-env` instead of tokio.
+    ///
+    /// There is then no tokio runtime, and the `record` command is not available.
+    pub fn use_env(mut self) -> Self {
+        self.use_env = true;
         self
     }
 
-    /// A bug that can be planted in a service on the ports: it asks `E::bug(Bug(NAME))`. (What [`bug!`](squall_host::bug) names is known.)
+    /// Declares a planted bug of a [`use_env`](Self::use_env) service, which tests for it with
+    /// `E::bug(Bug(NAME))`. Bugs named by [`bug!`](squall_host::bug) are declared automatically.
     pub fn bug(mut self, name: &str, about: &str) -> Self {
         self.bugs.push(Named {
-            name: kept(name),
-            about: kept(about),
+            name: leak(name),
+            about: leak(about),
         });
         self
     }
 
-    /// What its gRPC messages consist of: an encoded `FileDescriptorSet`, as tonic-build writes it to `file_descriptor_set_path`. With it,
-    /// `replay --trace` names the fields of what is said.
+    /// Sets the protobuf descriptors with which `replay --trace` names the fields of gRPC messages.
     ///
     /// # Panics
-    /// Where these bytes are none.
+    /// Panics unless `descriptors` is an encoded `FileDescriptorSet`, such as tonic-build writes to
+    /// `file_descriptor_set_path`.
     pub fn descriptors(mut self, descriptors: &[u8]) -> Self {
-        self.schema = Some(
-            Schema::new(descriptors, &[])
-                .unwrap_or_else(|e| panic!("this is no FileDescriptorSet: {e}")),
-        );
+        self.schema =
+            Some(Schema::new(descriptors, &[]).unwrap_or_else(|e| {
+                panic!("the descriptors are not a valid FileDescriptorSet: {e}")
+            }));
         self
     }
 
-    /// A client of one node, by its address. Each client of a workload has one of each node, and goes on to the next node while it is
-    /// certain that nothing happened. What it uses of tokio, tonic and std is as in the service.
+    /// Sets the function that creates a [`Client`] for the node at an address.
+    ///
+    /// Each simulated client has one per node, and moves to the next node after an error. Client
+    /// code can use the same parts of tokio, tonic and std as the service.
     pub fn client<C: Client<Op = O, Answer = A>>(
         mut self,
         client: impl Fn(SocketAddr) -> C + Send + Sync + 'static,
     ) -> Self {
-        self.clients = Some(Arc::new(Making(client)));
+        self.clients = Some(Arc::new(client));
         self
     }
 
-    /// The same where a client keeps nothing from one operation to the next: it is a function of the node's address and the operation.
-    pub fn asks<F>(self, ask: impl Fn(SocketAddr, O) -> F + Send + Sync + 'static) -> Self
+    /// Sets a stateless client: a function that sends one operation to the node at an address.
+    pub fn client_fn<F>(self, call: impl Fn(SocketAddr, O) -> F + Send + Sync + 'static) -> Self
     where
-        F: Future<Output = Result<A, Unanswered>> + Send + 'static,
+        F: Future<Output = Result<A, CallError>> + Send + 'static,
     {
-        let ask = Arc::new(move |node, op| -> Answering<A> { Box::pin(ask(node, op)) });
-        self.client(move |node| Asking {
+        let call = Arc::new(move |node, op| -> CallFuture<A> { Box::pin(call(node, op)) });
+        self.client(move |node| FnClient {
             node,
-            ask: ask.clone(),
+            call: call.clone(),
         })
     }
 
-    /// A workload: scenarios say `workload: { NAME: { clients: 4 } }`. Each operation is drawn from a stream of its own.
+    /// Adds a workload, whose clients call `generate` for each operation. A scenario selects it
+    /// with `workloads: [NAME: { clients: 4 }]`.
     pub fn workload(
         mut self,
         name: &str,
         about: &str,
-        draw: impl Fn(&mut Draws) -> O + Send + Sync + 'static,
+        generate: impl Fn(&mut Rng) -> O + Send + Sync + 'static,
     ) -> Self {
-        self.loads.push(Load::new(name, about, draw));
+        self.workloads.push(Generator::new(name, about, generate));
         self
     }
 
-    /// What clients ask when their operations are over, to find out whether they are served. Without it, the first operation of the first
-    /// workload that only reads.
+    /// Sets the operation that clients send after the faults to check that the service has
+    /// recovered. The default is the first read that a workload generates.
     pub fn probe(mut self, probe: O) -> Self {
         self.probe = Some(probe);
         self
     }
 
-    /// Its nodes say who leads ([`Node::leads`]): faults may be aimed at the leader.
+    /// Declares that nodes call [`Node::report_leader`], so that faults can target the leader.
     pub fn has_leaders(mut self) -> Self {
         self.has_leaders = true;
         self
     }
 
-    /// The promise `linearizable`: in some order, in which each operation stands between its invocation and its answer, every answer is as
-    /// this model has it. Each [object](Operation::object) has a state of its own.
+    /// Adds the `linearizable` checker, which requires that the responses could have come from
+    /// `model` executing each operation at some instant between its invocation and its response.
+    /// Each [object](Operation::object) has its own state.
     pub fn model<M: Model<Input = O, Output = A> + Send + Sync + 'static>(self, model: M) -> Self {
         let check = move |ops: &[&CompletedOp]| {
             let mut objects: BTreeMap<Option<String>, Vec<&CompletedOp>> = BTreeMap::new();
             for &op in ops {
-                let object = op.ask.get::<Asked<O>>().and_then(|ask| ask.0.object());
+                let object = op
+                    .ask
+                    .get::<OpPayload<O>>()
+                    .and_then(|request| request.0.object());
                 objects.entry(object).or_default().push(op);
             }
             let mut worst = Verdict::Valid;
             for ops in objects.into_values() {
-                let input =
-                    |ask: &squall_history::Op| ask.get::<Asked<O>>().map(|ask| ask.0.clone());
-                let answer = |output: &squall_history::Output| {
-                    output.get::<Told<A>>().map(|told| told.0.clone())
+                let input = |request: &squall_history::Op| {
+                    request
+                        .get::<OpPayload<O>>()
+                        .map(|request| request.0.clone())
                 };
-                let verdict = by_model_of(&ops, &model, input, answer);
+                let response = |output: &squall_history::Output| {
+                    output
+                        .get::<ResponsePayload<A>>()
+                        .map(|payload| payload.0.clone())
+                };
+                let verdict = by_model_of(&ops, &model, input, response);
                 if verdict.judgement() > worst.judgement() {
                     worst = verdict;
                 }
@@ -185,15 +246,17 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         };
         self.checker(
             "linearizable",
-            "the operations of each object are linearizable, as its model has it",
+            "the operations on each object are linearizable with respect to the model",
             true,
             check,
         )
     }
 
-    /// The same promise, from a state at the beginning and one function: the state after this operation with this answer, or `None` where
-    /// it is never answered so. Without an answer (nobody saw it), the state after whatever it would do.
-    /// What [only reads](Operation::is_read) must leave the state as it is.
+    /// Like [`model`](Self::model), with the model given as an initial state and a function.
+    ///
+    /// `step` returns the state after an operation, or `None` if the response is impossible in the
+    /// given state. Its last argument is `None` if the outcome is unknown. A
+    /// [read](Operation::is_read) must leave the state unchanged.
     pub fn specification<S: Clone + Eq + Hash + Debug + Send + Sync + 'static>(
         self,
         initial: S,
@@ -202,11 +265,11 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         self.model(Specification {
             initial,
             step,
-            of: PhantomData,
+            types: PhantomData,
         })
     }
 
-    /// A promise of your own: what it says of everything that was asked. It is asked at the end of a run only.
+    /// Adds a custom checker, which receives all operations at the end of a run.
     pub fn check(
         self,
         name: &str,
@@ -216,7 +279,9 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         self.checker(name, about, false, move |ops| {
             let typed = |op: &CompletedOp| {
                 let end = match &op.end {
-                    OpEnd::Ok(at, output) => OpEnd::Ok(*at, output.get::<Told<A>>()?.0.clone()),
+                    OpEnd::Ok(at, output) => {
+                        OpEnd::Ok(*at, output.get::<ResponsePayload<A>>()?.0.clone())
+                    }
                     OpEnd::Fail(at) => OpEnd::Fail(*at),
                     OpEnd::Open => OpEnd::Open,
                 };
@@ -229,11 +294,11 @@ impl<O: Operation, A: Answer> Harness<O, A> {
                     position,
                     ..
                 } = *op;
-                let ask = op.ask.get::<Asked<O>>()?.0.clone();
+                let request = op.ask.get::<OpPayload<O>>()?.0.clone();
                 Some(CompletedOp {
                     id,
                     client,
-                    ask,
+                    ask: request,
                     invoked,
                     invoked_at,
                     ended_at,
@@ -258,11 +323,14 @@ impl<O: Operation, A: Answer> Harness<O, A> {
         check: impl Fn(&[&CompletedOp]) -> Verdict + Send + Sync + 'static,
     ) -> Self {
         self.checkers.push(Checker {
-            name: kept(name),
-            about: kept(about),
+            name: leak(name),
+            about: leak(about),
             client_side: true,
             prefix,
-            applies: &|view| view.asks().any(|ask| ask.get::<Asked<O>>().is_some()),
+            applies: &|view| {
+                view.asks()
+                    .any(|request| request.get::<OpPayload<O>>().is_some())
+            },
             check: Box::leak(Box::new(move |view: &View<'_>| {
                 check_isolated(view, &check)
             })),
@@ -271,11 +339,11 @@ impl<O: Operation, A: Answer> Harness<O, A> {
     }
 }
 
-/// A model that is one function.
+/// A model made of an initial state and a step function.
 struct Specification<S, F, O, A> {
     initial: S,
     step: F,
-    of: PhantomData<fn(O) -> A>,
+    types: PhantomData<fn(O) -> A>,
 }
 
 impl<S, F, O, A> Model for Specification<S, F, O, A>
@@ -283,7 +351,7 @@ where
     S: Clone + Eq + Hash + Debug,
     F: Fn(&S, &O, Option<&A>) -> Option<S>,
     O: Operation,
-    A: Answer,
+    A: Response,
 {
     type State = S;
     type Input = O;
@@ -293,8 +361,8 @@ where
         self.initial.clone()
     }
 
-    fn step(&self, state: &S, op: &O, answer: Option<&A>) -> Option<S> {
-        (self.step)(state, op, answer)
+    fn step(&self, state: &S, op: &O, response: Option<&A>) -> Option<S> {
+        (self.step)(state, op, response)
     }
 
     fn nature(&self, op: &O, _answer: Option<&A>) -> Nature {
@@ -309,10 +377,10 @@ where
         format!("{state:?}")
     }
 
-    fn show_call(&self, op: &O, answer: Option<&A>) -> String {
-        let answer = answer.map_or(String::new(), |answer| {
-            format!(": {}", Told(answer.clone()))
+    fn show_call(&self, op: &O, response: Option<&A>) -> String {
+        let response = response.map_or(String::new(), |response| {
+            format!(": {}", ResponsePayload(response.clone()))
         });
-        format!("{}{answer}", Asked(op.clone()))
+        format!("{}{response}", OpPayload(op.clone()))
     }
 }

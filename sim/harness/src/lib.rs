@@ -1,32 +1,55 @@
-//! A harness for a service of your own.
+//! Tests your own tokio service in a simulated cluster. Use this crate through `squall`, with its
+//! `harness` feature.
 //!
-//! ```text
-//!   your service ── async fn(Node), on tokio ──────────┐
-//!   your client ── impl Client, asks one node          │
-//!   your operations ── any type of serde, drawn        ├──►  Harness::main ── run, sweep, replay, shrink, lint, list, record, ...
-//!   your model ── squall_linear::Model, or any check   │
-//!   bug!, failpoint!, sometimes! in its code ──────────┘
+//! A [`Harness`] combines a service, a client for it, workloads that generate operations, and a
+//! model of correct responses. [`Harness::test`] runs it from a test, and [`Harness::main`] turns
+//! it into a program with all of `squall`'s commands.
+//!
+//! ```no_run
+//! # use squall_harness as squall;
+//! use squall::{Harness, Scenario, Workload};
+//!
+//! # /*
+//! #[test]
+//! # */
+//! fn survives_random_faults() {
+//!     let scenario = Scenario::builder("swarm").workload(Workload::new("get-put")).swarm();
+//!     Harness::kv("my-store")
+//!         .service(|node| my_store::serve(node.addr(), node.peers()))
+//!         .client_fn(my_client)
+//!         .test(scenario.build());
+//! }
+//! # use std::{collections::BTreeMap, net::SocketAddr};
+//! # mod my_store { pub async fn serve<A, P>(_: A, _: P) -> std::io::Result<()> { Ok(()) } }
+//! # async fn my_client(_: SocketAddr, _: squall::kv::Op) -> Result<squall::kv::Reply, squall::CallError> { Ok(squall::kv::Reply::Done) }
 //! ```
 //!
-//! It is the program that you start: each command of `squall` works with your service, as if it were one of those that we ship.
+//! The service does its I/O through [`host`], and the build needs the simulator's compiler flags.
+//! `squall init` writes a project with both.
 
 mod canonical;
 mod client;
+mod client_task;
+mod compat;
 mod final_ops;
 mod harness;
-mod kept;
-mod loads;
+pub mod kv;
+mod leak;
 mod node;
 mod operation;
 mod pack;
+mod scenario;
 mod shared_memory;
+mod test;
+mod workload;
 
-pub use client::{Client, Unanswered};
+pub use client::{CallError, Client};
+pub use compat::*;
 pub use harness::Harness;
 pub use node::Node;
-pub use operation::{Answer, Operation};
-pub use squall_commands as squall_cli;
-pub use squall_history::{CompletedOp, OpEnd, SeededStream as Draws, View};
+pub use operation::{Operation, Response};
+pub use scenario::{Fault, Scenario, ScenarioBuilder, Target, Trigger, Workload};
+pub use squall_history::{CompletedOp, OpEnd, SeededStream as Rng, View};
 pub use squall_host as host;
 pub use squall_judge::{Verdict, Witness};
 pub use squall_linear as linear;

@@ -1,4 +1,4 @@
-//! What a service of one's own is told when it boots, and what it may tell.
+//! The handle that a custom service receives when a node boots.
 
 use crate::canonical::to_json;
 use serde::Serialize;
@@ -12,35 +12,35 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// A node of the cluster that boots.
+/// A node of the simulated cluster. The service uses it to find its peers and to report its state.
 #[derive(Clone)]
 pub struct Node(Arc<Inner>);
 
 struct Inner {
     context: NodeContext,
-    /// What it said last that it is.
-    shown: Mutex<Option<serde_json::Value>>,
+    /// The state last passed to [`Node::report_state`].
+    last_state: Mutex<Option<serde_json::Value>>,
 }
 
 impl Node {
     pub(crate) fn new(context: NodeContext) -> Node {
         Node(Arc::new(Inner {
             context,
-            shown: Mutex::default(),
+            last_state: Mutex::default(),
         }))
     }
 
-    /// Which node it is, from 1. It has the name `n1`, by which others find it.
+    /// Returns the node's id, counted from 1. The node with id 1 has the host name `n1`.
     pub fn id(&self) -> u64 {
         self.0.context.id.0.into()
     }
 
-    /// Where it is to listen.
+    /// Returns the address on which the node should listen.
     pub fn addr(&self) -> SocketAddr {
         self.0.context.hosts[&self.0.context.id]
     }
 
-    /// Every node that founds the cluster, this one too, and where it listens.
+    /// Returns the ids and addresses of the cluster's initial members, including this node.
     pub fn members(&self) -> BTreeMap<u64, SocketAddr> {
         self.0
             .context
@@ -50,35 +50,37 @@ impl Node {
             .collect()
     }
 
-    /// The others.
+    /// Returns the ids and addresses of the initial members other than this node.
     pub fn peers(&self) -> BTreeMap<u64, SocketAddr> {
         let mut members = self.members();
         members.remove(&self.id());
         members
     }
 
-    /// Says what it is, for people who look at a run (`replay --until`): anything that serde writes. Said twice, it is written down once.
-    pub fn shows(&self, state: &impl Serialize) {
+    /// Records the node's current state, which `replay --until` displays. A state that equals the
+    /// previous one is not recorded again.
+    pub fn report_state(&self, state: &impl Serialize) {
         let state = to_json(state)
             .unwrap_or_else(|e| format!("the state cannot be serialized: {e}").into());
-        let mut shown = self.0.shown.lock().expect("no panic under this lock");
+        let mut shown = self.0.last_state.lock().expect("the mutex is not poisoned");
         if shown.as_ref() != Some(&state) {
             *shown = Some(state.clone());
             on_machine(|| self.0.context.reporter.saw(Observation::State { state }));
         }
     }
 
-    /// Says that it leads, from now on, in this term: targets such as `leader` go by it.
-    pub fn leads(&self, term: u64) {
-        self.has_role(term, Role::Leader);
+    /// Reports that this node is the leader in `term`. Faults use this to resolve targets such as
+    /// `leader`; see [`Harness::has_leaders`](crate::Harness::has_leaders).
+    pub fn report_leader(&self, term: u64) {
+        self.report_role(term, Role::Leader);
     }
 
-    /// Says that it follows.
-    pub fn follows(&self, term: u64) {
-        self.has_role(term, Role::Follower);
+    /// Reports that this node is a follower in `term`.
+    pub fn report_follower(&self, term: u64) {
+        self.report_role(term, Role::Follower);
     }
 
-    fn has_role(&self, term: u64, role: Role) {
+    fn report_role(&self, term: u64, role: Role) {
         on_machine(|| {
             self.0.context.reporter.saw(Observation::Role {
                 term,
@@ -88,24 +90,28 @@ impl Node {
         });
     }
 
-    /// Registers a function that returns the node's applied index and its state. At the end of a run, replicas with the same index must
-    /// have the same state (`replicas-equal`), and all must have the highest index (`liveness`). `replay --until` shows it at any time.
+    /// Registers a function that returns the node's applied index and its state.
     ///
-    /// The function must only read memory. Order is ignored in maps, hash sets and binary heaps, and matters in other sequences. If the
-    /// state fails to serialize, the run ends with an error.
-    pub fn holds<S: Serialize>(&self, state: impl Fn() -> (u64, S) + Send + 'static) {
+    /// At the end of a run, replicas with the same index must have the same state (the
+    /// `replicas-equal` checker), and all must have the highest index (`liveness`). `replay
+    /// --until` displays the state at any time.
+    ///
+    /// The function must only read memory. Order is ignored in maps, hash sets and binary heaps,
+    /// and matters in other sequences. If the state fails to serialize, the run ends with an error.
+    pub fn state_probe<S: Serialize>(&self, state: impl Fn() -> (u64, S) + Send + 'static) {
         let read = Arc::new(Mutex::new(state));
         let (state, node) = (read.clone(), self.0.context.id);
         self.0.context.on_look(move || {
-            let (applied, state) = read.lock().expect("no panic under this lock")();
+            let (applied, state) = read.lock().expect("the mutex is not poisoned")();
             serde_json::json!({ "applied": applied, "state": to_json(&state).unwrap_or_else(|e| e.to_string().into()) })
         });
         let probe = move || {
-            let (applied, state) = state.lock().expect("no panic under this lock")();
+            let (applied, state) = state.lock().expect("the mutex is not poisoned")();
             let text = match to_json(&state) {
                 Ok(state) => state.to_string(),
                 Err(e) => panic!(
-                    "the state that {node} passes to `Node::holds` cannot be serialized, so replicas cannot be compared: {e}"
+                    "the state that {node} passes to `Node::state_probe` cannot be \
+                     serialized, so replicas cannot be compared: {e}"
                 ),
             };
             let digest = Sha256::digest(text.as_bytes());

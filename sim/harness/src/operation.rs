@@ -1,4 +1,4 @@
-//! Operations and answers of a service of one's own: whatever serde can write down.
+//! The operations and responses of a custom service, and their form in a history.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value as Json;
@@ -10,68 +10,80 @@ use std::{
     sync::Mutex,
 };
 
-/// What clients ask: any type of serde's. An enum is told by the names of its variants.
+/// An operation that a client can invoke. Any serde type will do.
+///
+/// Reports name the operations of an enum after its variants.
 pub trait Operation:
     Serialize + DeserializeOwned + Clone + Debug + Eq + Hash + Send + Sync + 'static
 {
-    /// Whether it certainly changes nothing. It may be asked again then, whatever became of it.
+    /// Returns whether the operation never changes state. A read is retried even if the outcome of
+    /// an attempt is unknown.
     fn is_read(&self) -> bool {
         false
     }
 
-    /// The object that it is about, such as a key, where objects have nothing to do with each other: each is judged by itself. `None`: there
-    /// is only one.
+    /// Returns the object that the operation accesses, such as a key. Objects must be independent,
+    /// because each is checked separately. The default, `None`, means that there is a single
+    /// object.
     fn object(&self) -> Option<String> {
         None
     }
 
-    /// What shows in the end what this left behind: it is asked once more, when all faults are over. Itself, if it only reads.
+    /// Returns the read that verifies this operation after the faults have stopped. By default, a
+    /// read is repeated and a write has no final read.
+    fn final_read(&self) -> Option<Self> {
+        #[allow(deprecated, reason = "earlier harnesses override the old name")]
+        self.looked_at_by()
+    }
+
+    #[deprecated(note = "renamed to `final_read`")]
+    #[doc(hidden)]
     fn looked_at_by(&self) -> Option<Self> {
         self.is_read().then(|| self.clone())
     }
 }
 
-/// What is answered: any type of serde's.
-pub trait Answer:
+/// The response to an operation. This is implemented for every suitable serde type.
+pub trait Response:
     Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static
 {
 }
 
-impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Answer
+impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Response
     for T
 {
 }
 
-/// An operation, as histories carry it.
+/// An operation as stored in a history.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Asked<O>(pub(crate) O);
+pub(crate) struct OpPayload<O>(pub(crate) O);
 
-/// An answer, as histories carry it.
+/// A response as stored in a history.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Told<A>(pub(crate) A);
+pub(crate) struct ResponsePayload<A>(pub(crate) A);
 
-/// JSON in words: `put key a, value 3`.
-fn in_words(json: &Json) -> String {
+/// Formats a JSON value for reports, such as `put key a, value 3`.
+fn describe(json: &Json) -> String {
     match json {
         Json::Null => "nothing".to_string(),
         Json::String(text) => squall_history::brief(text),
-        Json::Array(items) => items.iter().map(in_words).collect::<Vec<_>>().join(", "),
+        Json::Array(items) => items.iter().map(describe).collect::<Vec<_>>().join(", "),
         Json::Object(fields) => fields
             .iter()
-            .map(|(name, value)| format!("{name} {}", in_words(value)))
+            .map(|(name, value)| format!("{name} {}", describe(value)))
             .collect::<Vec<_>>()
             .join(", "),
         Json::Bool(_) | Json::Number(_) => json.to_string(),
     }
 }
 
-fn written(value: &impl Serialize) -> Json {
+fn to_value(value: &impl Serialize) -> Json {
     serde_json::to_value(value).unwrap_or(Json::Null)
 }
 
-macro_rules! shown {
+macro_rules! impl_formatting {
     ($($name:ident),*) => {$(
         impl<T: Debug> Debug for $name<T> {
             fn fmt(&self, f: &mut Formatter<'_>) -> Result {
@@ -81,30 +93,32 @@ macro_rules! shown {
 
         impl<T: Serialize> Display for $name<T> {
             fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-                f.write_str(&in_words(&written(&self.0)))
+                f.write_str(&describe(&to_value(&self.0)))
             }
         }
     )*};
 }
 
-shown!(Asked, Told);
+impl_formatting!(OpPayload, ResponsePayload);
 
-/// The words that were asked for, for good: there are as many as a type has variants.
+/// The interned names of operations. An enum has one for each variant.
 static VERBS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
-impl<O: Operation> Ask for Asked<O> {
+impl<O: Operation> Ask for OpPayload<O> {
     fn verb(&self) -> &'static str {
-        let json = written(&self.0);
+        let json = to_value(&self.0);
         let verb = match &json {
             Json::String(name) => name,
-            Json::Object(fields) if fields.len() == 1 => fields.keys().next().expect("it has one"),
+            Json::Object(fields) if fields.len() == 1 => {
+                fields.keys().next().expect("the map has one key")
+            }
             _ => "operation",
         };
-        let mut verbs = VERBS.lock().expect("no panic under this lock");
+        let mut verbs = VERBS.lock().expect("the mutex is not poisoned");
         if let Some(known) = verbs.get(verb) {
             return known;
         }
-        // A type whose values are their own names has no variants to count.
+        // A string type has a different name for every value, so the number of names is capped.
         let verb: &'static str = if verbs.len() < 1_000 {
             Box::leak(verb.to_string().into_boxed_str())
         } else {

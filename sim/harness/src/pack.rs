@@ -1,13 +1,13 @@
-//! A harness, as a pack.
+//! Adapts a [`Harness`] to the [`Pack`] trait.
 
 use crate::{
-    client::{Handing, Lasting, Makes},
+    client_task::{ClientConfig, ClientFactory, ClientHandle, RealClientHandle},
     final_ops::FinalOps,
-    harness::{Boot, Harness},
-    kept::kept,
-    loads::{self, Draw},
+    harness::{Harness, ServiceFn},
+    leak::leak,
     node::Node,
-    operation::{Answer, Asked, Operation, Told},
+    operation::{OpPayload, Operation, Response, ResponsePayload},
+    workload::{self, GenerateFn},
 };
 use squall_env::Env;
 use squall_history::{
@@ -22,17 +22,17 @@ use squall_run::{
 use squall_scenario::{EventInfo, Failpoint, Named, workloads::WorkloadKind};
 use std::{process::ExitCode, sync::Arc};
 
-/// A service of one's own.
-pub(crate) struct Own<O, A> {
+/// The pack for a custom service.
+pub(crate) struct CustomPack<O, A> {
     name: &'static str,
     about: &'static str,
     has_leaders: bool,
-    on_ports: bool,
-    boot: Box<Boot>,
-    clients: Arc<dyn Makes<O, A>>,
+    uses_env: bool,
+    boot: Box<ServiceFn>,
+    clients: Arc<dyn ClientFactory<O, A>>,
     workloads: &'static [WorkloadKind],
     /// The workloads' generators, from which write probes are drawn.
-    generators: Vec<Draw<O>>,
+    generators: Vec<GenerateFn<O>>,
     checkers: &'static [Checker],
     bugs: Vec<Named>,
     failpoints: &'static [Failpoint],
@@ -40,16 +40,16 @@ pub(crate) struct Own<O, A> {
     schema: Option<Schema>,
 }
 
-impl<O: Operation, A: Answer> Own<O, A> {
-    pub(crate) fn new(harness: Harness<O, A>) -> Own<O, A> {
+impl<O: Operation, A: Response> CustomPack<O, A> {
+    pub(crate) fn new(harness: Harness<O, A>) -> CustomPack<O, A> {
         let Harness {
             name,
             about,
             has_leaders,
-            on_ports,
+            use_env: on_ports,
             boot,
             clients,
-            loads,
+            workloads: loads,
             checkers,
             bugs,
             probe,
@@ -59,15 +59,15 @@ impl<O: Operation, A: Answer> Own<O, A> {
         let clients = clients.expect("a harness needs a client: `.client(|addr| ..)`");
         let first = loads
             .first()
-            .expect("a harness needs a workload: `.workload(\"mixed\", \"..\", |draws| ..)`");
+            .expect("a harness needs a workload: `.workload(\"mixed\", \"..\", |rng| ..)`");
         let probe = probe
-            .or_else(|| loads.iter().find_map(loads::Load::reads))
-            .unwrap_or_else(|| first.any());
-        let generators = loads.iter().map(|load| load.draw.clone()).collect();
-        let script = loads::lines(&probe);
+            .or_else(|| loads.iter().find_map(workload::Generator::find_read))
+            .unwrap_or_else(|| first.first_op());
+        let generators = loads.iter().map(|load| load.generate.clone()).collect();
+        let script = workload::script_workload(&probe);
         let workloads: Vec<WorkloadKind> = loads
             .into_iter()
-            .map(|load| load.kind(&probe))
+            .map(|load| load.into_workload(&probe))
             .chain([script])
             .collect();
         let of = |kind| {
@@ -77,7 +77,7 @@ impl<O: Operation, A: Answer> Own<O, A> {
         };
         let failpoint = |place: Place| Failpoint {
             name: place.name,
-            about: said(place),
+            about: description(place),
             can_fail: true,
             only_late: false,
             only_moves: false,
@@ -86,18 +86,18 @@ impl<O: Operation, A: Answer> Own<O, A> {
             let kind = EventKind {
                 name: place.name,
                 subject: Some(Subject::Node),
-                about: said(place),
+                about: description(place),
             };
             EventInfo {
                 event: Event::own(Box::leak(Box::new(kind))),
                 never: |_| None,
             }
         };
-        Own {
-            name: kept(&name),
-            about: kept(&about),
+        CustomPack {
+            name: leak(&name),
+            about: leak(&about),
             has_leaders,
-            on_ports,
+            uses_env: on_ports,
             boot,
             clients,
             workloads: workloads.leak(),
@@ -106,7 +106,7 @@ impl<O: Operation, A: Answer> Own<O, A> {
             bugs: of(PlaceKind::Bug)
                 .map(|place| Named {
                     name: place.name,
-                    about: said(place),
+                    about: description(place),
                 })
                 .chain(bugs)
                 .collect(),
@@ -123,37 +123,40 @@ impl<O: Operation, A: Answer> Own<O, A> {
     }
 }
 
-impl<O: Operation, A: Answer> Harness<O, A> {
-    /// It, as a pack: for [`squall_commands::main`], with several of them.
+impl<O: Operation, A: Response> Harness<O, A> {
+    /// Converts the harness to a [`Pack`], for use with `squall::main` or the engine. This lets one
+    /// program test several systems.
     ///
     /// # Panics
-    /// Without a service, a client or a workload.
+    /// Panics if the harness has no service, client or workload.
     pub fn pack(self) -> Arc<dyn Pack> {
-        Arc::new(Own::new(self))
+        Arc::new(CustomPack::new(self))
     }
 
-    /// The program: parses the command line, and does what it says.
+    /// Runs Squall's command line for this service, and returns the exit code.
+    ///
+    /// See [`Harness`] for an example.
     ///
     /// # Panics
-    /// As [`Harness::pack`].
+    /// Panics if the harness has no service, client or workload.
     pub fn main(self) -> ExitCode {
-        // `harness ... | head` ends quietly when head has seen enough, as other tools do.
+        // Lets `harness ... | head` exit quietly when the pipe closes.
         sigpipe::reset();
         squall_host::hide_environment();
         squall_commands::main(vec![self.pack()])
     }
 }
 
-/// What its author says of it, or else where it stands.
-fn said(place: Place) -> &'static str {
+/// Returns the description of a named place in the code, or its file and line if it has none.
+fn description(place: Place) -> &'static str {
     if place.about.is_empty() {
-        kept(&format!("{}:{}", place.file, place.line))
+        leak(&format!("{}:{}", place.file, place.line))
     } else {
         place.about
     }
 }
 
-impl<O: Operation, A: Answer> Pack for Own<O, A> {
+impl<O: Operation, A: Response> Pack for CustomPack<O, A> {
     fn name(&self) -> &'static str {
         self.name
     }
@@ -179,7 +182,7 @@ impl<O: Operation, A: Answer> Pack for Own<O, A> {
     }
 
     fn dialect(&self) -> Dialect {
-        Dialect::of::<Asked<O>, Told<A>, Untyped>(&[])
+        Dialect::of::<OpPayload<O>, ResponsePayload<A>, Untyped>(&[])
     }
 
     fn schema(&self) -> Option<Schema> {
@@ -191,7 +194,7 @@ impl<O: Operation, A: Answer> Pack for Own<O, A> {
     }
 
     fn service_events(&self) -> Box<dyn ServiceEvents> {
-        Box::new(Places(self.events))
+        Box::new(PlaceEvents(self.events))
     }
 
     fn bugs(&self) -> Vec<Named> {
@@ -211,54 +214,54 @@ impl<O: Operation, A: Answer> Pack for Own<O, A> {
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
-        let life = (self.boot)(Node::new(node));
-        if self.on_ports {
-            life
+        let task = (self.boot)(Node::new(node));
+        if self.uses_env {
+            task
         } else {
-            Box::pin(async move { squall_host::run(life).await? })
+            Box::pin(async move { squall_host::run(task).await? })
         }
     }
 
     fn client(&self, client: ClientContext) -> Box<dyn RunClient> {
-        let (handing, life) = Handing::to(
-            &self.clients,
-            self.on_ports,
-            client.members,
-            client.sink,
-            client.ordinal,
-            client.op_timeout,
-        );
-        if self.on_ports {
-            drop(SimEnv::spawn(life))
+        let config = ClientConfig {
+            uses_env: self.uses_env,
+            nodes: client.members,
+            sink: client.sink,
+            ordinal: client.ordinal,
+            timeout: client.op_timeout,
+        };
+        let (handle, task) = ClientHandle::new(self.clients.clone(), config);
+        if self.uses_env {
+            drop(SimEnv::spawn(task))
         } else {
-            squall_host::spawn(life)
+            squall_host::spawn(task)
         }
-        Box::new(handing)
+        Box::new(handle)
     }
 
     fn connect(&self, client: RealContext) -> Option<Box<dyn RunClient>> {
-        if self.on_ports {
+        if self.uses_env {
             return None;
         }
         let nodes = (1..).map(NodeId).zip(client.endpoints).collect();
-        let (handing, life) = Handing::to(
-            &self.clients,
-            false,
+        let config = ClientConfig {
+            uses_env: false,
             nodes,
-            client.sink,
-            client.ordinal,
-            client.op_timeout,
-        );
-        #[allow(clippy::disallowed_methods, reason = "a client that really runs")]
-        drop(tokio::spawn(life));
-        Some(Box::new(Lasting(handing)))
+            sink: client.sink,
+            ordinal: client.ordinal,
+            timeout: client.op_timeout,
+        };
+        let (handle, task) = ClientHandle::new(self.clients.clone(), config);
+        #[allow(clippy::disallowed_methods, reason = "this client runs in real time")]
+        drop(tokio::spawn(task));
+        Some(Box::new(RealClientHandle(handle)))
     }
 }
 
-/// A place that has a name is an event of that name.
-struct Places(&'static [EventInfo]);
+/// Emits an event when a node reaches a `sometimes!` with that event's name.
+struct PlaceEvents(&'static [EventInfo]);
 
-impl ServiceEvents for Places {
+impl ServiceEvents for PlaceEvents {
     fn of(&mut self, what: &EntryKind, _client: Option<ClientId>) -> Option<Event> {
         let EntryKind::Node {
             saw: Observation::Reached { place },

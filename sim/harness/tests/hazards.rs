@@ -1,6 +1,6 @@
 //! The example `hazards`: escapes, crashes, hangs and statics, as the command line reports them.
 
-use crate::ledger::said;
+use crate::ledger::output_text;
 use std::{fs, process::Command};
 
 const SCENARIO: &str = "format: 1\nname: s\ncluster: { nodes: 2 }\nduration: 300ms\nliveness: { within: 2s }\ncheckers: [no-panic]\n\
@@ -34,7 +34,7 @@ impl Project {
             .env_remove("GITHUB_STEP_SUMMARY")
             .output()
             .unwrap();
-        let text = said(&output);
+        let text = output_text(&output);
         assert!(
             output.status.code() == Some(code) && parts.iter().all(|part| text.contains(part)),
             "{args}: {}\n{text}",

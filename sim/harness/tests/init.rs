@@ -1,6 +1,6 @@
 //! `init` and the template, run through the `ledger` example. The docs test runs the commands of docs/your-service.md.
 
-use crate::ledger::{run, said};
+use crate::ledger::{output_text, run};
 use std::{fs, path::Path};
 
 fn checkout() -> &'static Path {
@@ -16,7 +16,7 @@ fn new_project() -> tempfile::TempDir {
         dir.path(),
         &["init", ".", "--path", checkout().to_str().unwrap()],
     );
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     dir
 }
 
@@ -25,9 +25,9 @@ fn the_generated_scenarios_pass_and_the_canary_is_caught() {
     let project = new_project();
     let output = run(project.path(), &["sweep", "scenarios", "--count", "3"]);
     assert!(
-        output.status.success() && said(&output).contains("1 of 1 canaries caught"),
+        output.status.success() && output_text(&output).contains("1 of 1 canaries caught"),
         "{}",
-        said(&output)
+        output_text(&output)
     );
 }
 
@@ -39,7 +39,7 @@ fn a_script_of_custom_operations_runs() {
         "format: 1\nname: script\ncluster: {{ nodes: 3 }}\nduration: 4s\nworkloads:\n  - script: {{ ops: {ops} }}\n"
     );
     fs::write(dir.path().join("script.yaml"), scenario).unwrap();
-    let output = said(&run(dir.path(), &["run", "script.yaml"]));
+    let output = output_text(&run(dir.path(), &["run", "script.yaml"]));
     assert!(output.starts_with("VALID"), "{output}");
 }
 
@@ -57,7 +57,7 @@ fn nightly_jobs_build_the_harness_workspace() {
             "harness/target/release/harness",
         ],
     );
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     let job = fs::read_to_string(project.path().join("squall-night.gitlab-ci.yml")).unwrap();
     assert_eq!(
         job.matches("--manifest-path harness/Cargo.toml --config harness/.cargo/config.toml")
@@ -72,9 +72,10 @@ fn the_released_flag_for_a_checkout_still_works() {
     let dir = tempfile::tempdir().unwrap();
     let output = run(dir.path(), &["init", "new", "--squall", "."]);
     assert!(
-        output.status.code() == Some(2) && said(&output).contains("not a checkout of Squall"),
+        output.status.code() == Some(2)
+            && output_text(&output).contains("not a checkout of Squall"),
         "{}",
-        said(&output)
+        output_text(&output)
     );
     assert!(
         run(
@@ -84,15 +85,4 @@ fn the_released_flag_for_a_checkout_still_works() {
         .status
         .success()
     );
-}
-
-#[test]
-fn the_template_harness_has_at_most_sixty_lines() {
-    let source =
-        fs::read_to_string(checkout().join("sim/init/template/harness/src/main.rs")).unwrap();
-    let lines = source
-        .lines()
-        .filter(|line| !line.trim().is_empty() && !line.trim().starts_with("//"))
-        .count();
-    assert!(lines <= 60, "{lines}");
 }

@@ -1,4 +1,4 @@
-//! The example `ledger`, as its user would use it.
+//! The `ledger` example, run through its command line.
 
 use std::{
     fs,
@@ -7,7 +7,7 @@ use std::{
 };
 
 fn ledger() -> PathBuf {
-    let here = std::env::current_exe().expect("a test has a path");
+    let here = std::env::current_exe().unwrap();
     here.parent()
         .and_then(Path::parent)
         .expect("target/PROFILE/deps")
@@ -19,10 +19,10 @@ pub fn run(dir: &Path, args: &[&str]) -> Output {
         .args(args)
         .current_dir(dir)
         .output()
-        .expect("it starts")
+        .unwrap()
 }
 
-pub fn said(output: &Output) -> String {
+pub fn output_text(output: &Output) -> String {
     format!(
         "{}{}",
         String::from_utf8_lossy(&output.stdout),
@@ -30,11 +30,11 @@ pub fn said(output: &Output) -> String {
     )
 }
 
-/// A directory with these scenarios.
-fn with(files: &[(&str, &str)]) -> tempfile::TempDir {
-    let dir = tempfile::tempdir().expect("a directory");
+/// Creates a directory that contains these files.
+fn project(files: &[(&str, &str)]) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
     for (name, text) in files {
-        fs::write(dir.path().join(name), text).expect("it can be written");
+        fs::write(dir.path().join(name), text).unwrap();
     }
     dir
 }
@@ -53,8 +53,8 @@ sometimes: [read-nothing]
 ";
 
 #[test]
-fn a_correct_service_is_valid_and_the_same_twice() {
-    let dir = with(&[("faults.yaml", FAULTS)]);
+fn a_correct_service_is_valid_and_deterministic() {
+    let dir = project(&[("faults.yaml", FAULTS)]);
     assert_eq!(
         run(dir.path(), &["lint", "faults.yaml"]).status.code(),
         Some(0)
@@ -72,10 +72,10 @@ fn a_correct_service_is_valid_and_the_same_twice() {
             "reports",
         ],
     );
-    let text = said(&sweep);
+    let text = output_text(&sweep);
     assert_eq!(sweep.status.code(), Some(0), "{text}");
     assert!(text.contains("6 passed, 0 failed"), "{text}");
-    let one = said(&run(
+    let one = output_text(&run(
         dir.path(),
         &["run", "faults.yaml", "--seed", "1", "--reports", "reports"],
     ));
@@ -86,7 +86,7 @@ fn a_correct_service_is_valid_and_the_same_twice() {
 
 #[test]
 fn a_planted_bug_is_found_by_the_model_and_shrunk_to_a_script() {
-    let dir = with(&[("faults.yaml", FAULTS)]);
+    let dir = project(&[("faults.yaml", FAULTS)]);
     let found = run(
         dir.path(),
         &[
@@ -100,7 +100,7 @@ fn a_planted_bug_is_found_by_the_model_and_shrunk_to_a_script() {
             "reports",
         ],
     );
-    let text = said(&found);
+    let text = output_text(&found);
     assert_eq!(found.status.code(), Some(1), "{text}");
     assert!(
         text.contains("linearizable") && text.contains("INVALID"),
@@ -110,10 +110,10 @@ fn a_planted_bug_is_found_by_the_model_and_shrunk_to_a_script() {
         dir.path(),
         &["plan", "faults.yaml", "--bug", "no-sync", "--seed", "3"],
     );
-    fs::write(dir.path().join("plan.yaml"), &plan.stdout).expect("it can be written");
+    fs::write(dir.path().join("plan.yaml"), &plan.stdout).unwrap();
     let shrunk = run(dir.path(), &["shrink", "plan.yaml", "--out", "small.yaml"]);
-    assert_eq!(shrunk.status.code(), Some(0), "{}", said(&shrunk));
-    let small = fs::read_to_string(dir.path().join("small.yaml")).expect("it was written");
+    assert_eq!(shrunk.status.code(), Some(0), "{}", output_text(&shrunk));
+    let small = fs::read_to_string(dir.path().join("small.yaml")).unwrap();
     assert!(
         small.contains("script:") && small.contains("op:") && small.contains("power_loss: true"),
         "{small}"
@@ -124,18 +124,18 @@ fn a_planted_bug_is_found_by_the_model_and_shrunk_to_a_script() {
     );
     assert!(small.matches("op:").count() <= 2, "{small}");
     let again = run(dir.path(), &["replay", "small.yaml"]);
-    assert_eq!(again.status.code(), Some(1), "{}", said(&again));
+    assert_eq!(again.status.code(), Some(1), "{}", output_text(&again));
 }
 
 #[test]
-fn places_with_names_are_listed_and_struck() {
-    let dir = with(&[(
+fn named_places_are_listed_and_can_be_targeted() {
+    let dir = project(&[(
         "strike.yaml",
         "format: 1\nname: strike\ncluster: { nodes: 3 }\nduration: 10s\nworkloads: [ { mixed: { clients: 2 } } ]
 faults:\n  - { at: 2s, failpoint: { point: before-ack, target: n1, action: kill, for: 3s, restart_after: 500ms } }
 sometimes: [failpoint-hit]\n",
     )]);
-    let list = |what: &str| said(&run(dir.path(), &["list", what]));
+    let list = |what: &str| output_text(&run(dir.path(), &["list", what]));
     assert!(list("bugs").contains("no-sync"), "{}", list("bugs"));
     assert!(
         list("failpoints").contains("before-ack"),
@@ -152,35 +152,40 @@ sometimes: [failpoint-hit]\n",
         dir.path(),
         &["run", "strike.yaml", "--seed", "3", "--reports", "reports"],
     );
-    assert_eq!(struck.status.code(), Some(0), "{}", said(&struck));
+    assert_eq!(struck.status.code(), Some(0), "{}", output_text(&struck));
     let wrong = run(dir.path(), &["lint", "wrong.yaml"]);
-    assert_ne!(wrong.status.code(), Some(0), "a file that is not there");
+    assert_ne!(
+        wrong.status.code(),
+        Some(0),
+        "a missing file must be an error"
+    );
     fs::write(
         dir.path().join("wrong.yaml"),
         "format: 1\nname: wrong\nduration: 5s\nbugs: [no-such]\nworkloads:\n  - script: { ops: [ { at: 1s, op: { get: { kee: a } } } ] }\n",
     )
-    .expect("it can be written");
-    let text = said(&run(dir.path(), &["lint", "wrong.yaml"]));
+    .unwrap();
+    let text = output_text(&run(dir.path(), &["lint", "wrong.yaml"]));
     assert!(text.contains("no-such") && text.contains("kee"), "{text}");
 }
 
-/// A server that really runs, of the same protocol. One that forgets has lost everything at its tenth write.
+/// Starts a real server for the example's protocol. A forgetful one loses all data at its tenth
+/// write.
 fn server(forgets: bool) -> std::net::SocketAddr {
     use std::io::{BufRead, BufReader, Write};
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let addr = listener.local_addr().expect("it has an address");
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let addr = listener.local_addr().unwrap();
     let values = std::sync::Arc::new(std::sync::Mutex::new((
         0,
         std::collections::BTreeMap::new(),
     )));
     std::thread::spawn(move || {
         for stream in listener.incoming() {
-            let (mut stream, values) = (stream.expect("a connection"), values.clone());
+            let (mut stream, values) = (stream.unwrap(), values.clone());
             std::thread::spawn(move || {
-                for line in BufReader::new(stream.try_clone().expect("a second handle")).lines() {
+                for line in BufReader::new(stream.try_clone().unwrap()).lines() {
                     let Ok(line) = line else { return };
-                    let (writes, values) = &mut *values.lock().expect("no panic under this lock");
-                    let answer = match line.split(' ').collect::<Vec<_>>()[..] {
+                    let (writes, values) = &mut *values.lock().expect("the mutex is not poisoned");
+                    let response = match line.split(' ').collect::<Vec<_>>()[..] {
                         ["put", key, value] => {
                             values.insert(key.to_string(), value.to_string());
                             *writes += 1;
@@ -194,7 +199,7 @@ fn server(forgets: bool) -> std::net::SocketAddr {
                         }
                         _ => "refused\n".to_string(),
                     };
-                    if stream.write_all(answer.as_bytes()).is_err() {
+                    if stream.write_all(response.as_bytes()).is_err() {
                         return;
                     }
                 }
@@ -205,10 +210,10 @@ fn server(forgets: bool) -> std::net::SocketAddr {
 }
 
 #[test]
-fn a_cluster_that_really_runs_is_asked_by_the_same_clients() {
+fn the_same_clients_record_a_real_cluster() {
     let scenario = "format: 1\nname: real\ncluster: { nodes: 1 }\nduration: 2s\nworkloads:\n  - mixed: { clients: 3, think: 10ms }\n";
     for (forgets, code) in [(false, 0), (true, 1)] {
-        let dir = with(&[("real.yaml", scenario)]);
+        let dir = project(&[("real.yaml", scenario)]);
         let endpoint = server(forgets).to_string();
         let recorded = run(
             dir.path(),
@@ -221,39 +226,49 @@ fn a_cluster_that_really_runs_is_asked_by_the_same_clients() {
                 "history.jsonl",
             ],
         );
-        assert_eq!(recorded.status.code(), Some(code), "{}", said(&recorded));
-        assert!(
-            said(&recorded).contains("linearizable"),
+        assert_eq!(
+            recorded.status.code(),
+            Some(code),
             "{}",
-            said(&recorded)
+            output_text(&recorded)
+        );
+        assert!(
+            output_text(&recorded).contains("linearizable"),
+            "{}",
+            output_text(&recorded)
         );
         let again = run(dir.path(), &["check", "history.jsonl"]);
-        assert_eq!(again.status.code(), Some(code), "{}", said(&again));
+        assert_eq!(again.status.code(), Some(code), "{}", output_text(&again));
         assert!(
-            !said(&again).contains("liveness"),
-            "nobody told of any node: {}",
-            said(&again)
+            !output_text(&again).contains("liveness"),
+            "a recording has no node observations: {}",
+            output_text(&again)
         );
     }
 }
 
 #[test]
-fn a_cluster_that_does_not_answer_is_not_judged() {
+fn an_unreachable_cluster_gets_no_verdict() {
     let scenario = "format: 1\nname: real\ncluster: { nodes: 1 }\nduration: 1s\nworkloads:\n  - mixed: { clients: 1, think: 50ms }\n";
-    let dir = with(&[("real.yaml", scenario)]);
-    // It was free a moment ago, and nobody listens there now.
-    let nobody = std::net::TcpListener::bind("127.0.0.1:0")
+    let dir = project(&[("real.yaml", scenario)]);
+    // The listener is dropped at once, so nothing listens on this port.
+    let unused_addr = std::net::TcpListener::bind("127.0.0.1:0")
         .and_then(|it| it.local_addr())
-        .expect("a free port");
+        .unwrap();
     let recorded = run(
         dir.path(),
-        &["record", "real.yaml", "--endpoints", &nobody.to_string()],
+        &[
+            "record",
+            "real.yaml",
+            "--endpoints",
+            &unused_addr.to_string(),
+        ],
     );
-    let text = said(&recorded);
+    let text = output_text(&recorded);
     assert_eq!(recorded.status.code(), Some(4), "{text}");
     assert!(
-        text.contains("nothing to judge")
-            && text.contains(&nobody.to_string())
+        text.contains("nothing to check")
+            && text.contains(&unused_addr.to_string())
             && !text.contains("valid"),
         "{text}"
     );

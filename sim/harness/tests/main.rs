@@ -3,5 +3,6 @@
 mod hazards;
 mod init;
 mod ledger;
+mod test_support;
 mod values;
 mod verdicts;

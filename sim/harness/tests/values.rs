@@ -1,7 +1,7 @@
-//! What a harness makes of the values that it is given: its pack, judged by hand.
+//! The pack that a harness builds, tested without its command line.
 
 use serde::{Deserialize, Serialize};
-use squall_harness::{Client, CompletedOp, Harness, Node, Operation, Unanswered, Verdict};
+use squall_harness::{CallError, Client, CompletedOp, Harness, Node, Operation, Verdict};
 use squall_history::{
     ClientId, Entry, EntryKind, OpId, SimTime, Untyped, View, read_jsonl, write_jsonl,
 };
@@ -12,24 +12,24 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Op {
-    Look,
+    Read,
     Add(u32),
 }
 
 impl Operation for Op {
     fn is_read(&self) -> bool {
-        *self == Op::Look
+        *self == Op::Read
     }
 }
 
-struct Nobody;
+struct RefusingClient;
 
-impl Client for Nobody {
+impl Client for RefusingClient {
     type Op = Op;
     type Answer = u32;
 
-    async fn call(&mut self, _op: &Op) -> Result<u32, Unanswered> {
-        Err(Unanswered::refused("nobody is there"))
+    async fn call(&mut self, _op: &Op) -> Result<u32, CallError> {
+        Err(CallError::refused("no service"))
     }
 }
 
@@ -50,10 +50,10 @@ fn never_more_than_nine(ops: &[CompletedOp<Op, u32>]) -> Verdict {
 fn counter() -> Arc<dyn Pack> {
     Harness::new("counter")
         .service(|_| std::future::pending::<Result<(), String>>())
-        .client(|_: SocketAddr| Nobody)
-        .workload("adds", "it adds, and looks", |draws| {
-            if draws.below(3) == 0 {
-                Op::Look
+        .client(|_: SocketAddr| RefusingClient)
+        .workload("adds", "additions and reads", |rng| {
+            if rng.below(3) == 0 {
+                Op::Read
             } else {
                 Op::Add(1)
             }
@@ -68,16 +68,16 @@ fn counter() -> Arc<dyn Pack> {
                 .is_none_or(|result| *result == after)
                 .then_some(after)
         })
-        .check("small", "it never counts beyond nine", never_more_than_nine)
+        .check("small", "the sum never exceeds nine", never_more_than_nine)
         .pack()
 }
 
-/// The verdicts of its checkers over these operations, one after the other, each with its answer.
-fn judged(asked: &[(&str, u32)]) -> Vec<(&'static str, &'static str)> {
+/// Returns the counter's verdicts on a sequential history of operations and their responses.
+fn verdicts(calls: &[(&str, u32)]) -> Vec<(&'static str, &'static str)> {
     let pack = counter();
     let json = |text: &str| Untyped(serde_json::from_str(text).expect("JSON"));
     let mut history = Vec::new();
-    for (i, (ask, answer)) in (1..).zip(asked) {
+    for (i, (ask, response)) in (1..).zip(calls) {
         let line = |what: EntryKind| Entry {
             t: SimTime(i),
             what,
@@ -89,13 +89,13 @@ fn judged(asked: &[(&str, u32)]) -> Vec<(&'static str, &'static str)> {
         }));
         history.push(line(EntryKind::Ok {
             op: OpId(i),
-            output: json(&answer.to_string()).into(),
+            output: json(&response.to_string()).into(),
             position: None,
         }));
     }
     let mut text = Vec::new();
-    write_jsonl(&history, &mut text).expect("memory takes it");
-    let history = read_jsonl(&text[..], pack.dialect()).expect("the pack knows its own operations");
+    write_jsonl(&history, &mut text).unwrap();
+    let history = read_jsonl(&text[..], pack.dialect()).unwrap();
     let view = View::new(&history);
     pack.checkers()
         .iter()
@@ -104,24 +104,24 @@ fn judged(asked: &[(&str, u32)]) -> Vec<(&'static str, &'static str)> {
 }
 
 #[test]
-fn a_specification_and_a_check_judge_what_serde_reads() {
-    let right = [(r#"{"add": 4}"#, 4), (r#""look""#, 4), (r#"{"add": 5}"#, 9)];
+fn the_specification_and_custom_checks_apply_to_a_stored_history() {
+    let right = [(r#"{"add": 4}"#, 4), (r#""read""#, 4), (r#"{"add": 5}"#, 9)];
     assert_eq!(
-        judged(&right),
+        verdicts(&right),
         [("linearizable", "valid"), ("small", "valid")]
     );
     assert_eq!(
-        judged(&[(r#"{"add": 4}"#, 4), (r#""look""#, 5)]),
+        verdicts(&[(r#"{"add": 4}"#, 4), (r#""read""#, 5)]),
         [("linearizable", "invalid"), ("small", "valid")]
     );
     assert_eq!(
-        judged(&[(r#"{"add": 12}"#, 12)]),
+        verdicts(&[(r#"{"add": 12}"#, 12)]),
         [("linearizable", "valid"), ("small", "invalid")]
     );
 }
 
 #[test]
-fn a_checker_that_saw_nothing_of_its_own_does_not_apply() {
+fn checkers_do_not_apply_without_operations() {
     let pack = counter();
     assert!(
         pack.checkers()
@@ -131,21 +131,21 @@ fn a_checker_that_saw_nothing_of_its_own_does_not_apply() {
 }
 
 #[test]
-fn what_is_asked_in_the_end_is_what_only_read_and_each_once() {
+fn each_distinct_read_is_repeated_once_at_the_end() {
     let pack = counter();
-    let mut looks = pack.leftovers();
+    let mut final_reads = pack.leftovers();
     let ask = |text: &str| {
         let line = format!("{{\"squall_history\":6}}\n{}\n", invoked(text));
-        let history = read_jsonl(line.as_bytes(), pack.dialect()).expect("an operation of its own");
+        let history = read_jsonl(line.as_bytes(), pack.dialect()).unwrap();
         let EntryKind::Invoke { ask, .. } = history[0].what.clone() else {
             panic!("an invocation")
         };
         ask
     };
-    for text in [r#""look""#, r#"{"add":1}"#, r#""look""#] {
-        looks.asked(&ask(text));
+    for text in [r#""read""#, r#"{"add":1}"#, r#""read""#] {
+        final_reads.asked(&ask(text));
     }
-    assert_eq!(looks.reads(), [ask(r#""look""#)]);
+    assert_eq!(final_reads.reads(), [ask(r#""read""#)]);
     assert_eq!(
         (ask(r#"{"add":1}"#).verb(), ask(r#"{"add":1}"#).to_string()),
         ("add", "add 1".to_string())
@@ -165,7 +165,7 @@ fn invoked(ask: &str) -> String {
 }
 
 #[test]
-fn only_a_connection_that_was_refused_is_certain() {
+fn only_a_refused_connection_is_a_definite_failure() {
     use std::io::{Error, ErrorKind};
     for (kind, certain) in [
         (ErrorKind::ConnectionRefused, true),
@@ -175,7 +175,7 @@ fn only_a_connection_that_was_refused_is_certain() {
         (ErrorKind::NotFound, false),
     ] {
         assert_eq!(
-            matches!(Unanswered::from(Error::from(kind)), Unanswered::Refused(_)),
+            matches!(CallError::from(Error::from(kind)), CallError::Refused(_)),
             certain,
             "{kind}"
         );
@@ -183,7 +183,7 @@ fn only_a_connection_that_was_refused_is_certain() {
 }
 
 #[test]
-fn replicas_that_have_come_equally_far_hold_the_same() {
+fn replicas_at_the_same_index_must_have_the_same_state() {
     for (differs, expected) in [(false, "valid"), (true, "invalid")] {
         let pack = Harness::new("holders")
             .service(move |node: Node| async move {
@@ -192,16 +192,16 @@ fn replicas_that_have_come_equally_far_hold_the_same() {
                 } else {
                     "the same"
                 };
-                node.holds(move || (7, held));
+                node.state_probe(move || (7, held));
                 std::future::pending::<Result<(), String>>().await
             })
-            .client(|_: SocketAddr| Nobody)
-            .workload("looks", "it looks", |_| Op::Look)
-            .specification(0, |held: &u32, _, answer| {
-                answer.is_none_or(|told| told == held).then_some(*held)
+            .client(|_: SocketAddr| RefusingClient)
+            .workload("reads", "reads only", |_| Op::Read)
+            .specification(0, |held: &u32, _, response| {
+                response.is_none_or(|value| value == held).then_some(*held)
             })
             .pack();
-        let text = "format: 1\nname: x\nsystem: holders\ncluster: { nodes: 3 }\nduration: 1s\nworkloads: [ looks: { clients: 1 } ]\n";
+        let text = "format: 1\nname: x\nsystem: holders\ncluster: { nodes: 3 }\nduration: 1s\nworkloads: [ reads: { clients: 1 } ]\n";
         let scenario = parse(
             "x",
             text,
@@ -210,9 +210,7 @@ fn replicas_that_have_come_equally_far_hold_the_same() {
             },
         )
         .unwrap_or_else(|e| panic!("{e}"));
-        let history = run(&plan(&scenario, 1), pack.clone())
-            .expect("it runs")
-            .history;
+        let history = run(&plan(&scenario, 1), pack.clone()).unwrap().history;
         let verdicts = squall_judge::check_all(
             &View::new(&history),
             &["replicas-equal".to_string()],
@@ -229,23 +227,23 @@ fn replicas_that_have_come_equally_far_hold_the_same() {
 }
 
 #[test]
-#[should_panic(expected = "the code of a client panicked")]
-fn a_client_that_panics_while_a_cluster_is_recorded_is_no_outcome() {
+#[should_panic(expected = "the client's code panicked")]
+fn a_client_panic_aborts_a_recording() {
     let pack = Harness::<Op, u32>::new("panics")
         .service(|_| std::future::pending::<Result<(), String>>())
-        .asks(|_, _| async { panic!("the client's own words") })
-        .workload("looks", "it looks", |_| Op::Look)
+        .client_fn(|_, _| async { panic!("a bug in the client") })
+        .workload("reads", "reads only", |_| Op::Read)
         .pack();
-    let line = invoked(r#""look""#);
+    let line = invoked(r#""read""#);
     let history = read_jsonl(
         format!("{{\"squall_history\":6}}\n{line}\n").as_bytes(),
         pack.dialect(),
     )
-    .expect("an operation");
+    .unwrap();
     let EntryKind::Invoke { ask, .. } = &history[0].what else {
         panic!("an invocation")
     };
-    let endpoints = vec!["127.0.0.1:1".parse().expect("an address")];
+    let endpoints = vec!["127.0.0.1:1".parse().unwrap()];
     let context = RealContext {
         endpoints,
         op_timeout: Duration::from_secs(1),
@@ -256,6 +254,6 @@ fn a_client_that_panics_while_a_cluster_is_recorded_is_no_outcome() {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .expect("a runtime");
-    runtime.block_on(async { drop(pack.connect(context).expect("it is there").call(ask).await) });
+        .unwrap();
+    runtime.block_on(async { drop(pack.connect(context).unwrap().call(ask).await) });
 }

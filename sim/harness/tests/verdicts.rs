@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_harness::{
-    Harness, Node, Operation, Unanswered, Verdict,
+    CallError, Harness, Node, Operation, Verdict,
     host::{
         fs,
         net::{TcpListener, TcpStream},
@@ -36,6 +36,7 @@ impl Operation for Op {
         Some(key.to_string())
     }
 
+    // The deprecated name, which must still be honoured.
     fn looked_at_by(&self) -> Option<Op> {
         let (Op::Get(key) | Op::Put(key, _)) = self;
         Some(Op::Get(*key))
@@ -43,7 +44,7 @@ impl Operation for Op {
 }
 
 /// Sends one request on a new connection. The value 0 means a get.
-async fn call(node: SocketAddr, op: Op) -> Result<u32, Unanswered> {
+async fn call(node: SocketAddr, op: Op) -> Result<u32, CallError> {
     let mut stream = TcpStream::connect(node).await?;
     stream
         .write_u32(if let Op::Put(_, value) = op { value } else { 0 })
@@ -72,10 +73,10 @@ fn apply(stored: &mut u32, request: u32) -> Option<u32> {
 /// A harness without a service. One operation in `one_in` is a put.
 fn register(one_in: u64) -> Harness<Op, u32> {
     Harness::new("x")
-        .asks(call)
-        .workload("mixed", "gets and puts", move |draws| {
-            match draws.below(one_in) {
-                0 => Op::Put(0, 1 + draws.below(1_000_000) as u32),
+        .client_fn(call)
+        .workload("mixed", "gets and puts", move |rng| {
+            match rng.below(one_in) {
+                0 => Op::Put(0, 1 + rng.below(1_000_000) as u32),
                 _ => Op::Get(0),
             }
         })
@@ -157,7 +158,7 @@ fn a_refused_connection_is_a_failure_only_if_the_call_sent_nothing() {
         };
         let pack = register(1)
             .service(|node| serve(node, Some))
-            .asks(client)
+            .client_fn(client)
             .pack();
         let body = "cluster: { nodes: 1 }\nworkloads: [ script: { ops: [ { at: 100ms, op: { put: [0, 7] } } ] } ]";
         let outcome = simulate(&pack, body)
@@ -178,7 +179,7 @@ const TWO_IDLE_NODES: &str =
 fn holding<S: Serialize + 'static>(state: fn(u64) -> S) -> Harness<Op, u32> {
     register(2).service(move |node: Node| {
         let id = node.id();
-        node.holds(move || (1, state(id)));
+        node.state_probe(move || (1, state(id)));
         serve(node, Some)
     })
 }
@@ -236,7 +237,7 @@ fn a_state_that_fails_to_serialize_is_an_error() {
         .unwrap_err()
         .to_string();
     assert!(
-        error.contains("`Node::holds` cannot be serialized"),
+        error.contains("`Node::state_probe` cannot be serialized"),
         "{error}"
     );
 }
@@ -304,10 +305,8 @@ fn a_stateless_service_passes_with_a_warning() {
     ] {
         let echo = Harness::new("x")
             .service(|node| serve(node, Some))
-            .asks(call)
-            .workload("mixed", "echoes", |draws| {
-                Op::Put(0, draws.below(100) as u32)
-            })
+            .client_fn(call)
+            .workload("mixed", "echoes", |rng| Op::Put(0, rng.below(100) as u32))
             .specification((), |_, op, response| {
                 let sent = if let Op::Put(_, value) = op {
                     *value

@@ -1,0 +1,111 @@
+//! Builds a scenario in Rust. The result is YAML, so it is validated like a file.
+
+use super::{Fault, Scenario, Trigger};
+use serde_json::{Value as Json, json};
+use squall_scenario::{FORMAT, format_duration};
+use std::time::Duration;
+
+/// A group of clients for [`ScenarioBuilder::workload`].
+#[derive(Clone, Debug)]
+pub struct Workload {
+    name: String,
+    arguments: Json,
+}
+
+impl Workload {
+    /// Selects the harness's workload called `name`, with the default clients and pace.
+    pub fn new(name: &str) -> Workload {
+        Workload {
+            name: name.to_string(),
+            arguments: json!({}),
+        }
+    }
+
+    /// Sets the number of clients.
+    pub fn clients(mut self, count: u32) -> Workload {
+        self.arguments["clients"] = count.into();
+        self
+    }
+
+    /// Sets each client's pause between a response and its next operation.
+    pub fn think(mut self, pause: Duration) -> Workload {
+        self.arguments["think"] = format_duration(pause).into();
+        self
+    }
+}
+
+/// A builder for a [`Scenario`], created by [`Scenario::builder`].
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct ScenarioBuilder(Json);
+
+impl ScenarioBuilder {
+    pub(super) fn new(name: &str) -> ScenarioBuilder {
+        let document = json!({ "format": FORMAT, "name": name });
+        ScenarioBuilder(document)
+            .nodes(3)
+            .duration(Duration::from_secs(10))
+    }
+
+    /// Sets the number of nodes.
+    pub fn nodes(mut self, count: u32) -> Self {
+        self.0["cluster"]["nodes"] = count.into();
+        self
+    }
+
+    /// Sets the simulated time during which clients run and faults fire.
+    pub fn duration(mut self, duration: Duration) -> Self {
+        self.0["duration"] = format_duration(duration).into();
+        self
+    }
+
+    /// Adds a workload. A scenario needs at least one, and all run at the same time.
+    pub fn workload(self, workload: Workload) -> Self {
+        self.push("workloads", json!({ workload.name: workload.arguments }))
+    }
+
+    /// Adds a fault.
+    pub fn fault(self, trigger: Trigger, fault: Fault) -> Self {
+        self.push("faults", fault.scheduled(&trigger))
+    }
+
+    /// Adds a random mix of faults, which is different for each seed.
+    pub fn swarm(mut self) -> Self {
+        self.0["swarm"] = json!({});
+        self
+    }
+
+    /// Enables the planted bug called `name`.
+    pub fn bug(self, name: &str) -> Self {
+        self.push("bugs", name.into())
+    }
+
+    /// Requires that the named event occurs in at least one run, if the test has 20 seeds or more.
+    pub fn sometimes(self, event: &str) -> Self {
+        self.push("sometimes", event.into())
+    }
+
+    /// Makes the test pass only if `checker` finds a violation in one of `within_seeds` runs.
+    pub fn expect_violation(mut self, checker: &str, within_seeds: u64) -> Self {
+        self.0["expect"] = json!({ "violation": checker, "within_seeds": within_seeds });
+        self
+    }
+
+    /// Returns the scenario as the text of a file, which the command line can run too.
+    pub fn to_yaml(&self) -> String {
+        serde_yaml::to_string(&self.0).expect("every JSON value can be written as YAML")
+    }
+
+    /// Returns the scenario.
+    pub fn build(self) -> Scenario {
+        Scenario::yaml(self.to_yaml())
+    }
+
+    fn push(mut self, key: &str, item: Json) -> Self {
+        match &mut self.0[key] {
+            Json::Array(items) => items.push(item),
+            missing => *missing = json!([item]),
+        }
+        self
+    }
+}

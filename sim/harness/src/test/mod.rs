@@ -1,0 +1,217 @@
+//! Runs scenarios from `#[test]` functions.
+
+mod seeds;
+mod worker;
+
+use crate::{
+    harness::Harness,
+    operation::{Operation, Response},
+    scenario::{Scenario, Source},
+};
+use seeds::SeedsError;
+use squall_engine::{
+    NONDETERMINISM_CAUSES, Systems,
+    scenario::{self, LoadedScenario},
+};
+use squall_report::{CommandLine, Meaning, Sweep};
+use squall_scenario::Expect;
+use std::{ops::RangeInclusive, path::PathBuf};
+use worker::{Request, TestCall, WorkerError};
+
+/// The reason why a test fails.
+#[derive(Debug, thiserror::Error)]
+enum TestFailure {
+    #[error(transparent)]
+    Engine(#[from] squall_engine::Error),
+    #[error(transparent)]
+    Seeds(#[from] SeedsError),
+    #[error("seed {seed}: {error}\nrepeat      {repeat}")]
+    Worker {
+        seed: u64,
+        error: WorkerError,
+        repeat: String,
+    },
+    #[error("seed {seed} failed\n\n{text}\nreport      {report}\nrepeat      {repeat}")]
+    Run {
+        seed: u64,
+        text: String,
+        report: String,
+        repeat: String,
+    },
+    #[error(
+        "seed {seed} gave two different runs, so the service or its client is not deterministic\n\
+         {NONDETERMINISM_CAUSES}\nrepeat      {repeat}"
+    )]
+    Nondeterministic { seed: u64, repeat: String },
+    #[error("the scenario expects a violation of `{checker}`, but none of {runs} runs had one")]
+    NoViolation { checker: String, runs: usize },
+    #[error(
+        "`sometimes` lists `{event}`, which occurred in none of {runs} runs. Add a fault or \
+         workload that causes it, or remove it from the list"
+    )]
+    MissingEvent { event: String, runs: usize },
+}
+
+impl<O: Operation, A: Response> Harness<O, A> {
+    /// Runs a scenario from a `#[test]` function, under `cargo test` or nextest.
+    ///
+    /// It runs the scenario's [seeds](Scenario::seeds) in order, and stops at the first failure.
+    /// The first seed and any failing seed run twice, to check that they are deterministic. See the
+    /// [crate documentation](crate) for an example.
+    ///
+    /// | Variable | Effect |
+    /// | --- | --- |
+    /// | `SQUALL_SEED=7` | Runs only seed 7. |
+    /// | `SQUALL_SEEDS=500` | Runs 500 seeds, starting at `SQUALL_SEED` or else at 1. |
+    /// | `SQUALL_REPORTS=DIR` | Saves failing runs in `DIR` instead of `target/squall`. |
+    ///
+    /// Each run needs a fresh process, so it executes the test function again up to this call, and
+    /// then exits without running destructors. The code before the call must therefore be
+    /// repeatable, and the service's effects on statics are not visible after it. Call this on the
+    /// test's own thread.
+    ///
+    /// # Panics
+    /// Panics if the harness is incomplete, the scenario has errors, or a run is invalid or
+    /// undecided. For a failing run, the message has the witness, the path of its report and the
+    /// command that repeats it. Also panics if an expected violation is not found or, with 20 seeds
+    /// or more, if a `sometimes` event never occurs.
+    #[track_caller]
+    pub fn test(self, scenario: Scenario) {
+        let systems = Systems::new(vec![self.pack()]);
+        let call = TestCall::next();
+        if call.is_in_worker() {
+            return call.serve_if_requested(&systems);
+        }
+        if let Err(failure) = run_test(&scenario, &call, &systems) {
+            panic!("{failure}");
+        }
+    }
+}
+
+fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(), TestFailure> {
+    let (loaded, path) = match &scenario.source {
+        Source::File(path) => (scenario::load(path, &[], systems)?, path.clone()),
+        Source::Text(text) => (scenario::parse("scenario", text, systems)?, PathBuf::new()),
+    };
+    let seeds = select_seeds(scenario, &loaded)?;
+    let first_seed = *seeds.start();
+    let mut records = Vec::new();
+    for seed in seeds {
+        let repeat = repeat_command(call, seed);
+        let run = |save_in| {
+            let plan = loaded.plan(seed).to_yaml_text();
+            let request = Request {
+                plan,
+                source: loaded.source.clone(),
+                save_in,
+                repeat: repeat.clone(),
+            };
+            call.run(&request).map_err(|error| TestFailure::Worker {
+                seed,
+                error,
+                repeat: repeat.clone(),
+            })
+        };
+        let dir = reports_dir(call)
+            .join(&loaded.scenario.name)
+            .join(seed.to_string());
+        let result = run(Some(dir.into()))?;
+        let meaning = result.record.meaning();
+        if (seed == first_seed || meaning != Meaning::Met) && run(None)?.digest != result.digest {
+            return Err(TestFailure::Nondeterministic { seed, repeat });
+        }
+        match meaning {
+            Meaning::Met => records.push(result.record),
+            Meaning::Caught => return Ok(()),
+            Meaning::Failed => {
+                return Err(TestFailure::Run {
+                    seed,
+                    text: result.text,
+                    report: result.report,
+                    repeat,
+                });
+            }
+        }
+    }
+
+    let runs = records.len();
+    if let Some(checker) = loaded.scenario.expect.checker() {
+        return Err(TestFailure::NoViolation {
+            checker: checker.to_string(),
+            runs,
+        });
+    }
+    let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
+    if let Some((_, event)) = Sweep::of(vec![expected], records).vacuous().first() {
+        return Err(TestFailure::MissingEvent {
+            event: event.to_string(),
+            runs,
+        });
+    }
+    println!("{}: {runs} of {runs} runs passed", loaded.scenario.name);
+    Ok(())
+}
+
+fn select_seeds(
+    scenario: &Scenario,
+    loaded: &LoadedScenario,
+) -> Result<RangeInclusive<u64>, SeedsError> {
+    let within_seeds = match loaded.scenario.expect {
+        Expect::Violation { within_seeds, .. } => Some(within_seeds),
+        Expect::Valid => None,
+    };
+    let seeds = seeds::from_env(scenario.seed_count(within_seeds))?;
+    // A plan gives the same run for every seed.
+    Ok(if loaded.is_plan() {
+        *seeds.start()..=*seeds.start()
+    } else {
+        seeds
+    })
+}
+
+/// Returns the directory in which this test's failing runs are saved.
+fn reports_dir(call: &TestCall) -> PathBuf {
+    let program = std::env::current_exe().unwrap_or_default();
+    let root = std::env::var_os("SQUALL_REPORTS")
+        .map(PathBuf::from)
+        .unwrap_or_else(|| {
+            // Cargo marks its target directory with this file.
+            let target = program
+                .ancestors()
+                .find(|dir| dir.join("CACHEDIR.TAG").exists());
+            target
+                .map_or(PathBuf::from("target"), PathBuf::from)
+                .join("squall")
+        });
+    let program = program.file_name().unwrap_or_default();
+    let test = call.name().unwrap_or("main").replace([':', '/'], "-");
+    std::path::absolute(&root)
+        .unwrap_or(root)
+        .join(program)
+        .join(test)
+}
+
+/// Returns the shell command that runs only this test with only this seed.
+fn repeat_command(call: &TestCall, seed: u64) -> String {
+    let Some(test) = call.name() else {
+        let words: Vec<String> = std::env::args()
+            .map(|word| CommandLine::quote(&word).to_string())
+            .collect();
+        return format!("SQUALL_SEED={seed} {}", words.join(" "));
+    };
+    // Cargo reads the simulator's flags from the directory in which it is started.
+    let cd = std::env::var("CARGO_MANIFEST_DIR").map_or(String::new(), |dir| {
+        format!("cd {} && ", CommandLine::quote(&dir))
+    });
+    let runs_ignored =
+        std::env::args().any(|word| word == "--ignored" || word == "--include-ignored");
+    let ignored = if runs_ignored {
+        " --include-ignored"
+    } else {
+        ""
+    };
+    format!(
+        "{cd}SQUALL_SEED={seed} cargo test -- --exact {}{ignored}",
+        CommandLine::quote(test)
+    )
+}

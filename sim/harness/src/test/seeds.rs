@@ -1,0 +1,45 @@
+//! Reads `SQUALL_SEED` and `SQUALL_SEEDS`.
+
+use std::ops::RangeInclusive;
+
+/// An invalid value of one of the variables.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SeedsError {
+    #[error("SQUALL_SEED must be a whole number, such as 7, but is {0:?}")]
+    Seed(String),
+    #[error("SQUALL_SEEDS must be a number of seeds greater than 0, such as 100, but is {0:?}")]
+    Count(String),
+    #[error(
+        "{count} seeds starting at {first} exceed the largest seed, {}",
+        u64::MAX
+    )]
+    Overflow { first: u64, count: u64 },
+}
+
+/// Returns the seeds to run. `default_count` applies if neither variable is set.
+pub(super) fn from_env(default_count: u64) -> Result<RangeInclusive<u64>, SeedsError> {
+    let first = variable("SQUALL_SEED")
+        .map(|text| text.parse::<u64>().map_err(|_| SeedsError::Seed(text)))
+        .transpose()?;
+    let count = variable("SQUALL_SEEDS")
+        .map(|text| {
+            text.parse::<u64>()
+                .ok()
+                .filter(|count| *count > 0)
+                .ok_or(SeedsError::Count(text))
+        })
+        .transpose()?;
+    let count = count.or(first.map(|_| 1)).unwrap_or(default_count);
+    let first = first.unwrap_or(1);
+    let last = first
+        .checked_add(count - 1)
+        .ok_or(SeedsError::Overflow { first, count })?;
+    Ok(first..=last)
+}
+
+/// Returns a variable's value. An empty value counts as unset, as CI systems pass for a missing
+/// input.
+fn variable(name: &str) -> Option<String> {
+    let value = std::env::var_os(name)?.to_string_lossy().trim().to_string();
+    (!value.is_empty()).then_some(value)
+}

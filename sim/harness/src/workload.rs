@@ -1,0 +1,105 @@
+//! Custom workloads, and the syntax of custom operations in a script.
+
+use crate::{
+    leak::leak,
+    operation::{OpPayload, Operation},
+};
+use squall_history::{Ask, Op, SeededStream as Rng, stream};
+use squall_scenario::{
+    as_written,
+    workloads::{Lines, OwnLoad, WorkloadKind, drawn},
+};
+use std::{collections::BTreeSet, sync::Arc};
+
+/// The number of operations that are generated to discover which kinds a workload has.
+const SAMPLES: u64 = 500;
+
+/// Generates one operation.
+pub(crate) type GenerateFn<O> = Arc<dyn Fn(&mut Rng) -> O + Send + Sync>;
+
+/// A workload added by [`Harness::workload`](crate::Harness::workload).
+pub(crate) struct Generator<O> {
+    name: String,
+    about: String,
+    pub(crate) generate: GenerateFn<O>,
+}
+
+impl<O: Operation> Generator<O> {
+    pub(crate) fn new(
+        name: &str,
+        about: &str,
+        generate: impl Fn(&mut Rng) -> O + Send + Sync + 'static,
+    ) -> Generator<O> {
+        Generator {
+            name: name.to_string(),
+            about: about.to_string(),
+            generate: Arc::new(generate),
+        }
+    }
+
+    /// Returns sample operations, from a random stream that no run uses.
+    fn samples(&self) -> impl Iterator<Item = O> + '_ {
+        (0..SAMPLES).map(|i| (self.generate)(&mut stream(i, "what a workload may ask")))
+    }
+
+    /// Returns a read that the workload generates, or else the final read of one of its writes.
+    pub(crate) fn find_read(&self) -> Option<O> {
+        self.samples()
+            .find(Operation::is_read)
+            .or_else(|| self.samples().find_map(|op| op.final_read()))
+    }
+
+    pub(crate) fn first_op(&self) -> O {
+        (self.generate)(&mut stream(0, "what a workload may ask"))
+    }
+
+    pub(crate) fn into_workload(self, probe: &O) -> WorkloadKind {
+        let mut verbs = BTreeSet::new();
+        let asks = self
+            .samples()
+            .map(OpPayload)
+            .filter(|ask| verbs.insert((ask.verb(), ask.may_write())))
+            .map(Op::new)
+            .collect();
+        let (name, probe, generate) = (leak(&self.name), OpPayload(probe.clone()), self.generate);
+        let source = move |plan: &squall_scenario::workloads::OwnPlanned, client: u32| {
+            let (generate, pace, clients) = (generate.clone(), plan.pace(), plan.clients());
+            drawn(plan.seed(), client, probe.clone(), move |rng| {
+                (pace.pace(rng, clients), OpPayload(generate(rng)))
+            })
+        };
+        WorkloadKind::own(Box::leak(Box::new(OwnLoad {
+            name,
+            about: Box::leak(Box::new([leak(&self.about)])),
+            example: leak(&format!("{name}: {{ clients: 4, think: 20ms }}")),
+            asks,
+            source: Box::new(source),
+        })))
+    }
+}
+
+/// Returns the `script` workload, in which each entry has an operation in its serde form under
+/// `op`.
+pub(crate) fn script_workload<O: Operation>(probe: &O) -> WorkloadKind {
+    let example = serde_json::to_string(probe).unwrap_or_default();
+    let probe = OpPayload(probe.clone());
+    WorkloadKind::script(Box::leak(Box::new(Lines {
+        example: leak(&format!(
+            "script: {{ ops: [ {{ at: 1s, op: {example} }} ] }}"
+        )),
+        about: "op: an operation in its serde form",
+        keys: &["op"],
+        read: |decoder, _, node| decoder.typed::<OpPayload<O>>(node).map(Op::new),
+        write: |op| as_written(op.get::<OpPayload<O>>()?).map(|yaml| ("op", yaml)),
+        schemas: |_| {
+            [(
+                "op".to_string(),
+                serde_json::json!({ "description": "an operation in its serde form" }),
+            )]
+            .into_iter()
+            .collect()
+        },
+        probe: Box::leak(Box::new(move |_: &[&Op]| Op::new(probe.clone()))),
+        renamed: |op, _| op.clone(),
+    })))
+}
