@@ -1,10 +1,10 @@
-//! The `squall` binary: the command line with the systems that we ship.
+//! The `squall` binary: the command line with the built-in systems.
 
 use squall_allocator as _;
 use std::{process::ExitCode, sync::Arc};
 
 fn main() -> ExitCode {
-    // `squall ... | head` ends quietly when head has seen enough, as other tools do.
+    // Lets `squall ... | head` exit quietly when the pipe closes.
     sigpipe::reset();
     squall_commands::main(vec![
         Arc::new(squall_etcd::Etcd),

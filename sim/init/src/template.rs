@@ -31,10 +31,6 @@ const EVERY_PROJECT: &[(&str, &str)] = &[
     ),
     ("harness/.gitignore", "/target\n"),
     (
-        "harness/rustfmt.toml",
-        include_str!("../template/rustfmt.toml"),
-    ),
-    (
         "harness/src/main.rs",
         include_str!("../template/harness/src/main.rs"),
     ),
@@ -51,8 +47,8 @@ const EVERY_PROJECT: &[(&str, &str)] = &[
         include_str!("../template/scenarios/faults.yaml"),
     ),
     (
-        "scenarios/bites.yaml",
-        include_str!("../template/scenarios/bites.yaml"),
+        "scenarios/canary.yaml",
+        include_str!("../template/scenarios/canary.yaml"),
     ),
     (
         ".github/workflows/squall.yml",
@@ -65,7 +61,6 @@ const NEW_PROJECT: &[(&str, &str)] = &[
     ("Cargo.lock", include_str!("../template/workspace.lock")),
     (".cargo/config.toml", "[alias]\nharness = \"@ALIAS@\"\n"),
     (".gitignore", include_str!("../template/gitignore")),
-    ("rustfmt.toml", include_str!("../template/rustfmt.toml")),
     ("README.md", include_str!("../template/README.md")),
 ];
 
@@ -84,8 +79,8 @@ pub(crate) fn render(layout: Layout, root: &Path, source: &Source) -> Vec<File> 
         ("@ALIAS@", ALIAS.to_string()),
         ("@BUILD@", BUILD_COMMAND.to_string()),
         (
-            "@SQUALL_HARNESS@",
-            source.dependency("sim/harness", &root.join("harness")),
+            "@SQUALL@",
+            source.dependency("sim/cli", &root.join("harness")),
         ),
         (
             "@SQUALL_HOST@",

@@ -57,20 +57,12 @@ async fn handle(store: &Mutex<Store>, line: &str) -> io::Result<String> {
     let words: Vec<&str> = line.split(' ').collect();
     Ok(match words[..] {
         ["put", key, value] => {
-            store
-                .lock()
-                .expect("no panic under this lock")
-                .put(key, value)?;
+            store.lock().expect("not poisoned").put(key, value)?;
             failpoint!("before-ack", "a write is durable but not yet acknowledged").await?;
             "ok\n".to_string()
         }
         ["get", key] => {
-            let value = store
-                .lock()
-                .expect("no panic under this lock")
-                .values
-                .get(key)
-                .cloned();
+            let value = store.lock().expect("not poisoned").values.get(key).cloned();
             if value.is_none() {
                 sometimes!(
                     "read-nothing",

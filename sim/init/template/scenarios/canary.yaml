@@ -1,5 +1,5 @@
 format: 1
-name: bites
+name: canary
 about: A canary. The service acknowledges writes before they are durable, and the harness must detect it.
 cluster: { nodes: 3 }
 workloads:
