@@ -27,7 +27,8 @@ use std::{
 thread_local! {
     /// The process whose task is being polled or dropped. It is `None` when the thread exits, so it
     /// needs no destructor, which would slow down every access.
-    static CURRENT: ManuallyDrop<RefCell<Option<Arc<Process>>>> = const { ManuallyDrop::new(RefCell::new(None)) };
+    static CURRENT: ManuallyDrop<RefCell<Option<Arc<Process>>>> =
+        const { ManuallyDrop::new(RefCell::new(None)) };
     /// The message of the last panic inside a process, for the entry that records it.
     static LAST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }

@@ -68,7 +68,12 @@ impl Agenda {
 
     /// Returns whether `firing` has a scheduled effect that starts the process of `party`.
     pub(crate) fn will_start(&self, firing: Firing, party: Party) -> bool {
-        let is_start = |action: &Action| matches!(action, Action::FollowUp(by, _, effect) if *by == firing && started_party(effect) == Some(party));
+        let is_start = |action: &Action| match action {
+            Action::FollowUp(by, _, effect) => {
+                *by == firing && started_party(effect) == Some(party)
+            }
+            Action::Fire(..) => false,
+        };
         self.actions.values().any(is_start)
     }
 
@@ -150,7 +155,8 @@ mod tests {
     /// A triggered fault honours `count`, `within` and `repeat`, and never overlaps itself.
     #[test]
     fn triggered_fault_fires_on_every_nth_event_within_its_window() {
-        let when = "when: { event: leader-changed, count: 2, after: 10ms }\n    repeat: 2\n    within: 1s..5s\n";
+        let when = "when: { event: leader-changed, count: 2, after: 10ms }\n    repeat: \
+                    2\n    within: 1s..5s\n";
         let mut agenda = agenda(&format!(
             "  - id: it\n    {when}    pause: {{ target: n1, for: 500ms }}\n"
         ));
