@@ -56,8 +56,8 @@ fn an_installed_binary_is_installed_from_its_own_origin() {
     let site = site(Program::Installed);
     let output = init(&site, "--engine github");
     let (url, commit) = (
-        squall_engine::artifacts::ORIGIN_URL,
-        squall_engine::artifacts::COMMIT,
+        squall_engine::build_info::ORIGIN_URL,
+        squall_engine::build_info::COMMIT,
     );
     if url.is_empty() {
         ends(&output, 2);
