@@ -1,14 +1,16 @@
-//! Whom clients asked.
+//! Determines the node that each operation was sent to.
 
 use crate::{ClientId, Entry, EntryKind, NodeId, OpId};
 use std::collections::BTreeMap;
 
-/// The node that each operation was last asked of: who answered it, if it was answered. Operations of clients that tell nobody whom they
-/// ask are not there.
+/// Returns the last node that each operation was sent to. If the operation got a response, that
+/// node sent it.
+///
+/// Operations of clients that do not report their target node are omitted.
 pub fn asked_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {
-    let mut asks: BTreeMap<ClientId, NodeId> = BTreeMap::new();
+    let mut current_targets: BTreeMap<ClientId, NodeId> = BTreeMap::new();
     let mut open: BTreeMap<ClientId, OpId> = BTreeMap::new();
-    let mut asked = BTreeMap::new();
+    let mut targets = BTreeMap::new();
     for entry in history {
         let (client, op) = match &entry.what {
             EntryKind::Invoke { client, op, .. } => {
@@ -16,20 +18,20 @@ pub fn asked_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {
                 (client, Some(*op))
             }
             EntryKind::Asks { client, node } => {
-                asks.insert(*client, *node);
+                current_targets.insert(*client, *node);
                 (client, open.get(client).copied())
             }
             EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                open.retain(|_, asked| asked != op);
+                open.retain(|_, targets| targets != op);
                 continue;
             }
             _ => continue,
         };
-        if let (Some(op), Some(node)) = (op, asks.get(client)) {
-            asked.insert(op, *node);
+        if let (Some(op), Some(node)) = (op, current_targets.get(client)) {
+            targets.insert(op, *node);
         }
     }
-    asked
+    targets
 }
 
 #[cfg(test)]
@@ -39,13 +41,13 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn an_operation_is_of_the_node_that_it_was_last_asked_of() {
-        let ask = |client, op| EntryKind::Invoke {
+    fn operation_maps_to_its_last_target() {
+        let invoke = |client, op| EntryKind::Invoke {
             client: ClientId(client),
             op: OpId(op),
             ask: Untyped(json!("put")).into(),
         };
-        let asks = |client, node| EntryKind::Asks {
+        let target = |client, node| EntryKind::Asks {
             client: ClientId(client),
             node: NodeId(node),
         };
@@ -54,17 +56,17 @@ mod tests {
             output: Untyped(json!("done")).into(),
             position: None,
         };
-        // The first is refused by n1 and answered by n2, as is the next one; nobody knows of c2.
+        // op1 is retried on n2, which also serves op3. c2 never reports its target.
         let lines = [
-            ask(1, 1),
-            asks(1, 1),
-            ask(2, 2),
-            asks(1, 2),
+            invoke(1, 1),
+            target(1, 1),
+            invoke(2, 2),
+            target(1, 2),
             ok(1),
-            ask(1, 3),
+            invoke(1, 3),
             ok(3),
-            asks(1, 3),
-            ask(1, 4),
+            target(1, 3),
+            invoke(1, 4),
         ];
         let history: Vec<Entry> = (0..)
             .zip(lines)

@@ -1,9 +1,11 @@
-//! What belongs to a service in a history: operations, answers, what is heard. Typed by the service's pack; everybody else carries it.
+//! Type-erased wrappers for a service's requests, responses and stream events.
+//!
+//! Only the service's pack knows the concrete types. Other crates can display, compare and
+//! serialize the wrapped values.
 //!
 //! ```text
-//!   pack                          everybody else                 pack
-//!   Get { key }  ──into──►  Op: verb, may it write, in words  ──get::<Ask>()──►  Get { key }
-//!                               JSON as the pack derives it
+//!   pack                    other crates                           pack
+//!   Get { key } ──Op::new──► Op (verb, may_write, ...) ──get::<Get>()──► Get { key }
 //! ```
 
 use serde::{Deserialize, Serialize, Serializer};
@@ -15,9 +17,11 @@ use std::{
     time::Duration,
 };
 
-/// Data of a service: it can be shown, compared and written down.
+/// A service-specific value that can be displayed, compared and serialized.
+///
+/// This trait is implemented automatically for every type that meets its bounds.
 pub trait Body: Any + Debug + Display + erased_serde::Serialize + Send + Sync {
-    /// Whether the other one is of this type, and the same.
+    /// Returns whether `other` has the same type as `self` and is equal to it.
     fn is(&self, other: &dyn Body) -> bool;
 }
 
@@ -29,26 +33,29 @@ impl<T: Any + Debug + Display + Serialize + PartialEq + Send + Sync> Body for T 
     }
 }
 
-/// What a client asks of a service.
+/// A request that a client sends to a service.
 pub trait Ask: Body {
-    /// What kind of operation it is, in a word.
+    /// Returns the kind of the operation as one word, such as `put`.
     fn verb(&self) -> &'static str;
 
-    /// Whether it can change anything.
+    /// Returns whether the operation can change the service's state.
     fn may_write(&self) -> bool;
 
-    /// Whether it changes stored state. False for a write that a server handles in memory, such as a keep-alive: its success does not
-    /// show that the service still accepts writes.
+    /// Returns whether the operation changes stored state.
+    ///
+    /// This is false for a write that a server handles in memory, such as a keep-alive, because its
+    /// success does not show that the service still accepts writes.
     fn changes_stored_state(&self) -> bool {
         self.may_write()
     }
 
-    /// How long it takes by its own wish: it listens, or waits for its turn.
+    /// Returns how long the operation may block by design, as a watch or a lock wait does. The
+    /// default is zero.
     fn max_duration(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// Whether it can change who belongs to the cluster.
+    /// Returns whether the operation can change the cluster's membership.
     fn may_change_members(&self) -> bool {
         false
     }
@@ -62,12 +69,12 @@ macro_rules! bodies {
             pub struct $name(Arc<dyn $of>);
 
             impl $name {
-                /// This.
+                /// Wraps a value and erases its type.
                 pub fn new(body: impl $of) -> $name {
                     $name(Arc::new(body))
                 }
 
-                /// It, by whoever knows its type.
+                /// Returns the wrapped value, or `None` if its type is not `T`.
                 pub fn get<T: $of>(&self) -> Option<&T> {
                     (&*self.0 as &dyn Any).downcast_ref::<T>()
                 }
@@ -94,7 +101,10 @@ macro_rules! bodies {
             }
 
             impl Serialize for $name {
-                fn serialize<S: Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+                fn serialize<S>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error>
+                where
+                    S: Serializer,
+                {
                     erased_serde::serialize(&*self.0, serializer)
                 }
             }
@@ -103,42 +113,43 @@ macro_rules! bodies {
 }
 
 bodies! {
-    /// What a client asks of the system under test.
+    /// A type-erased request from a client to the system under test.
     Op(Ask);
-    /// What an operation that certainly happened answered.
+    /// The type-erased response of a successful operation.
     Output(Body);
-    /// What a client hears while its operation lasts.
+    /// A type-erased message that a client receives during a streaming operation.
     StreamEvent(Body);
 }
 
 impl Op {
-    /// What kind of operation it is, in a word.
+    /// Returns the kind of the operation as one word, such as `put`.
     pub fn verb(&self) -> &'static str {
         self.0.verb()
     }
 
-    /// Whether it can change anything.
+    /// Returns whether the operation can change the service's state.
     pub fn may_write(&self) -> bool {
         self.0.may_write()
     }
 
-    /// How long it takes by its own wish: it listens, or waits for its turn.
+    /// Returns how long the operation may block by design, as a watch or a lock wait does.
     pub fn max_duration(&self) -> Duration {
         self.0.max_duration()
     }
 
-    /// Whether it changes stored state without blocking, and is no membership change. A healthy service completes such a write promptly.
+    /// Returns whether the operation changes stored state without blocking or changing the
+    /// membership. A healthy service completes such a write promptly.
     pub fn is_plain_write(&self) -> bool {
         self.0.changes_stored_state() && !self.may_change_members() && self.max_duration().is_zero()
     }
 
-    /// Whether it can change who belongs to the cluster.
+    /// Returns whether the operation can change the cluster's membership.
     pub fn may_change_members(&self) -> bool {
         self.0.may_change_members()
     }
 }
 
-/// Data of a service that is not known here, as it was read. Nobody knows whether such an operation can change anything: it may.
+/// The raw JSON of a value whose service is unknown. As a request, it is assumed to be a write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Untyped(pub Json);
@@ -171,7 +182,8 @@ impl From<Untyped> for Output {
     }
 }
 
-/// A value in at most 40 characters: a long one by its beginning and its length.
+/// Returns `value` if it has at most 40 characters, or else its first 24 characters and its length
+/// in bytes.
 pub fn brief(value: &str) -> String {
     match value.char_indices().nth(40) {
         None => value.to_string(),

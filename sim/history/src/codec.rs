@@ -1,4 +1,4 @@
-//! A history as JSON lines: a header line, then a line per entry.
+//! Reads and writes histories as JSON Lines: a header line, then one line per entry.
 
 use crate::{Ask, Body, Entry, EntryKind, History, OpId, Untyped, legacy};
 use serde::{Deserialize, Serialize};
@@ -8,8 +8,11 @@ use std::{
     io::{self, BufRead, Write},
 };
 
-/// The version of the format that this build writes. Versions 1 and 2 had fewer operations, version 3 no syncs
-/// and memberships of logs, version 5 no codes of failures, and its effects were sentences; all are read as they are.
+/// The version of the history format that this build writes.
+///
+/// All earlier versions can be read. Versions 1 and 2 had fewer operations, and version 3 did not
+/// record log syncs or membership entries. Up to version 5, failures had no codes and effects were
+/// plain text.
 pub const FORMAT: u32 = 6;
 
 #[derive(Serialize, Deserialize)]
@@ -18,17 +21,18 @@ struct Header {
     squall_history: u32,
 }
 
-/// How a service's own data is read.
+/// A decoder for the requests, responses and stream events in one service's histories.
 #[derive(Clone, Copy, Debug)]
 pub struct Dialect {
-    /// Reads a line.
-    pub(crate) entry: fn(&str) -> serde_json::Result<Entry>,
-    /// What failures said before they had codes ([`crate::Failure`]): a part of the sentence, and today's code.
-    pub(crate) failures: &'static [(&'static str, &'static str)],
+    /// Parses one line into an entry.
+    pub(crate) parse_entry: fn(&str) -> serde_json::Result<Entry>,
+    /// Pairs of a message substring and a failure code, for histories from before
+    /// [`crate::Failure`] had a code.
+    pub(crate) legacy_codes: &'static [(&'static str, &'static str)],
 }
 
 impl ReadError {
-    /// The line that it is about, if it is about one.
+    /// Returns the number of the offending line, starting at 1, if the error concerns one line.
     pub fn line(&self) -> Option<usize> {
         match self {
             ReadError::Line { line, .. } | ReadError::Twice { line, .. } => Some(*line),
@@ -38,11 +42,14 @@ impl ReadError {
 }
 
 impl Dialect {
-    /// Of nobody: its data stays as it is read.
+    /// A decoder for any service. It keeps service-specific values as raw JSON.
     pub const UNTYPED: Dialect = Dialect::of::<Untyped, Untyped, Untyped>(&[]);
 
-    /// That of a service with these operations, answers and things that are heard. `failures`: what its failures said before they had
-    /// codes, a part of the sentence and the code.
+    /// Creates a decoder for requests of type `O`, responses of type `A` and stream events of type
+    /// `H`.
+    ///
+    /// `failures` is only used for old histories, whose failures have no code. Each pair is a
+    /// substring of a failure message and the code to assign.
     pub const fn of<O, A, H>(failures: &'static [(&'static str, &'static str)]) -> Dialect
     where
         O: Ask + for<'de> Deserialize<'de>,
@@ -50,39 +57,40 @@ impl Dialect {
         H: Body + for<'de> Deserialize<'de>,
     {
         Dialect {
-            entry: |line| serde_json::from_str::<Entry<O, A, H>>(line).map(Entry::untyped),
-            failures,
+            parse_entry: |line| serde_json::from_str::<Entry<O, A, H>>(line).map(Entry::untyped),
+            legacy_codes: failures,
         }
     }
 }
 
-/// Why a history could not be read.
+/// An error from reading a history.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// The bytes could not be had.
+    /// An I/O error occurred.
     #[error("cannot read the history: {0}")]
     Io(#[from] io::Error),
-    /// A line is not what this format says.
+    /// A line is not valid in the history format.
     #[error("line {line} is not a history entry: {source}")]
     Line {
-        /// counted from 1
+        /// The line number, starting at 1.
         line: usize,
-        /// what the JSON reader says
+        /// The error from the JSON parser.
         source: serde_json::Error,
     },
-    /// An operation is asked, or ends, for the second time.
+    /// An operation is invoked twice or completes twice.
     #[error("line {line} contradicts an earlier one: {op} {what} before")]
     Twice {
-        /// counted from 1
+        /// The line number, starting at 1.
         line: usize,
-        /// which operation
+        /// The repeated operation.
         op: OpId,
-        /// `was asked` or `ended`
+        /// The repeated step: `was invoked` or `completed`.
         what: &'static str,
     },
-    /// Written by a newer build.
+    /// The history has this format version, which is newer than [`FORMAT`].
     #[error(
-        "this history has format {0}, newer than {FORMAT}, the newest that this build reads: use a newer squall"
+        "this history has format {0}, newer than {FORMAT}, the newest that this build reads: \
+         use a newer squall"
     )]
     Newer(u32),
     /// The file has no header.
@@ -90,15 +98,15 @@ pub enum ReadError {
     Empty,
 }
 
-/// One entry as its line, without the newline.
+/// Serializes an entry as one line of JSON, without a trailing newline.
 pub fn to_line(entry: &Entry) -> String {
-    serde_json::to_string(entry).expect("an entry always has a JSON form")
+    serde_json::to_string(entry).expect("entries serialize to JSON")
 }
 
-/// Writes a history as JSON lines.
+/// Writes a history as JSON Lines.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Returns any error from `out`.
 pub fn write_jsonl(
     history: impl IntoIterator<Item = impl Borrow<Entry>>,
     out: &mut impl Write,
@@ -117,20 +125,24 @@ pub fn write_jsonl(
     Ok(())
 }
 
-/// Reads a history back. What belongs to its service is in this dialect.
+/// Reads a history from JSON Lines, decoding service-specific values with the given decoder.
+///
+/// See the [crate documentation](crate) for an example.
 ///
 /// # Errors
-/// When the bytes cannot be had, or are no history of this version or an older one.
-pub fn read_jsonl(mut input: impl BufRead, dialect: Dialect) -> Result<History, ReadError> {
-    read_lines(&mut input, dialect)
+/// Fails on an I/O error, on a malformed or contradictory line, and if the format is newer than
+/// [`FORMAT`].
+pub fn read_jsonl(mut input: impl BufRead, codec: Dialect) -> Result<History, ReadError> {
+    read_lines(&mut input, codec)
 }
 
-/// Not generic, so that it is compiled and optimised here (ADR 22).
-fn read_lines(input: &mut dyn BufRead, dialect: Dialect) -> Result<History, ReadError> {
+/// Implements [`read_jsonl`] without generics, so that the code is compiled and optimized in this
+/// crate (ADR 22).
+fn read_lines(input: &mut dyn BufRead, codec: Dialect) -> Result<History, ReadError> {
     let mut history = History::new();
     let mut version = None;
-    // The operations that were asked, and whether they ended.
-    let mut asked: Lookup<OpId, bool> = Lookup::default();
+    // Maps each invoked operation to whether it has completed.
+    let mut completed: Lookup<OpId, bool> = Lookup::default();
     for (i, line) in input.lines().enumerate() {
         let line = line?;
         let at = |source| ReadError::Line {
@@ -145,26 +157,28 @@ fn read_lines(input: &mut dyn BufRead, dialect: Dialect) -> Result<History, Read
             version = Some(header.squall_history);
             continue;
         };
-        let entry = (dialect.entry)(&line).map_err(at)?;
-        let twice = match &entry.what {
-            EntryKind::Invoke { op, .. } => asked.insert(*op, false).map(|_| (*op, "was asked")),
+        let entry = (codec.parse_entry)(&line).map_err(at)?;
+        let repeated = match &entry.what {
+            EntryKind::Invoke { op, .. } => {
+                completed.insert(*op, false).map(|_| (*op, "was invoked"))
+            }
             EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                let ended = asked
+                let ended = completed
                     .get_mut(op)
                     .is_some_and(|ended| std::mem::replace(ended, true));
-                ended.then_some((*op, "ended"))
+                ended.then_some((*op, "completed"))
             }
             _ => None,
         };
-        if let Some((op, what)) = twice {
+        if let Some((op, what)) = repeated {
             return Err(ReadError::Twice {
                 line: i + 1,
                 op,
                 what,
             });
         }
-        history.push(if version < legacy::DATA_SINCE {
-            legacy::upgraded(entry, dialect.failures)
+        history.push(if version < legacy::FIRST_STRUCTURED_FORMAT {
+            legacy::upgrade(entry, codec.legacy_codes)
         } else {
             entry
         });
@@ -217,24 +231,33 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn history_round_trips() {
         let mut bytes = Vec::new();
         write_jsonl(sample(), &mut bytes).unwrap();
         assert_eq!(read_jsonl(&bytes[..], Dialect::UNTYPED).unwrap(), sample());
     }
 
     #[test]
-    fn older_versions_are_read_with_their_sentences_as_data() {
+    fn upgrades_text_in_old_formats() {
         let lines = [
-            r#"{"t":1,"what":{"fail":{"op":3,"why":"OutOfRange: etcdserver: mvcc: required revision has been compacted"}}}"#,
+            concat!(
+                r#"{"t":1,"what":{"fail":{"op":3,"why":"#,
+                r#""OutOfRange: etcdserver: mvcc: required revision has been compacted"}}}"#
+            ),
             r#"{"t":2,"what":{"effect":{"fault":"kill-12","phase":"start","text":"kill n2"}}}"#,
-            r#"{"t":3,"what":{"effect":{"fault":"mine","phase":"once","text":"kill: nobody to do it to"}}}"#,
-            r#"{"t":4,"what":{"effect":{"fault":"failpoint-1","phase":"stop","text":"n1: x is a seam like any other again; it was hit 0 times"}}}"#,
+            concat!(
+                r#"{"t":3,"what":{"effect":{"fault":"mine","phase":"once","#,
+                r#""text":"kill: nobody to do it to"}}}"#
+            ),
+            concat!(
+                r#"{"t":4,"what":{"effect":{"fault":"failpoint-1","phase":"stop","#,
+                r#""text":"n1: x is a seam like any other again; it was hit 0 times"}}}"#
+            ),
         ];
         let text = format!("{{\"squall_history\":5}}\n{}\n", lines.join("\n"));
-        let dialect =
+        let codec =
             Dialect::of::<Untyped, Untyped, Untyped>(&[("has been compacted", "compacted")]);
-        let history = read_jsonl(text.as_bytes(), dialect).unwrap();
+        let history = read_jsonl(text.as_bytes(), codec).unwrap();
         let EntryKind::Fail { code, .. } = &history[0].what else {
             panic!()
         };
@@ -260,15 +283,15 @@ mod tests {
             ]
         );
         assert!(effects[2].starts_with("failpoint NotHit"), "{effects:?}");
-        // Written anew, they are of today's version, and the same.
+        // An upgraded history round-trips in the current format.
         let mut bytes = Vec::new();
         write_jsonl(&history, &mut bytes).unwrap();
         assert_eq!(read_jsonl(&bytes[..], Dialect::UNTYPED).unwrap(), history);
     }
 
     #[test]
-    fn an_operation_is_asked_once_and_ends_once() {
-        let (ask, ok) = (
+    fn rejects_repeated_invocation_or_completion() {
+        let (invoke, ok) = (
             r#"{"t":1,"what":{"invoke":{"client":1,"op":1,"ask":"get"}}}"#,
             r#"{"t":2,"what":{"ok":{"op":1,"output":"a"}}}"#,
         );
@@ -277,19 +300,19 @@ mod tests {
             let text = format!("{{\"squall_history\":6}}\n{}\n", lines.join("\n"));
             read_jsonl(text.as_bytes(), Dialect::UNTYPED).map_err(|e| e.to_string())
         };
-        assert_eq!(read(&[ask, ok]).unwrap().len(), 2);
+        assert_eq!(read(&[invoke, ok]).unwrap().len(), 2);
         assert_eq!(
-            read(&[ask, ok, info]).unwrap_err(),
-            "line 4 contradicts an earlier one: op1 ended before"
+            read(&[invoke, ok, info]).unwrap_err(),
+            "line 4 contradicts an earlier one: op1 completed before"
         );
         assert_eq!(
-            read(&[ask, ok, ask]).unwrap_err(),
-            "line 4 contradicts an earlier one: op1 was asked before"
+            read(&[invoke, ok, invoke]).unwrap_err(),
+            "line 4 contradicts an earlier one: op1 was invoked before"
         );
     }
 
     #[test]
-    fn bad_input_is_refused_with_its_line() {
+    fn rejects_malformed_newer_and_empty_input() {
         let bad = b"{\"squall_history\":1}\n{\"t\":1,\"what\":\"end\"}\n{\"t\":1}\n";
         assert!(
             read_jsonl(&bad[..], Dialect::UNTYPED)

@@ -1,14 +1,16 @@
-//! The digest of a history: a hash of what it says, in a form that is quicker to write than JSON, and that nobody reads.
+//! Computes the digest of a history by hashing a binary encoding that is faster to produce than
+//! JSON.
 
 use crate::{Entry, codec::FORMAT};
 use serde::ser::{self, Serialize, Serializer as _};
 use std::fmt;
 
-/// The BLAKE3 of a history, as 64 hexadecimal digits: two that differ in any value have different ones; names of fields do not count.
-/// Only digests of one build are compared,
-/// and of operations that their own service's pack has read.
+/// Returns the BLAKE3 hash of a history as 64 hexadecimal digits.
+///
+/// Every value affects the digest, but field names do not. Two digests are comparable only if they
+/// come from the same build, and if both histories hold the pack's own types rather than raw JSON.
 pub fn digest_of(history: &[Entry]) -> String {
-    let mut out = Hashing {
+    let mut out = DigestSerializer {
         hash: blake3::Hasher::new(),
         buffer: Vec::with_capacity(1 << 17),
     };
@@ -21,20 +23,23 @@ pub fn digest_of(history: &[Entry]) -> String {
     out.hash.finalize().to_hex().to_string()
 }
 
-/// Takes whatever serde tells of a value. Each part of it is announced, and its end, and of what kind it is: JSON values have no other type.
-struct Hashing {
+/// A serializer that hashes its input.
+///
+/// Elements are delimited and values are tagged with their type, because untyped JSON values would
+/// otherwise be ambiguous.
+struct DigestSerializer {
     hash: blake3::Hasher,
     buffer: Vec<u8>,
 }
 
-/// Behind the last part, and where there is nothing.
+/// Marks the end of a collection, or `None`.
 const END: u8 = 0;
-/// Before each part, and where there is something that need not be.
+/// Precedes each element or field, and the value in `Some`.
 const MORE: u8 = 1;
-/// In place of a field that is left out.
-const LEFT_OUT: u8 = 2;
+/// Replaces a skipped field.
+const SKIPPED: u8 = 2;
 
-/// Kinds.
+// Type tags.
 const UNIT: u8 = 3;
 const BOOL: u8 = 4;
 const TEXT: u8 = 5;
@@ -44,7 +49,7 @@ const FLOAT: u8 = 8;
 const LIST: u8 = 9;
 const MAP: u8 = 10;
 
-impl Hashing {
+impl DigestSerializer {
     fn flush_when_full(&mut self) {
         if self.buffer.len() >= 1 << 16 {
             self.hash.update(&self.buffer);
@@ -58,23 +63,23 @@ impl Hashing {
     }
 }
 
-/// A value that will not be told.
+/// An error raised by a value's `Serialize` implementation.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Refused(String);
+struct SerializeError(String);
 
-impl ser::Error for Refused {
-    fn custom<T: fmt::Display>(why: T) -> Refused {
-        Refused(why.to_string())
+impl ser::Error for SerializeError {
+    fn custom<T: fmt::Display>(why: T) -> SerializeError {
+        SerializeError(why.to_string())
     }
 }
 
-type Told = Result<(), Refused>;
+type SerializeResult = Result<(), SerializeError>;
 
 macro_rules! numbers {
-    ($($kind:ident: $($told:ident $number:ty),*;)*) => {
+    ($($kind:ident: $($method:ident $number:ty),*;)*) => {
         $($(#[inline]
-        fn $told(self, number: $number) -> Told {
+        fn $method(self, number: $number) -> SerializeResult {
             self.buffer.push($kind);
             self.buffer.extend_from_slice(&number.to_le_bytes());
             Ok(())
@@ -82,9 +87,9 @@ macro_rules! numbers {
     };
 }
 
-impl ser::Serializer for &mut Hashing {
+impl ser::Serializer for &mut DigestSerializer {
     type Ok = ();
-    type Error = Refused;
+    type Error = SerializeError;
     type SerializeSeq = Self;
     type SerializeTuple = Self;
     type SerializeTupleStruct = Self;
@@ -94,119 +99,125 @@ impl ser::Serializer for &mut Hashing {
     type SerializeStructVariant = Self;
 
     numbers! {
-        SIGNED: serialize_i8 i8, serialize_i16 i16, serialize_i32 i32, serialize_i64 i64, serialize_i128 i128;
-        UNSIGNED: serialize_u8 u8, serialize_u16 u16, serialize_u32 u32, serialize_u64 u64, serialize_u128 u128;
+        SIGNED: serialize_i8 i8, serialize_i16 i16, serialize_i32 i32,
+            serialize_i64 i64, serialize_i128 i128;
+        UNSIGNED: serialize_u8 u8, serialize_u16 u16, serialize_u32 u32,
+            serialize_u64 u64, serialize_u128 u128;
         FLOAT: serialize_f32 f32, serialize_f64 f64;
     }
 
-    fn serialize_bool(self, value: bool) -> Told {
+    fn serialize_bool(self, value: bool) -> SerializeResult {
         self.buffer.extend([BOOL, value.into()]);
         Ok(())
     }
 
-    fn serialize_char(self, value: char) -> Told {
+    fn serialize_char(self, value: char) -> SerializeResult {
         self.serialize_u32(value.into())
     }
 
-    fn serialize_str(self, value: &str) -> Told {
+    fn serialize_str(self, value: &str) -> SerializeResult {
         self.serialize_bytes(value.as_bytes())
     }
 
-    fn serialize_bytes(self, value: &[u8]) -> Told {
+    fn serialize_bytes(self, value: &[u8]) -> SerializeResult {
         self.buffer.push(TEXT);
         self.number(value.len() as u64);
         self.buffer.extend_from_slice(value);
         Ok(())
     }
 
-    fn serialize_none(self) -> Told {
+    fn serialize_none(self) -> SerializeResult {
         self.buffer.push(END);
         Ok(())
     }
 
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Told {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> SerializeResult {
         self.buffer.push(MORE);
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Told {
+    fn serialize_unit(self) -> SerializeResult {
         self.buffer.push(UNIT);
         Ok(())
     }
 
-    fn serialize_unit_struct(self, _name: &'static str) -> Told {
+    fn serialize_unit_struct(self, _name: &'static str) -> SerializeResult {
         Ok(())
     }
 
     fn serialize_unit_variant(
         self,
         _name: &'static str,
-        which: u32,
+        index: u32,
         _variant: &'static str,
-    ) -> Told {
-        self.serialize_u32(which)
+    ) -> SerializeResult {
+        self.serialize_u32(index)
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
         self,
         _name: &'static str,
         value: &T,
-    ) -> Told {
+    ) -> SerializeResult {
         value.serialize(self)
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
         self,
         _name: &'static str,
-        which: u32,
+        index: u32,
         _variant: &'static str,
         value: &T,
-    ) -> Told {
-        self.serialize_u32(which)?;
+    ) -> SerializeResult {
+        self.serialize_u32(index)?;
         value.serialize(self)
     }
 
-    fn serialize_seq(self, _len: Option<usize>) -> Result<Self, Refused> {
+    fn serialize_seq(self, _len: Option<usize>) -> Result<Self, SerializeError> {
         self.buffer.push(LIST);
         Ok(self)
     }
 
-    fn serialize_tuple(self, _len: usize) -> Result<Self, Refused> {
+    fn serialize_tuple(self, _len: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
-    fn serialize_tuple_struct(self, _name: &'static str, _len: usize) -> Result<Self, Refused> {
+    fn serialize_tuple_struct(
+        self,
+        _name: &'static str,
+        _len: usize,
+    ) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
     fn serialize_tuple_variant(
         self,
         _name: &'static str,
-        which: u32,
+        index: u32,
         _variant: &'static str,
         _len: usize,
-    ) -> Result<Self, Refused> {
-        self.serialize_u32(which)?;
+    ) -> Result<Self, SerializeError> {
+        self.serialize_u32(index)?;
         Ok(self)
     }
 
-    fn serialize_map(self, _len: Option<usize>) -> Result<Self, Refused> {
+    fn serialize_map(self, _len: Option<usize>) -> Result<Self, SerializeError> {
         self.buffer.push(MAP);
         Ok(self)
     }
 
-    fn serialize_struct(self, _name: &'static str, _len: usize) -> Result<Self, Refused> {
+    fn serialize_struct(self, _name: &'static str, _len: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
     fn serialize_struct_variant(
         self,
         _name: &'static str,
-        which: u32,
+        index: u32,
         _variant: &'static str,
         _len: usize,
-    ) -> Result<Self, Refused> {
-        self.serialize_u32(which)?;
+    ) -> Result<Self, SerializeError> {
+        self.serialize_u32(index)?;
         Ok(self)
     }
 
@@ -217,15 +228,15 @@ impl ser::Serializer for &mut Hashing {
 
 macro_rules! lists {
     ($($list:ident $part:ident,)*) => {
-        $(impl ser::$list for &mut Hashing {
+        $(impl ser::$list for &mut DigestSerializer {
             type Ok = ();
-            type Error = Refused;
+            type Error = SerializeError;
 
-            fn $part<T: Serialize + ?Sized>(&mut self, value: &T) -> Told {
+            fn $part<T: Serialize + ?Sized>(&mut self, value: &T) -> SerializeResult {
                 self.serialize_some(value)
             }
 
-            fn end(self) -> Told {
+            fn end(self) -> SerializeResult {
                 self.serialize_none()
             }
         })*
@@ -234,21 +245,24 @@ macro_rules! lists {
 
 macro_rules! fields {
     ($($of:ident,)*) => {
-        $(impl ser::$of for &mut Hashing {
+        $(impl ser::$of for &mut DigestSerializer {
             type Ok = ();
-            type Error = Refused;
+            type Error = SerializeError;
 
             #[inline]
-            fn serialize_field<T: Serialize + ?Sized>(&mut self, _key: &'static str, value: &T) -> Told {
+            fn serialize_field<T>(&mut self, _key: &'static str, value: &T) -> SerializeResult
+            where
+                T: Serialize + ?Sized,
+            {
                 self.serialize_some(value)
             }
 
-            fn skip_field(&mut self, _key: &'static str) -> Told {
-                self.buffer.push(LEFT_OUT);
+            fn skip_field(&mut self, _key: &'static str) -> SerializeResult {
+                self.buffer.push(SKIPPED);
                 Ok(())
             }
 
-            fn end(self) -> Told {
+            fn end(self) -> SerializeResult {
                 Ok(())
             }
         })*
@@ -267,19 +281,19 @@ fields! {
     SerializeStructVariant,
 }
 
-impl ser::SerializeMap for &mut Hashing {
+impl ser::SerializeMap for &mut DigestSerializer {
     type Ok = ();
-    type Error = Refused;
+    type Error = SerializeError;
 
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Told {
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> SerializeResult {
         self.serialize_some(key)
     }
 
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Told {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> SerializeResult {
         value.serialize(&mut **self)
     }
 
-    fn end(self) -> Told {
+    fn end(self) -> SerializeResult {
         self.serialize_none()
     }
 }
@@ -296,9 +310,9 @@ mod tests {
 
     fn entries() -> Vec<Entry> {
         let value = |value: Value| Untyped(value);
-        let node = |saw| EntryKind::Node {
+        let node = |observation| EntryKind::Node {
             node: NodeId(1),
-            saw,
+            saw: observation,
         };
         let ok = |output, position| EntryKind::Ok {
             op: OpId(1),
@@ -376,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_differs_in_its_line_has_another_digest() {
+    fn distinct_entries_have_distinct_digests() {
         let entries = entries();
         let lines: BTreeSet<String> = entries.iter().map(to_line).collect();
         let digests: BTreeSet<String> = entries
@@ -388,17 +402,18 @@ mod tests {
     }
 
     #[test]
-    fn each_entry_and_its_place_counts() {
+    fn removing_or_moving_an_entry_changes_the_digest() {
         let entries = entries();
         let mut digests = BTreeSet::from([digest_of(&entries)]);
         for at in 0..entries.len() {
-            let mut less = entries.clone();
-            let one = less.remove(at);
-            digests.insert(digest_of(&less));
-            less.insert((at + 1) % entries.len(), one);
-            digests.insert(digest_of(&less));
+            let mut changed = entries.clone();
+            let one = changed.remove(at);
+            digests.insert(digest_of(&changed));
+            changed.insert((at + 1) % entries.len(), one);
+            digests.insert(digest_of(&changed));
         }
-        // The last one moves to the front, and each other one changes places with the next.
+        // Each entry is removed once and moved once: the last to the front, any other by one
+        // position.
         assert_eq!(digests.len(), 1 + 2 * entries.len());
     }
 }

@@ -1,14 +1,14 @@
-//! Labelled randomness: one stream of draws for each label, all from one seed.
+//! Labelled random streams, all derived from one seed.
 //!
-//! Streams of different labels are independent, so that taking one entity or one fault away never
-//! shifts the draws of another. Probabilities are ratios; there are no floats.
+//! Streams with different labels are independent, so removing one entity or fault never changes the
+//! values that another one draws. Probabilities are integer ratios rather than floats.
 
 use rand::Rng;
 use rand_chacha::{ChaCha8Rng, rand_core::SeedableRng};
 use sha2::{Digest, Sha256};
 use std::{ops::RangeInclusive, time::Duration};
 
-/// The stream of `label` under `seed`. The key is SHA-256 over both.
+/// Returns the random stream for `seed` and `label`. Its key is the SHA-256 hash of both.
 pub fn stream(seed: u64, label: &str) -> SeededStream {
     let mut sha = Sha256::new();
     sha.update(b"squall stream 1\0");
@@ -16,74 +16,83 @@ pub fn stream(seed: u64, label: &str) -> SeededStream {
     sha.update(label.as_bytes());
     SeededStream {
         rng: ChaCha8Rng::from_seed(sha.finalize().into()),
-        drawn: 0,
+        draw_count: 0,
     }
 }
 
-/// A stream of draws.
+/// A deterministic random number generator, created by [`stream`].
 #[derive(Clone, Debug)]
 pub struct SeededStream {
     rng: ChaCha8Rng,
-    drawn: u64,
+    draw_count: u64,
 }
 
 impl SeededStream {
-    /// How many draws were made so far. What made none is not random.
+    /// Returns the number of values drawn so far. Code that leaves it unchanged used no randomness.
     pub fn drawn(&self) -> u64 {
-        self.drawn
+        self.draw_count
     }
 
-    /// 64 random bits.
+    /// Returns 64 random bits.
     #[inline]
     pub fn bits(&mut self) -> u64 {
-        self.drawn += 1;
+        self.draw_count += 1;
         self.rng.next_u64()
     }
 
-    /// Uniform in `0..n`. `n` must not be zero. One draw, by multiplication: the bias is under n / 2^64.
+    /// Returns a uniform value in `0..n`. It uses exactly one draw, with a bias below n / 2^64.
+    ///
+    /// # Panics
+    /// Panics if `n` is zero.
     #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
-        assert!(n > 0, "nothing to choose from");
+        assert!(n > 0, "the upper bound must be greater than 0");
         ((u128::from(self.bits()) * u128::from(n)) >> 64) as u64
     }
 
-    /// Uniform in a closed range.
+    /// Returns a uniform value in `range`.
+    ///
+    /// # Panics
+    /// Panics if the range is empty.
     #[inline]
     pub fn in_range(&mut self, range: RangeInclusive<u64>) -> u64 {
         let (low, high) = (*range.start(), *range.end());
-        assert!(low <= high, "an empty range: {low}..={high}");
+        assert!(low <= high, "the range {low}..={high} is empty");
         match (high - low).checked_add(1) {
             Some(n) => low + self.below(n),
             None => self.bits(),
         }
     }
 
-    /// A duration in a closed range, to the nanosecond.
+    /// Returns a uniform duration from `low` to `high` inclusive, with nanosecond resolution.
     #[inline]
     pub fn duration(&mut self, low: Duration, high: Duration) -> Duration {
         Duration::from_nanos(self.in_range(low.as_nanos() as u64..=high.as_nanos() as u64))
     }
 
-    /// True `numerator` times out of `denominator`.
+    /// Returns `true` with probability `numerator / denominator`.
     pub fn ratio(&mut self, numerator: u64, denominator: u64) -> bool {
         self.below(denominator) < numerator
     }
 
-    /// One of these.
+    /// Returns a uniformly chosen element.
+    ///
+    /// # Panics
+    /// Panics if the slice is empty.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
         &from[self.below(from.len() as u64) as usize]
     }
 
-    /// A uniform permutation (Fisher and Yates).
+    /// Shuffles `items` uniformly, using the Fisher-Yates algorithm.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for i in (1..items.len()).rev() {
             items.swap(i, self.below(i as u64 + 1) as usize);
         }
     }
 
-    /// A generator of its own, seeded from here.
+    /// Returns an independent generator that is seeded from this stream.
     pub fn fork(&mut self) -> ChaCha8Rng {
-        self.drawn += 1;
+        self.draw_count += 1;
         let mut key = [0; 32];
         self.rng.fill_bytes(&mut key);
         ChaCha8Rng::from_seed(key)

@@ -1,10 +1,11 @@
-//! What the world did, or tried: data for whoever draws it, and one way to say it.
+//! Effects as a history records them: the changes that faults made, or tried to make, to the
+//! simulation.
 
 use crate::{ClientId, NodeId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// An end of a link.
+/// A simulated host: either a node or a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Party {
@@ -23,23 +24,23 @@ impl fmt::Display for Party {
     }
 }
 
-/// A directed link.
+/// A directed network link, as (sender, receiver).
 pub type Link = (Party, Party);
 
-/// Which fault does something.
+/// The identity of the fault that caused an effect.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FaultRef {
-    /// Its id: unique in its plan.
+    /// The fault's id, which is unique within its plan.
     pub id: String,
-    /// Its kind: the word that scenarios use.
+    /// The fault's kind as written in scenarios, such as `partition`.
     pub kind: String,
 }
 
 impl FaultRef {
-    /// The heal, which ends whatever is still in force.
+    /// The id and kind of the heal, which ends all active faults.
     pub const HEAL: &'static str = "heal";
 
-    /// That.
+    /// Returns a reference to the heal.
     pub fn heal() -> FaultRef {
         FaultRef {
             id: FaultRef::HEAL.to_string(),
@@ -47,7 +48,7 @@ impl FaultRef {
         }
     }
 
-    /// What its scenario calls it: its id, where that is its own, else its kind.
+    /// Returns the fault's name in its scenario: the id that the author gave it, or else its kind.
     pub fn name(&self) -> &str {
         let number = self
             .id
@@ -61,19 +62,20 @@ impl FaultRef {
         }
     }
 
-    /// `cut-off` of `cut-off-3`: a fault that recurs has its uses numbered.
+    /// Strips the occurrence number from an id, so that `cut-off-3` becomes `cut-off`.
     fn without_number(id: &str) -> &str {
         id.rsplit_once('-')
             .filter(|(_, n)| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit()))
             .map_or(id, |(name, _)| name)
     }
 
-    /// Whether it is the heal.
+    /// Returns whether this refers to the heal.
     pub fn is_heal(&self) -> bool {
         self.kind == FaultRef::HEAL
     }
 
-    /// The fault of an id that a planner gave: its kind and a number. Older histories name the id only.
+    /// Creates a reference from a planner-generated id of the form `KIND-NUMBER`. Old histories
+    /// record only this id.
     pub fn of_planned(id: &str) -> FaultRef {
         FaultRef {
             id: id.to_string(),
@@ -82,161 +84,162 @@ impl FaultRef {
     }
 }
 
-/// What came of an effect.
+/// The result of trying to apply an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EffectResult {
-    /// It is in force from now on.
+    /// The effect is now active.
     Started,
-    /// It is in force no more.
+    /// The effect is no longer active.
     Stopped,
-    /// It is done, and nothing will end it.
+    /// The effect was applied once, and has no duration.
     Applied,
-    /// It will be done when somebody comes to a seam of its code.
+    /// The effect will be applied when a process reaches a failpoint.
     Armed,
-    /// Armed it was, and nobody came there.
+    /// The failpoint was disarmed without being reached.
     NotHit,
-    /// There was nobody, or nothing, to do it to.
+    /// The effect had no suitable target.
     NoTarget,
-    /// It was not done: committed data could have been lost.
+    /// The effect was skipped, because it could have destroyed committed data.
     Spared,
-    /// Somebody was asked to do it.
+    /// A request to make the change was sent.
     Asked,
-    /// Whoever was asked said no.
+    /// The request to make the change was rejected.
     Refused,
 }
 
-/// What becomes of what was written and not synced, when the power goes.
+/// The fate of unsynced writes in a power loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PowerLoss {
-    /// Each sector is kept, lost or torn, on its own draw.
+    /// Each sector is independently and randomly kept, lost or torn.
     Chance,
-    /// All of it is lost.
+    /// All unsynced data is lost.
     Everything,
-    /// Every sector is torn.
+    /// Every unsynced sector is torn.
     Torn,
 }
 
-/// What changes. Measures (`how`) are in the words of the scenario language.
+/// A change to the simulation. The `how` fields are descriptions in the terms of the scenario
+/// language.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
-    /// Links carry nothing.
+    /// Links drop all traffic.
     Cut {
-        /// Which.
+        /// The affected links.
         links: Vec<Link>,
     },
-    /// Links are worse than they were.
+    /// Links are degraded, for example by delay or loss.
     Shape {
-        /// Which.
+        /// The affected links.
         links: Vec<Link>,
-        /// In which way.
+        /// A description of the degradation.
         how: String,
     },
-    /// Connections die with a reset.
+    /// Open connections are reset.
     ResetConnections {
-        /// Of which links.
+        /// The links whose connections are reset.
         links: Vec<Link>,
-        /// How many there were.
+        /// The number of connections that were reset.
         count: u64,
     },
-    /// Whoever dials the host is answered with a reset.
+    /// The host refuses new connections.
     Refuse,
     /// The process is killed.
     Kill,
-    /// The process is asked to end.
+    /// The process receives a signal to shut down.
     Stop {
-        /// By which signal.
+        /// The name of the signal.
         signal: String,
     },
-    /// Its host loses power.
+    /// The host loses power.
     PowerLoss {
-        /// What becomes of what was not synced.
+        /// The fate of unsynced writes.
         unsynced: PowerLoss,
     },
     /// The process starts.
     Boot,
-    /// SIGSTOP.
+    /// The process is paused, as by `SIGSTOP`.
     Pause,
-    /// An administrator's request.
+    /// An administrative request is sent to the cluster.
     Admin {
-        /// What is asked.
+        /// A description of the request.
         ask: String,
-        /// What was said, where that is more than that it is done.
+        /// Details of the response, if it is more than a plain success.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         said: Option<String>,
     },
-    /// The clocks go wrong, or right.
+    /// The host's clocks are disturbed or restored.
     Clock {
-        /// In which way.
+        /// A description of the change.
         how: String,
     },
-    /// HTTP/2 connections, or the calls on them, are not treated well by one of their ends.
+    /// One end of an HTTP/2 connection misbehaves.
     Http2 {
-        /// In which way.
+        /// A description of the misbehaviour.
         how: String,
-        /// How many of them there were, where they were counted.
+        /// The number of affected connections or calls, if they were counted.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         count: Option<u64>,
     },
-    /// Something is to happen at a seam of the code.
+    /// A failpoint is armed, hit or disarmed.
     Failpoint {
-        /// Which seam.
+        /// The name of the failpoint.
         point: String,
-        /// What happens there.
+        /// A description of the action at the failpoint.
         how: String,
-        /// How often it did so far.
+        /// The number of times that it has been hit.
         hits: u32,
     },
-    /// Clients ask this many times as often as their workloads say; 0: not at all.
+    /// The clients' request rate is multiplied.
     Load {
-        /// How many times.
+        /// The factor relative to the workloads' rate. Zero makes clients idle.
         times: u32,
     },
-    /// Something is wrong with the disk.
+    /// The disk misbehaves.
     Disk {
-        /// What.
+        /// A description of the misbehaviour.
         how: String,
     },
-    /// What is on the disk is damaged.
+    /// Data on the disk is corrupted.
     Damage {
-        /// In which way.
+        /// A description of the corruption.
         how: String,
     },
-    /// Power is lost, and an empty disk takes the place of the one before.
+    /// The host loses power, and its disk is replaced by an empty one.
     Wipe,
-    /// A new node starts, to join.
+    /// A new node starts in order to join the cluster.
     Join,
-    /// A member is to go.
+    /// A member is to be removed from the cluster.
     Leave,
     /// The fault matched no target.
     Nothing,
-    /// Everything is mended.
+    /// All faults have ended.
     Healed,
-    /// In the words of a history of an older format.
+    /// An effect from an old history, which has only a description.
     Said {
-        /// All that it says.
+        /// The description.
         text: String,
     },
 }
 
-/// The world did something, or tried. For people and pictures: checkers do not see it.
+/// A change that a fault made, or tried to make. Reports show effects, but checkers never see them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Written")]
 pub struct Effect {
-    /// Which fault does it.
+    /// The fault that caused the effect.
     pub fault: FaultRef,
-    /// To whom; whose links they are is said there.
+    /// The target hosts. A change to links names its hosts in `change` instead.
     pub on: Vec<Party>,
-    /// What.
+    /// The change that was attempted.
     pub change: Change,
-    /// What came of it.
+    /// The result of the attempt.
     pub result: EffectResult,
 }
 
 impl Effect {
-    /// Whether it concerns this party.
+    /// Returns whether `party` is a target, or an end of an affected link.
     pub fn concerns(&self, party: Party) -> bool {
         let links = match &self.change {
             Change::Cut { links }
@@ -250,30 +253,30 @@ impl Effect {
                 .any(|(from, to)| *from == party || *to == party)
     }
 
-    /// Whether something that was in force is not any more.
+    /// Returns whether this effect ends an earlier one.
     pub fn ends_something(&self) -> bool {
         let stays_down = self.change == Change::Boot && self.result == EffectResult::NoTarget;
         stays_down || matches!(self.result, EffectResult::Stopped | EffectResult::NotHit)
     }
 
-    /// Whether something is in force from now on, or will be done when somebody comes to a seam.
+    /// Returns whether this effect starts a lasting change or arms a failpoint.
     pub fn begins_something(&self) -> bool {
         matches!(self.result, EffectResult::Started | EffectResult::Armed)
     }
 
-    /// Whether it is certain that nothing was done, so far.
+    /// Returns whether this effect has certainly changed nothing so far.
     pub fn did_nothing(&self) -> bool {
         use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared};
         matches!(self.result, Armed | NotHit | NoTarget | Spared | Refused)
     }
 
-    /// Whether something was done to somebody.
+    /// Returns whether this effect started or applied a change.
     pub fn did_something(&self) -> bool {
         matches!(self.result, EffectResult::Started | EffectResult::Applied)
     }
 }
 
-/// At most this many links are named one by one.
+/// The maximum number of links that a description lists.
 const LINKS_SHOWN: usize = 12;
 
 fn links_text(links: &[Link]) -> String {
@@ -290,10 +293,10 @@ fn links_text(links: &[Link]) -> String {
     }
 }
 
-/// The only place where an effect is put into words.
+/// Describes the effect in one line, for reports and logs.
 impl fmt::Display for Effect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let who = self
+        let targets = self
             .on
             .iter()
             .map(Party::to_string)
@@ -305,7 +308,7 @@ impl fmt::Display for Effect {
             Change::Nothing => {
                 return write!(f, "{}: skipped, it matched no target", self.fault.kind);
             }
-            Change::Healed => return f.write_str("everything is healed"),
+            Change::Healed => return f.write_str("all faults are healed"),
             Change::Cut { links } => write!(
                 f,
                 "{} {}",
@@ -316,54 +319,63 @@ impl fmt::Display for Effect {
                 write!(
                     f,
                     "{}{how} on {}",
-                    if stopped { "no more: " } else { "" },
+                    if stopped { "ended: " } else { "" },
                     links_text(links)
                 )?;
             }
             Change::ResetConnections { links, count } => {
-                write!(f, "reset {count} connections of {}", links_text(links))?
+                write!(f, "reset {count} connections on {}", links_text(links))?
             }
-            Change::Refuse if stopped => write!(f, "{who} accepts connections again")?,
-            Change::Refuse => write!(f, "{who} refuses new connections")?,
-            Change::Kill => write!(f, "kill {who}")?,
-            Change::Stop { signal } => write!(f, "ask {who} to end ({signal})")?,
+            Change::Refuse if stopped => write!(f, "{targets} accepts connections again")?,
+            Change::Refuse => write!(f, "{targets} refuses new connections")?,
+            Change::Kill => write!(f, "kill {targets}")?,
+            Change::Stop { signal } => write!(f, "stop {targets} ({signal})")?,
             Change::PowerLoss {
                 unsynced: PowerLoss::Chance,
-            } => write!(f, "power loss of {who}")?,
+            } => write!(f, "power loss on {targets}")?,
             Change::PowerLoss {
                 unsynced: PowerLoss::Everything,
-            } => write!(f, "power loss, and everything unsynced is lost, of {who}")?,
+            } => write!(f, "power loss on {targets}, losing all unsynced data")?,
             Change::PowerLoss {
                 unsynced: PowerLoss::Torn,
-            } => write!(f, "power loss, and everything unsynced is torn, of {who}")?,
-            Change::Boot => write!(f, "boot {who}")?,
-            Change::Pause => write!(f, "{} {who}", if stopped { "resume" } else { "pause" })?,
-            Change::Admin { ask, said } => {
-                if !who.is_empty() {
-                    write!(f, "{who}: ")?;
+            } => write!(f, "power loss on {targets}, tearing all unsynced data")?,
+            Change::Boot => write!(f, "boot {targets}")?,
+            Change::Pause => write!(f, "{} {targets}", if stopped { "resume" } else { "pause" })?,
+            Change::Admin {
+                ask,
+                said: response,
+            } => {
+                if !targets.is_empty() {
+                    write!(f, "{targets}: ")?;
                 }
                 f.write_str(ask)?;
-                match (self.result, said) {
+                match (self.result, response) {
                     (EffectResult::Applied, _) => f.write_str(": done")?,
-                    (EffectResult::Refused, Some(said)) => write!(f, ": refused: {said}")?,
-                    (_, Some(said)) => write!(f, " ({said})")?,
+                    (EffectResult::Refused, Some(response)) => write!(f, ": rejected: {response}")?,
+                    (_, Some(response)) => write!(f, " ({response})")?,
                     _ => {}
                 }
                 return Ok(());
             }
-            Change::Clock { how } | Change::Damage { how } => write!(f, "{who}: {how}")?,
+            Change::Clock { how } | Change::Damage { how } => write!(f, "{targets}: {how}")?,
             Change::Http2 { how, count } => {
-                write!(f, "{who} {}{how}", if stopped { "no more " } else { "" })?;
+                write!(
+                    f,
+                    "{targets} {}{how}",
+                    if stopped { "no longer " } else { "" }
+                )?;
                 if let Some(count) = count {
                     write!(f, ": {count}")?;
                 }
             }
-            Change::Disk { how } => {
-                write!(f, "{who}: {}{how}", if stopped { "no more: " } else { "" })?
-            }
+            Change::Disk { how } => write!(
+                f,
+                "{targets}: {}{how}",
+                if stopped { "ended: " } else { "" }
+            )?,
             Change::Failpoint { point, how, hits } => match self.result {
-                EffectResult::Armed => write!(f, "{who}: when it comes to {point}, {how}")?,
-                EffectResult::Applied => write!(f, "{who} comes to {point}: {how}")?,
+                EffectResult::Armed => write!(f, "{targets}: failpoint {point} armed: {how}")?,
+                EffectResult::Applied => write!(f, "{targets} hits failpoint {point}: {how}")?,
                 _ => {
                     let times = if *hits == 1 {
                         "once".to_string()
@@ -372,50 +384,50 @@ impl fmt::Display for Effect {
                     };
                     return write!(
                         f,
-                        "{who}: {point} is a seam like any other again; it was hit {times}"
+                        "{targets}: failpoint {point} disarmed; it was hit {times}"
                     );
                 }
             },
-            Change::Load { .. } if stopped => f.write_str("clients ask as before")?,
+            Change::Load { .. } if stopped => f.write_str("client load returns to normal")?,
             Change::Load { times: 0 } => f.write_str("clients are idle")?,
-            Change::Load { times } => write!(f, "clients ask {times} times as often")?,
+            Change::Load { times } => write!(f, "client load is {times} times normal")?,
             Change::Wipe if self.result == EffectResult::Spared => {
-                write!(f, "{who}: power loss and an empty disk")?
+                write!(f, "wipe the disk of {targets}")?
             }
-            Change::Wipe => write!(f, "{who} loses power, and gets an empty disk")?,
+            Change::Wipe => write!(f, "{targets} loses power and gets an empty disk")?,
             Change::Join => match self.result {
-                EffectResult::NoTarget => return f.write_str("no more nodes join in one run"),
-                _ => write!(f, "{who} starts, to join")?,
+                EffectResult::NoTarget => return f.write_str("no more nodes can join in this run"),
+                _ => write!(f, "{targets} starts as a new member")?,
             },
-            Change::Leave => write!(f, "{who} is to go")?,
+            Change::Leave => write!(f, "remove {targets} from the cluster")?,
         }
         match self.result {
             EffectResult::Spared => f.write_str(
-                ": spared, since too many others are damaged: committed data could be lost",
+                ": skipped to protect committed data, as too many other nodes are damaged",
             ),
             EffectResult::NoTarget => f.write_str(match self.change {
                 Change::Kill | Change::Stop { .. } | Change::PowerLoss { .. } => " (it was down)",
-                Change::Boot => " (it belongs to the cluster no more)",
+                Change::Boot => " (it is no longer a member)",
                 Change::Pause => " (not running)",
                 Change::Damage { .. } => " (there is nothing to damage)",
-                _ => " (nothing to do it to)",
+                _ => " (no target)",
             }),
             _ => Ok(()),
         }
     }
 }
 
-/// As histories have it, of this format or an older one.
+/// The serialized form of an effect, in the current or an older history format.
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum Written {
+enum StoredEffect {
     Now {
         fault: FaultRef,
         on: Vec<Party>,
         change: Change,
         result: EffectResult,
     },
-    /// Formats 1 to 3: a sentence.
+    /// Formats 1 to 3 have only a description.
     Then {
         fault: String,
         phase: Phase,
@@ -431,10 +443,10 @@ enum Phase {
     Once,
 }
 
-impl From<Written> for Effect {
-    fn from(written: Written) -> Effect {
-        match written {
-            Written::Now {
+impl From<StoredEffect> for Effect {
+    fn from(stored: StoredEffect) -> Effect {
+        match stored {
+            StoredEffect::Now {
                 fault,
                 on,
                 change,
@@ -445,7 +457,7 @@ impl From<Written> for Effect {
                 change,
                 result,
             },
-            Written::Then { fault, phase, text } => {
+            StoredEffect::Then { fault, phase, text } => {
                 let result = match phase {
                     Phase::Start => EffectResult::Started,
                     Phase::Stop => EffectResult::Stopped,

@@ -1,143 +1,149 @@
-//! The lines of a history.
+//! The entries of a history.
 
 use crate::{
     Ask, Body, ClientId, Effect, Event, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
 };
 use serde::{Deserialize, Serialize};
 
-/// Up to when a promise holds.
+/// The end of the period in which availability is required.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Until {
-    /// While faults may happen.
+    /// The period ends at the heal.
     Heal,
-    /// Up to the final reads.
+    /// The period ends at the final reads.
     FinalReads,
 }
 
-/// What one line says. What a service's clients ask, are answered and hear is of the types of its pack, or of those that carry any.
+/// The content of a history entry.
+///
+/// `O`, `A` and `H` are the types of requests, responses and stream events. They default to the
+/// type-erased wrappers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
-    /// A client asked.
+    /// A client invoked an operation.
     Invoke {
-        /// Who asked.
+        /// The invoking client.
         client: ClientId,
         /// The id of the operation.
         op: OpId,
-        /// What is asked.
+        /// The request.
         ask: O,
     },
-    /// From here on this client asks this node, in the operation that it is in and in the next ones. Clients that tell nobody have none.
+    /// A client chose the target node for its current and later operations. Not all clients report
+    /// this.
     Asks {
-        /// Who asks.
+        /// The client.
         client: ClientId,
-        /// Who is asked.
+        /// The node that now receives the client's requests.
         node: NodeId,
     },
-    /// It happened, and this is the answer; `position` where the system has one order of all changes.
+    /// An operation succeeded.
     Ok {
-        /// Which operation.
+        /// The id of the operation.
         op: OpId,
-        /// The answer.
+        /// The response.
         output: A,
-        /// Its position in the order of all changes.
+        /// The operation's position in the service's total order of changes, such as an etcd
+        /// revision, if there is such an order.
         #[serde(default, rename = "revision", skip_serializing_if = "Option::is_none")]
         position: Option<u64>,
     },
-    /// While it lasts, its client heard this.
+    /// A client received a message during a streaming operation.
     Heard {
-        /// Which operation.
+        /// The id of the operation.
         op: OpId,
-        /// What was heard.
+        /// The received message.
         heard: H,
     },
-    /// It certainly did not happen: why, as a word that can be compared, and in the words of whoever refused it.
+    /// An operation failed, and certainly had no effect.
     Fail {
-        /// Which operation.
+        /// The id of the operation.
         op: OpId,
-        /// As a word that can be compared.
+        /// A stable code for the cause, such as `no-space`. It may be empty in old histories.
         #[serde(default, skip_serializing_if = "str::is_empty")]
         code: Box<str>,
-        /// In the words of whoever said so.
+        /// The error message.
         why: String,
     },
-    /// Nobody knows.
+    /// An operation ended with an unknown outcome. It may have taken effect, or may still do so.
     Info {
-        /// Which operation.
+        /// The id of the operation.
         op: OpId,
-        /// In the words of whoever said so.
+        /// The error message.
         why: String,
     },
-    /// The world did something: checkers do not see it. They are few, and larger than all others.
+    /// A fault changed the simulation. Checkers never see these entries, which are boxed because
+    /// they are large and rare.
     Effect(Box<Effect>),
-    /// A named happening, and the node it is about.
+    /// A named event occurred.
     Event {
-        /// Which event.
+        /// The event.
         event: Event,
-        /// The node that it is about, if it is about one.
+        /// The node that the event concerns, if any.
         node: Option<NodeId>,
     },
-    /// A node was seen to do something.
+    /// An observation of a node.
     Node {
-        /// Which node.
+        /// The observed node.
         node: NodeId,
-        /// What it was seen to do.
+        /// The observation.
         saw: Observation,
     },
-    /// It is promised that no time longer than this passes without a successful operation: from the
-    /// first one to the heal, or to the end of the load.
+    /// The scenario requires that successful operations are at most `max_gap` apart, starting at
+    /// the first success.
     Available {
-        /// In nanoseconds.
+        /// The longest allowed gap, in nanoseconds.
         max_gap: u64,
-        /// How long the promise holds.
+        /// The end of the period that the requirement covers.
         until: Until,
     },
-    /// Faults are over; within this many nanoseconds the system must serve every client again.
+    /// All faults have ended, and the system must now recover.
     Healed {
-        /// In nanoseconds.
+        /// The time within which every client must be served again, in nanoseconds.
         within: u64,
-        /// Which members run from here on.
+        /// The members that are running from now on.
         nodes: Vec<NodeId>,
     },
-    /// Nothing is wrong any more, every client was served since the faults, and the load goes on: from here on each operation is
-    /// answered within this time, up to the final reads.
+    /// The system has recovered and served every client. From now until the final reads, each
+    /// operation has a latency bound.
     Calm {
-        /// In nanoseconds.
+        /// The latency bound, in nanoseconds.
         within: u64,
     },
-    /// Reads after this line are the final reads: one for each key that was ever asked for.
+    /// The final reads start here. There is one for each key that the workloads used.
     FinalReads,
-    /// The run ended in good order. Without this line the history is a part of one.
+    /// The run completed normally. A history without this entry is truncated.
     End,
 }
 
-/// One line: when, and what.
+/// A timestamped entry of a history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<O = Op, A = Output, H = StreamEvent> {
-    /// The moment, in virtual time. Never goes back along a history.
+    /// The virtual time of the entry. It never decreases within a history.
     pub t: SimTime,
-    /// What happened.
+    /// The content of the entry.
     pub what: EntryKind<O, A, H>,
 }
 
 impl<O, A, H> EntryKind<O, A, H> {
-    /// The same, with what belongs to the service made something else; `None` where that cannot be.
+    /// Converts the service-specific values. Returns `None` if a conversion fails.
     fn map<P, B, I>(
         self,
-        ask: impl FnOnce(O) -> Option<P>,
-        answer: impl FnOnce(A) -> Option<B>,
-        hear: impl FnOnce(H) -> Option<I>,
+        map_request: impl FnOnce(O) -> Option<P>,
+        map_response: impl FnOnce(A) -> Option<B>,
+        map_event: impl FnOnce(H) -> Option<I>,
     ) -> Option<EntryKind<P, B, I>> {
         Some(match self {
             EntryKind::Invoke {
                 client,
                 op,
-                ask: it,
+                ask: request,
             } => EntryKind::Invoke {
                 client,
                 op,
-                ask: ask(it)?,
+                ask: map_request(request)?,
             },
             EntryKind::Asks { client, node } => EntryKind::Asks { client, node },
             EntryKind::Ok {
@@ -146,18 +152,24 @@ impl<O, A, H> EntryKind<O, A, H> {
                 position,
             } => EntryKind::Ok {
                 op,
-                output: answer(output)?,
+                output: map_response(output)?,
                 position,
             },
             EntryKind::Heard { op, heard } => EntryKind::Heard {
                 op,
-                heard: hear(heard)?,
+                heard: map_event(heard)?,
             },
             EntryKind::Fail { op, code, why } => EntryKind::Fail { op, code, why },
             EntryKind::Info { op, why } => EntryKind::Info { op, why },
             EntryKind::Effect(effect) => EntryKind::Effect(effect),
             EntryKind::Event { event, node } => EntryKind::Event { event, node },
-            EntryKind::Node { node, saw } => EntryKind::Node { node, saw },
+            EntryKind::Node {
+                node,
+                saw: observation,
+            } => EntryKind::Node {
+                node,
+                saw: observation,
+            },
             EntryKind::Available { max_gap, until } => EntryKind::Available { max_gap, until },
             EntryKind::Healed { within, nodes } => EntryKind::Healed { within, nodes },
             EntryKind::Calm { within } => EntryKind::Calm { within },
@@ -168,29 +180,30 @@ impl<O, A, H> EntryKind<O, A, H> {
 }
 
 impl<O: Ask, A: Body, H: Body> Entry<O, A, H> {
-    /// As everybody carries it.
+    /// Erases the service-specific types of this entry.
     pub fn untyped(self) -> Entry {
         let what = self.what.map(
-            |ask| Some(Op::new(ask)),
-            |answer| Some(Output::new(answer)),
-            |heard| Some(StreamEvent::new(heard)),
+            |request| Some(Op::new(request)),
+            |response| Some(Output::new(response)),
+            |event| Some(StreamEvent::new(event)),
         );
         Entry {
             t: self.t,
-            what: what.expect("each has an untyped form"),
+            what: what.expect("type erasure cannot fail"),
         }
     }
 }
 
 impl Entry {
-    /// As a service's pack knows it; `None` where it is another service's.
+    /// Recovers the service-specific types of this entry. Returns `None` if it holds a value of
+    /// another type.
     pub fn typed<O: Ask + Clone, A: Body + Clone, H: Body + Clone>(
         &self,
     ) -> Option<Entry<O, A, H>> {
         let what = self.what.clone().map(
-            |ask| ask.get().cloned(),
-            |answer| answer.get().cloned(),
-            |heard| heard.get().cloned(),
+            |request| request.get().cloned(),
+            |response| response.get().cloned(),
+            |event| event.get().cloned(),
         );
         Some(Entry {
             t: self.t,
@@ -199,8 +212,9 @@ impl Entry {
     }
 }
 
-/// One total order of entries.
+/// The ordered record of a run.
 pub type History = Vec<Entry>;
 
-// A history is the largest thing that a run keeps, and each line has the size of the largest kind. Box what is large and rare.
+// The history dominates a run's memory use, and every entry is as big as the largest variant. Box
+// any variant that is large and rare.
 const _: () = assert!(size_of::<Entry>() <= 64);

@@ -1,9 +1,9 @@
-//! Named happenings. `when:` and `sometimes:` use the same names.
+//! Named events, which scenarios refer to in `when:` and `sometimes:`.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use std::{cmp::Ordering, collections::BTreeMap, sync::Mutex};
 
-/// What an event is about.
+/// The kind of host that an event concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// A node.
@@ -14,29 +14,30 @@ pub enum Subject {
 
 macro_rules! events {
     ($($variant:ident = $name:literal, $subject:expr, $about:literal;)*) => {
-        /// A named happening. `when:` and `sometimes:` use the same names.
+        /// A named occurrence in a run, which scenarios can refer to in `when:` and `sometimes:`.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Event {
             $(#[doc = $about] $variant,)*
-            /// One of a service.
+            /// An event that is specific to one service.
             Own(OwnEvent),
         }
 
         impl Event {
-            /// Those that any service may have, in the order of their declaration.
+            /// All service-independent events, in declaration order.
             pub const ALL: &'static [Event] = &[$(Event::$variant,)*];
 
-            /// The name that people write.
+            /// Returns the name used in scenarios and histories.
             pub fn name(self) -> &'static str {
                 match self { $(Event::$variant => $name,)* Event::Own(own) => own.0.name }
             }
 
-            /// What it is about: a fault may have that as its subject.
+            /// Returns the kind of host that the event concerns. A triggered fault can target that
+            /// host.
             pub fn subject(self) -> Option<Subject> {
                 match self { $(Event::$variant => $subject,)* Event::Own(own) => own.0.subject }
             }
 
-            /// One sentence.
+            /// Returns a one-line description.
             pub fn about(self) -> &'static str {
                 match self { $(Event::$variant => $about,)* Event::Own(own) => own.0.about }
             }
@@ -44,42 +45,62 @@ macro_rules! events {
     };
 }
 
-// The event, its name, what it is about, what it is.
+// Each row is: variant = name, subject, description.
 events! {
-    LeaderChanged = "leader-changed", Some(Subject::Node), "a node became leader of a term, other than the first leader of the run";
-    ElectionStarted = "election-started", Some(Subject::Node), "a node became a candidate, after the run had its first leader";
-    NodeRestarted = "node-restarted", Some(Subject::Node), "a process started again";
-    SnapshotBuilt = "snapshot-built", Some(Subject::Node), "a node wrote a snapshot";
-    SnapshotInstalled = "snapshot-installed", Some(Subject::Node), "a snapshot from a peer replaced a node's state";
-    LogTruncated = "log-truncated", Some(Subject::Node), "a log suffix that conflicted with the leader's was removed";
-    MembershipProposed = "membership-proposed", Some(Subject::Node), "a leader put a membership into its log, and nobody else has it yet";
-    MembershipTruncated = "membership-truncated", Some(Subject::Node), "a membership was among what was removed from a log";
-    LogPurged = "log-purged", Some(Subject::Node), "a log's head was dropped, a snapshot covers it";
-    MemberAdded = "member-added", Some(Subject::Node), "the members of the cluster grew by this node: it learns first, and votes later";
-    MemberRemoved = "member-removed", Some(Subject::Node), "this node is a member of the cluster no more";
-    WriteDuringPartition = "write-during-partition", None, "a write was acknowledged while a partition was in force";
-    WriteAcknowledged = "write-acknowledged", Some(Subject::Client), "a write was acknowledged; the history has the first one only";
-    SpaceExceeded = "space-exceeded", Some(Subject::Client), "a write was refused because a disk is full";
-    FailpointHit = "failpoint-hit", Some(Subject::Node), "a node came to a seam of its code where a fault was armed";
-    DiskDamaged = "disk-damaged", Some(Subject::Node), "what was durable on a node's disk was damaged, or lost";
-    NodeRefused = "node-refused", Some(Subject::Node), "a node refused to go on, and said why";
-    ShardMoving = "shard-moving", None, "a part of the data has left one group of replicas, for another one";
-    ShardMoved = "shard-moved", None, "a part of the data has come to another group of replicas";
-    OutcomeUnknown = "outcome-unknown", Some(Subject::Client), "an operation ended without anybody knowing whether it happened";
+    LeaderChanged = "leader-changed", Some(Subject::Node),
+        "a node became the leader, other than the run's first leader";
+    ElectionStarted = "election-started", Some(Subject::Node),
+        "a node became a candidate, after the run had its first leader";
+    NodeRestarted = "node-restarted", Some(Subject::Node),
+        "a node's process restarted";
+    SnapshotBuilt = "snapshot-built", Some(Subject::Node),
+        "a node wrote a snapshot";
+    SnapshotInstalled = "snapshot-installed", Some(Subject::Node),
+        "a snapshot from a peer replaced a node's state";
+    LogTruncated = "log-truncated", Some(Subject::Node),
+        "a log suffix that conflicted with the leader's was removed";
+    MembershipProposed = "membership-proposed", Some(Subject::Node),
+        "a leader appended a membership entry that no other node has yet";
+    MembershipTruncated = "membership-truncated", Some(Subject::Node),
+        "a log truncation removed a membership entry";
+    LogPurged = "log-purged", Some(Subject::Node),
+        "a log prefix that a snapshot covers was removed";
+    MemberAdded = "member-added", Some(Subject::Node),
+        "a node joined the cluster as a learner, to become a voter later";
+    MemberRemoved = "member-removed", Some(Subject::Node),
+        "a node was removed from the cluster";
+    WriteDuringPartition = "write-during-partition", None,
+        "a write was acknowledged during a partition";
+    WriteAcknowledged = "write-acknowledged", Some(Subject::Client),
+        "a write was acknowledged; only the first is recorded";
+    SpaceExceeded = "space-exceeded", Some(Subject::Client),
+        "a write was rejected because a disk is full";
+    FailpointHit = "failpoint-hit", Some(Subject::Node),
+        "a node reached an armed failpoint";
+    DiskDamaged = "disk-damaged", Some(Subject::Node),
+        "durable data on a node's disk was corrupted or lost";
+    NodeRefused = "node-refused", Some(Subject::Node),
+        "a node exited with a fatal error";
+    ShardMoving = "shard-moving", None,
+        "a shard left its replica group to move to another";
+    ShardMoved = "shard-moved", None,
+        "a shard arrived at its new replica group";
+    OutcomeUnknown = "outcome-unknown", Some(Subject::Client),
+        "an operation ended with an unknown outcome";
 }
 
-/// An event that only one service has, as its pack declares it.
+/// The declaration of a service-specific event.
 #[derive(Debug)]
 pub struct EventKind {
-    /// The name that people write.
+    /// The name used in scenarios and histories.
     pub name: &'static str,
-    /// What it is about: a fault may have that as its subject.
+    /// The kind of host that the event concerns. A triggered fault can target that host.
     pub subject: Option<Subject>,
-    /// One sentence.
+    /// A one-line description.
     pub about: &'static str,
 }
 
-/// An event of a service. Two of the same name are the same.
+/// A service-specific event. Such events are compared by name.
 #[derive(Clone, Copy, Debug)]
 pub struct OwnEvent(&'static EventKind);
 
@@ -104,12 +125,12 @@ impl Ord for OwnEvent {
 }
 
 impl Event {
-    /// An event of a service.
+    /// Creates a service-specific event from its declaration.
     pub const fn own(kind: &'static EventKind) -> Event {
         Event::Own(OwnEvent(kind))
     }
 
-    /// The event of this name among those that any service may have, if there is one.
+    /// Looks up a service-independent event by name.
     pub fn from_name(name: &str) -> Option<Event> {
         Event::ALL.iter().copied().find(|e| e.name() == name)
     }
@@ -121,11 +142,12 @@ impl Serialize for Event {
     }
 }
 
-/// How many names of other services' events are kept.
-const STRANGERS_MAX: usize = 1_000;
+/// The maximum number of distinct service-specific events that deserialization accepts.
+const CUSTOM_EVENTS_MAX: usize = 1_000;
 
-/// Events that were read, and that no service here has. They are few, and kept for good.
-static STRANGERS: Mutex<BTreeMap<String, &'static EventKind>> = Mutex::new(BTreeMap::new());
+/// The service-specific events that have been deserialized. Each declaration is leaked once, to get
+/// a `'static` reference.
+static CUSTOM_EVENTS: Mutex<BTreeMap<String, &'static EventKind>> = Mutex::new(BTreeMap::new());
 
 impl<'de> Deserialize<'de> for Event {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Event, D::Error> {
@@ -133,11 +155,11 @@ impl<'de> Deserialize<'de> for Event {
         if let Some(known) = Event::from_name(&name) {
             return Ok(known);
         }
-        let mut strangers = STRANGERS.lock().expect("no panic under this lock");
-        if let Some(kind) = strangers.get(&name) {
+        let mut events = CUSTOM_EVENTS.lock().expect("this mutex is never poisoned");
+        if let Some(kind) = events.get(&name) {
             return Ok(Event::own(kind));
         }
-        if strangers.len() >= STRANGERS_MAX || name.len() > 100 {
+        if events.len() >= CUSTOM_EVENTS_MAX || name.len() > 100 {
             return Err(D::Error::custom(format_args!(
                 "there are too many unknown events: {}",
                 crate::brief(&name)
@@ -146,10 +168,10 @@ impl<'de> Deserialize<'de> for Event {
         let kind = EventKind {
             name: name.clone().leak(),
             subject: None,
-            about: "an event of another service",
+            about: "a service-specific event",
         };
         Ok(Event::own(
-            strangers.entry(name).or_insert(Box::leak(Box::new(kind))),
+            events.entry(name).or_insert(Box::leak(Box::new(kind))),
         ))
     }
 }

@@ -1,5 +1,5 @@
-//! The facts of a run, folded once over its history: how operations ended and how long they took, what happened, what was done, how
-//! the cluster recovered.
+//! Computes a run's statistics in one pass over its history: outcomes, latencies, events, faults
+//! and recovery times.
 
 use crate::{
     ClientId, Entry, EntryKind, Event, FaultRef, NodeId, Observation, OpId, Role, SimTime,
@@ -11,74 +11,79 @@ use std::{
     time::Duration,
 };
 
-/// How operations ended.
+/// The number of operations with each outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpCounts {
-    /// They happened.
+    /// Operations that succeeded.
     pub ok: u64,
-    /// They certainly did not.
+    /// Operations that failed and certainly had no effect.
     pub fail: u64,
-    /// Nobody knows.
+    /// Operations with an unknown outcome.
     pub info: u64,
 }
 
-/// How long successful operations took, in virtual milliseconds.
+/// Latency percentiles of successful operations, in virtual milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
-    /// Half of them took no longer.
+    /// The median.
     pub p50: f64,
-    /// Of a hundred, ninety-nine took no longer.
+    /// The 99th percentile.
     pub p99: f64,
 }
 
-/// How a cluster recovers. Virtual seconds, each list in order of time.
+/// The recovery times of one run, in virtual seconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Recovery {
-    /// Each time that nobody led, after the first leader: how long. One that lasted to the end is in it.
+    /// The length of each leaderless period after the first election, in order. This includes a
+    /// period that lasts to the end of the run.
     pub leaderless: Vec<f64>,
-    /// From the heal to the first write that was asked for after it and acknowledged; `None`: there was none.
+    /// The time from the heal until a write invoked after it first succeeded. `None` if no such
+    /// write succeeded.
     pub first_write: Option<f64>,
-    /// For each client, the longest time between two answers that said ok, or from its first question to its first one.
+    /// Each client's longest wait for a success, measured from its previous success or its first
+    /// invocation.
     pub longest_gaps: Vec<f64>,
 }
 
-/// What a history says of its run, apart from verdicts.
+/// Statistics about a run, derived from its history.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Facts {
-    /// How operations ended.
+    /// The outcomes of all operations.
     pub ops: OpCounts,
-    /// The same for each kind of operation, by its verb.
+    /// The outcomes of operations, by verb.
     pub kinds: BTreeMap<String, OpCounts>,
-    /// How many operations each node answered, as far as clients tell whom they ask.
+    /// The number of successful operations that each node served. Only clients that report their
+    /// target node count.
     pub answered_by: BTreeMap<NodeId, u64>,
-    /// How long successful operations took.
+    /// The latency of successful operations.
     pub latency: Latency,
-    /// How often each event happened.
+    /// The number of occurrences of each event.
     pub events: BTreeMap<Event, u64>,
-    /// The faults that did something, and how many effects of each did.
+    /// The faults that changed something, each with the number of its effects that did.
     pub faults: BTreeMap<FaultRef, u64>,
-    /// The faults that fired and did nothing: they matched no target, or what they waited for never happened, or they were spared.
+    /// The faults that fired but changed nothing, for example because they had no target, their
+    /// failpoint was never hit, or they were skipped.
     pub missed: BTreeSet<FaultRef>,
-    /// For how many virtual seconds no running node led, from the first leader to the heal.
+    /// The virtual seconds without a running leader, from the first election to the heal.
     pub leaderless_s: f64,
-    /// How it recovered.
+    /// The recovery times.
     pub recovery: Recovery,
-    /// Virtual seconds, from the start to the last entry.
+    /// The time of the last entry, in virtual seconds.
     pub sim_s: f64,
 }
 
 impl Facts {
-    /// What a history says.
+    /// Computes the statistics of `history`.
     pub fn of(history: &[Entry]) -> Facts {
-        let mut fold = Fold::default();
-        history.iter().for_each(|entry| fold.take(entry));
-        fold.end()
+        let mut builder = StatsBuilder::default();
+        history.iter().for_each(|entry| builder.observe(entry));
+        builder.finish()
     }
 }
 
-/// An operation that was asked.
-struct Asked {
+/// An operation that has not succeeded or failed yet.
+struct PendingOp {
     client: ClientId,
     at: SimTime,
     writes: bool,
@@ -86,46 +91,51 @@ struct Asked {
 }
 
 #[derive(Default)]
-struct Fold {
-    facts: Facts,
+struct StatsBuilder {
+    stats: Facts,
     now: SimTime,
-    asked: Lookup<OpId, Asked>,
-    took: Vec<Duration>,
-    /// Whom each client asks.
-    asks: BTreeMap<ClientId, NodeId>,
+    pending: Lookup<OpId, PendingOp>,
+    latencies: Vec<Duration>,
+    /// Each client's current target node.
+    targets: BTreeMap<ClientId, NodeId>,
     leader: Option<NodeId>,
-    /// Since when nobody leads.
-    since: Option<SimTime>,
+    /// The start of the current leaderless period.
+    leaderless_since: Option<SimTime>,
     leaderless: Duration,
     healed: Option<SimTime>,
-    /// For each client, its last answer that said ok, and the longest time between two.
-    last: BTreeMap<ClientId, (SimTime, Duration)>,
+    /// For each client, the time of its last success and its longest gap between successes.
+    client_gaps: BTreeMap<ClientId, (SimTime, Duration)>,
 }
 
-/// To the millisecond.
+/// Converts a duration to seconds, rounded to the millisecond.
 fn seconds(time: Duration) -> f64 {
     (time.as_secs_f64() * 1000.0).round() / 1000.0
 }
 
-impl Fold {
-    fn take(&mut self, entry: &Entry) {
+impl StatsBuilder {
+    fn observe(&mut self, entry: &Entry) {
         let now = entry.t;
         self.now = now;
         match &entry.what {
-            EntryKind::Event { event, .. } => *self.facts.events.entry(*event).or_default() += 1,
+            EntryKind::Event { event, .. } => *self.stats.events.entry(*event).or_default() += 1,
             EntryKind::Effect(effect) if effect.did_something() && !effect.fault.is_heal() => {
-                *self.facts.faults.entry(effect.fault.clone()).or_default() += 1;
+                *self.stats.faults.entry(effect.fault.clone()).or_default() += 1;
             }
             EntryKind::Effect(effect) if effect.did_nothing() => {
-                _ = self.facts.missed.insert(effect.fault.clone())
+                _ = self.stats.missed.insert(effect.fault.clone())
             }
-            EntryKind::Node { node, saw } => self.of_node(now, *node, saw),
-            EntryKind::Healed { .. } => self.of_heal(now),
+            EntryKind::Node {
+                node,
+                saw: observation,
+            } => self.on_observation(now, *node, observation),
+            EntryKind::Healed { .. } => self.on_heal(now),
             EntryKind::Invoke { client, op, ask } => {
-                self.last.entry(*client).or_insert((now, Duration::ZERO));
-                self.asked.insert(
+                self.client_gaps
+                    .entry(*client)
+                    .or_insert((now, Duration::ZERO));
+                self.pending.insert(
                     *op,
-                    Asked {
+                    PendingOp {
                         client: *client,
                         at: now,
                         writes: ask.may_write(),
@@ -134,10 +144,10 @@ impl Fold {
                 );
                 self.count(ask.verb(), |ops| ops.info += 1);
             }
-            EntryKind::Asks { client, node } => _ = self.asks.insert(*client, *node),
-            EntryKind::Ok { op, .. } => self.of_answer(now, *op),
+            EntryKind::Asks { client, node } => _ = self.targets.insert(*client, *node),
+            EntryKind::Ok { op, .. } => self.on_success(now, *op),
             EntryKind::Fail { op, .. } => {
-                if let Some(Asked { verb, .. }) = self.asked.remove(op) {
+                if let Some(PendingOp { verb, .. }) = self.pending.remove(op) {
                     self.count(verb, |ops| {
                         (ops.info, ops.fail) = (ops.info - 1, ops.fail + 1)
                     });
@@ -147,23 +157,23 @@ impl Fold {
         }
     }
 
-    /// Counts an operation under all, and under those of its kind.
+    /// Applies `change` to the overall counts and to the counts for `verb`.
     fn count(&mut self, verb: &str, change: impl Fn(&mut OpCounts)) {
-        change(&mut self.facts.ops);
-        match self.facts.kinds.get_mut(verb) {
+        change(&mut self.stats.ops);
+        match self.stats.kinds.get_mut(verb) {
             Some(ops) => change(ops),
-            None => change(self.facts.kinds.entry(verb.to_string()).or_default()),
+            None => change(self.stats.kinds.entry(verb.to_string()).or_default()),
         }
     }
 
-    fn of_node(&mut self, now: SimTime, node: NodeId, saw: &Observation) {
-        match saw {
+    fn on_observation(&mut self, now: SimTime, node: NodeId, observation: &Observation) {
+        match observation {
             Observation::Role {
                 role: Role::Leader, ..
             } => {
                 self.leader = Some(node);
-                if let Some(since) = self.since.take() {
-                    self.facts
+                if let Some(since) = self.leaderless_since.take() {
+                    self.stats
                         .recovery
                         .leaderless
                         .push(seconds(now.since(since)));
@@ -174,39 +184,41 @@ impl Fold {
             }
             Observation::Stopped | Observation::Role { .. } if self.leader == Some(node) => {
                 self.leader = None;
-                self.since = Some(now);
+                self.leaderless_since = Some(now);
             }
             _ => {}
         }
     }
 
-    fn of_heal(&mut self, now: SimTime) {
+    fn on_heal(&mut self, now: SimTime) {
         if self.healed.is_none() {
-            self.leaderless += self.since.map_or(Duration::ZERO, |since| now.since(since));
+            self.leaderless += self
+                .leaderless_since
+                .map_or(Duration::ZERO, |since| now.since(since));
         }
         self.healed = Some(now);
     }
 
-    fn of_answer(&mut self, now: SimTime, op: OpId) {
-        let Some(Asked {
+    fn on_success(&mut self, now: SimTime, op: OpId) {
+        let Some(PendingOp {
             client,
             at,
             writes,
             verb,
-        }) = self.asked.remove(&op)
+        }) = self.pending.remove(&op)
         else {
             return;
         };
         self.count(verb, |ops| (ops.info, ops.ok) = (ops.info - 1, ops.ok + 1));
-        self.took.push(now.since(at));
-        if let Some(node) = self.asks.get(&client) {
-            *self.facts.answered_by.entry(*node).or_default() += 1;
+        self.latencies.push(now.since(at));
+        if let Some(node) = self.targets.get(&client) {
+            *self.stats.answered_by.entry(*node).or_default() += 1;
         }
-        if let Some((before, longest)) = self.last.get_mut(&client) {
+        if let Some((before, longest)) = self.client_gaps.get_mut(&client) {
             *longest = (*longest).max(now.since(*before));
             *before = now;
         }
-        let recovery = &mut self.facts.recovery;
+        let recovery = &mut self.stats.recovery;
         if let Some(healed) = self
             .healed
             .filter(|healed| writes && at >= *healed && recovery.first_write.is_none())
@@ -215,31 +227,32 @@ impl Fold {
         }
     }
 
-    fn end(mut self) -> Facts {
-        let (now, facts) = (self.now, &mut self.facts);
+    fn finish(mut self) -> Facts {
+        let (now, facts) = (self.now, &mut self.stats);
         facts
             .recovery
             .leaderless
-            .extend(self.since.map(|since| seconds(now.since(since))));
+            .extend(self.leaderless_since.map(|since| seconds(now.since(since))));
         facts.recovery.longest_gaps = self
-            .last
+            .client_gaps
             .into_values()
             .map(|(_, longest)| seconds(longest))
             .collect();
         facts.leaderless_s = self.leaderless.as_secs_f64();
-        facts.latency = latency(self.took);
+        facts.latency = latency(self.latencies);
         facts
             .missed
             .retain(|fault| !facts.faults.contains_key(fault));
         facts.sim_s = now.as_secs_f64();
-        self.facts
+        self.stats
     }
 }
 
-fn latency(mut took: Vec<Duration>) -> Latency {
-    took.sort_unstable();
+fn latency(mut latencies: Vec<Duration>) -> Latency {
+    latencies.sort_unstable();
     let at = |percent: usize| {
-        took.get((took.len() * percent / 100).min(took.len().saturating_sub(1)))
+        latencies
+            .get((latencies.len() * percent / 100).min(latencies.len().saturating_sub(1)))
             .map_or(0.0, Duration::as_secs_f64)
     };
     Latency {
@@ -264,7 +277,7 @@ mod tests {
                 leader: None,
             },
         };
-        let ask = |op, client| EntryKind::Invoke {
+        let invoke = |op, client| EntryKind::Invoke {
             client: ClientId(client),
             op: OpId(op),
             ask: Untyped(json!("put")).into(),
@@ -276,7 +289,7 @@ mod tests {
         };
         let lines = [
             (0, leads(1)),
-            (1, ask(1, 1)),
+            (1, invoke(1, 1)),
             (2, ok(1)),
             (
                 3,
@@ -285,7 +298,7 @@ mod tests {
                     saw: Observation::Stopped,
                 },
             ),
-            (4, ask(2, 1)),
+            (4, invoke(2, 1)),
             (
                 7,
                 EntryKind::Asks {
@@ -302,8 +315,8 @@ mod tests {
                     nodes: vec![],
                 },
             ),
-            (10, ask(3, 2)),
-            (10, ask(4, 3)),
+            (10, invoke(3, 2)),
+            (10, invoke(4, 3)),
             (
                 11,
                 EntryKind::Fail {
@@ -320,7 +333,7 @@ mod tests {
                     saw: Observation::Stopped,
                 },
             ),
-            (14, ask(5, 1)),
+            (14, invoke(5, 1)),
             (15, EntryKind::End),
         ];
         let history: Vec<Entry> = lines

@@ -1,14 +1,15 @@
-//! What nodes held at a moment, beside what a history tells.
+//! Node state that is probed directly and is not part of the history.
 
 use crate::NodeId;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What the nodes of a run held at a moment.
+/// The state of all nodes at one point in a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Holdings {
-    /// What the service of each running node says that it holds.
+    /// The state that each running node's service reports.
     pub services: BTreeMap<NodeId, serde_json::Value>,
-    /// The files of each node that a power loss could change now, and how many of their bytes.
+    /// For each node, the files that a power loss could change now, with the number of unsynced
+    /// bytes.
     pub not_durable: BTreeMap<NodeId, BTreeMap<String, usize>>,
 }

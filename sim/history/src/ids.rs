@@ -1,4 +1,4 @@
-//! Names for the parties of a run. Printed as people write them: `n1`, `c3`.
+//! Identifiers of nodes, clients and operations. They display as `n1`, `c3` and `op7`.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -19,14 +19,15 @@ macro_rules! id {
 }
 
 id!(
-    /// A member of the cluster under test, counted from 1.
+    /// The id of a node in the cluster under test, starting at 1.
     NodeId, u32, "n"
 );
 id!(
-    /// A client, counted from 1.
+    /// The id of a client, starting at 1.
     ClientId, u32, "c"
 );
 id!(
-    /// One operation, unique in its history, counted from 1 in invocation order.
+    /// The id of an operation, unique within its history. Ids start at 1 and follow invocation
+    /// order.
     OpId, u64, "op"
 );

@@ -1,11 +1,11 @@
-//! What older histories said in sentences, as today's words.
+//! Upgrades entries of old histories, which recorded failures and effects only as text.
 
 use crate::{ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, NodeId, Party};
 
-/// The first version in which failures have codes and effects are data.
-pub(crate) const DATA_SINCE: u32 = 6;
+/// The first format version with failure codes and structured effects.
+pub(crate) const FIRST_STRUCTURED_FORMAT: u32 = 6;
 
-/// What effects said, and what had come of them.
+/// Substrings of old effect descriptions, each with the result that it implies.
 const RESULTS: [(&str, EffectResult); 4] = [
     (": nobody to do it to", EffectResult::NoTarget),
     (": when it comes to ", EffectResult::Armed),
@@ -13,8 +13,8 @@ const RESULTS: [(&str, EffectResult); 4] = [
     (" is spared: ", EffectResult::Spared),
 ];
 
-/// The nodes and clients that a sentence names.
-fn named(text: &str) -> Vec<Party> {
+/// Returns the nodes and clients that `text` mentions.
+fn mentioned_parties(text: &str) -> Vec<Party> {
     let number = |word: &str| {
         word.get(1..)
             .filter(|n| n.bytes().all(|b| b.is_ascii_digit()))
@@ -34,11 +34,14 @@ fn named(text: &str) -> Vec<Party> {
     all
 }
 
-/// An entry of an older version, as one of today.
-pub(crate) fn upgraded(mut entry: Entry, failures: &[(&str, &'static str)]) -> Entry {
+/// Derives the failure code, or the effect's targets and result, from the text of an old entry.
+pub(crate) fn upgrade(mut entry: Entry, failures: &[(&str, &'static str)]) -> Entry {
     match &mut entry.what {
         EntryKind::Fail { code, why, .. } => {
-            if let Some((_, known)) = failures.iter().find(|(sentence, _)| why.contains(sentence)) {
+            if let Some((_, known)) = failures
+                .iter()
+                .find(|(substring, _)| why.contains(substring))
+            {
                 *code = (*known).into();
             }
         }
@@ -52,8 +55,11 @@ pub(crate) fn upgraded(mut entry: Entry, failures: &[(&str, &'static str)]) -> E
             else {
                 return entry;
             };
-            *on = named(text);
-            if let Some((_, known)) = RESULTS.iter().find(|(sentence, _)| text.contains(sentence)) {
+            *on = mentioned_parties(text);
+            if let Some((_, known)) = RESULTS
+                .iter()
+                .find(|(substring, _)| text.contains(substring))
+            {
                 *result = *known;
             }
         }

@@ -1,10 +1,32 @@
-//! The language everyone speaks: ids, time, op, outcome, event, observation, entry, and their codec.
+//! The history of a run, and the types that all other Squall crates share.
 //!
-//! A [`History`] is one total order of [`Entry`]: what clients asked and were told, what the world
-//! did, and what nodes were seen to do. Its digest identifies a run: two runs are the same run when
-//! their histories are the same bytes.
+//! A [`History`] is an ordered list of [`Entry`] values: the clients' operations and their
+//! outcomes, observations of nodes, events, and the effects of faults.
 //!
-//! What this crate is not: a judge, a plan, or a clock. It depends on nothing of ours.
+//! * [`read_jsonl`] and [`write_jsonl`] load and store a history.
+//! * [`View`] is the interface through which checkers read a history.
+//! * [`digest_of`] hashes a history. Equal digests mean identical runs.
+//! * [`Facts`] holds a run's statistics.
+//! * [`stream`] creates a labelled random stream.
+//!
+//! # Example
+//!
+//! ```
+//! use squall_history::{Dialect, View, read_jsonl};
+//!
+//! let file = r#"{"squall_history":6}
+//! {"t":1000,"what":{"invoke":{"client":1,"op":1,"ask":{"get":"k"}}}}
+//! {"t":5000,"what":{"ok":{"op":1,"output":"v"}}}
+//! {"t":9000,"what":"end"}
+//! "#;
+//! let history = read_jsonl(file.as_bytes(), Dialect::UNTYPED)?;
+//!
+//! let view = View::new(&history);
+//! let op = &view.ops()[0];
+//! assert_eq!(op.client.to_string(), "c1");
+//! assert_eq!(op.output().unwrap().to_string(), r#""v""#);
+//! # Ok::<(), squall_history::ReadError>(())
+//! ```
 
 mod asked;
 mod body;

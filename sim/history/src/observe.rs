@@ -1,264 +1,271 @@
-//! What a node was seen to do. Written by the world, read by the checkers; neutral facts only.
+//! Observations of nodes. The simulation records these facts without interpreting them, and
+//! checkers read them.
 
 use crate::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What the disk held when a process started.
+/// The content of a node's disk when its process started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BootData {
-    /// Nothing: a first boot, or one after a wipe.
+    /// The disk was empty, as on the first boot or after a wipe.
     Empty,
-    /// What an earlier incarnation made durable.
+    /// The disk held the durable data of an earlier process.
     Kept,
 }
 
-/// What is known of a node's disk.
+/// The health of a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DiskHealth {
-    /// Something that was durable is not as it was: the node may refuse to go on, for good.
+    /// Durable data was corrupted or lost. The node may exit with an error and stay down
+    /// permanently.
     Damaged,
-    /// Accesses fail: the node may refuse to go on, until it is started again.
+    /// Disk accesses return errors. The node may exit with an error, but must work after a restart.
     Failing,
-    /// They do no more.
+    /// Disk accesses no longer return errors.
     Sound,
 }
 
-/// What a member is among the others.
+/// A node's role in its Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// Replicates, does not vote.
+    /// The node replicates the log, but does not vote.
     Learner,
-    /// Follows.
+    /// The node follows a leader, and can vote.
     Follower,
-    /// Asks for votes.
+    /// The node is requesting votes.
     Candidate,
-    /// Leads its term.
+    /// The node is the leader of its term.
     Leader,
 }
 
-/// One log entry: where it is and what it is. `hash` is over its payload.
+/// The index, term and payload hash of a log entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogMark(
-    /// index
+    /// The index.
     pub u64,
-    /// term
+    /// The term.
     pub u64,
-    /// hash of the payload
+    /// The hash of the payload.
     pub u32,
 );
 
-/// What a power loss did to a file.
+/// The damage that a power loss did to one file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Loss {
-    /// Its name is gone, or another file's again: its directory was not synced.
+    /// The path no longer exists, or refers to an earlier file, because the directory was not
+    /// synced.
     Gone,
-    /// It was removed, and is there again: its directory was not synced.
+    /// The deleted file reappeared, because the directory was not synced.
     Back,
-    /// It is not what was written from this byte on: it was not synced.
+    /// The content differs from what was written, starting at this byte offset, because the file
+    /// was not synced.
     From(u64),
 }
 
-/// One observation of one node, at the moment when it became true.
+/// A fact about one node, recorded when it became true.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Observation {
-    /// A process started; the first incarnation is 1.
+    /// The node's process started.
     Booted {
-        /// Which of its processes, from 1.
+        /// The number of this boot, starting at 1.
         incarnation: u32,
-        /// What its disk held.
+        /// The content of the disk at boot.
         data: BootData,
     },
-    /// The process is gone: killed, powered off, or ended by itself.
+    /// The process is gone: it was killed, lost power or exited.
     Stopped,
-    /// A power loss took what was not synced of these files.
+    /// A power loss discarded unsynced data.
     Lost {
-        /// Each file, by its path.
+        /// The damage to each affected file, by path.
         files: BTreeMap<String, Loss>,
     },
-    /// The node's service ended by itself with an error: it refuses to go on.
+    /// The node's service exited with a fatal error.
     Refused {
-        /// In the words of whoever said so.
+        /// The error message.
         why: String,
     },
-    /// A task of the node panicked; the node is dead.
+    /// A task of the node panicked, which kills the node.
     Panicked {
-        /// What the panic said.
+        /// The panic message.
         message: String,
     },
-    /// The hard state was saved and is about to be used: term, whom it voted for, and whether that
-    /// leader is known to have a quorum (`true` on the leader and on those that heard from it).
+    /// The node saved its term and vote (Raft's hard state), and is about to act on them.
     Vote {
-        /// The term.
+        /// The term of the vote.
         term: u64,
-        /// Whom it voted for.
+        /// The node that received the vote, if any.
         voted_for: Option<NodeId>,
-        /// Whether that leader is known to have a quorum.
+        /// Whether `voted_for` is known to have won a quorum. This is true on the leader, and on
+        /// nodes that have received a message from it.
         granted: bool,
     },
-    /// The server state changed.
+    /// The node's Raft role changed.
     Role {
-        /// The term.
+        /// The node's current term.
         term: u64,
-        /// What it is from now on.
+        /// The new role.
         role: Role,
-        /// Who leads, if that is known.
+        /// The current leader, if the node knows it.
         leader: Option<NodeId>,
     },
-    /// Entries were put into the log (not yet necessarily durable).
+    /// The node appended entries to its log. They may not be durable yet.
     Append {
         /// The entries, in order of index.
         entries: Vec<LogMark>,
     },
-    /// Everything in its log up to this index is durable; told when the sync is done, before anybody is told of it.
+    /// The node synced its log. This is recorded before the node acknowledges the sync.
     Synced {
-        /// The index in the log.
+        /// The last durable index.
         index: u64,
     },
-    /// An entry of its log is a membership: the members that vote, set by set (two while it is a joint one), and those that
-    /// only learn. Told right after the entry itself.
+    /// An appended log entry is a membership change. This directly follows the `Append` of that
+    /// entry.
     Membership {
-        /// The index in the log.
+        /// The index of the entry.
         index: u64,
-        /// Who votes, set by set.
+        /// The sets of voters: two in a joint configuration, otherwise one.
         voters: Box<[Vec<u64>]>,
-        /// Who only learns.
+        /// The members that do not vote.
         learners: Box<[u64]>,
     },
-    /// Everything after this index was removed from the log; `None`: everything.
+    /// The node removed a suffix of its log.
     Truncate {
-        /// The last index that stays.
+        /// The last remaining index, or `None` if the whole log was removed.
         after: Option<u64>,
     },
-    /// Everything up to this index was dropped, a snapshot covers it.
+    /// The node removed a prefix of its log that a snapshot covers.
     Purge {
-        /// The last index that is dropped.
+        /// The last removed index.
         upto: u64,
-        /// The term.
+        /// The term of the last removed entry.
         term: u64,
     },
-    /// The node believes that everything up to here is committed.
+    /// The node advanced its commit index.
     Commit {
-        /// The index in the log.
+        /// The last index that the node considers committed.
         index: u64,
-        /// The term.
+        /// The term of that entry.
         term: u64,
     },
-    /// Entries from `first` on were applied; `state[i]` is the running hash of the replicated state
-    /// after `first + i`.
+    /// The node applied consecutive log entries to its state machine.
     Apply {
-        /// The first index.
+        /// The index of the first applied entry.
         first: u64,
-        /// The running hash after each of them.
+        /// The running hash of the replicated state after each entry. `state[i]` belongs to index
+        /// `first + i`.
         state: Vec<u32>,
     },
-    /// What was written over before this point in the store's own order is forgotten: told at the start, and whenever that changes.
+    /// The store's compaction point. This is recorded at startup and after each compaction.
     #[serde(rename = "compacted")]
     Forgot {
-        /// What came before this point of the order of changes is forgotten.
+        /// The revision before which overwritten values have been discarded.
         #[serde(rename = "revision")]
         before: u64,
     },
-    /// A snapshot that ends at `index` was written by this node.
+    /// The node wrote a snapshot.
     SnapshotBuilt {
-        /// The index in the log.
+        /// The last log index that the snapshot covers.
         index: u64,
-        /// The term.
+        /// The term of that entry.
         term: u64,
     },
-    /// A snapshot that ends at `index` replaced this node's state; `state` is its running hash.
+    /// A snapshot from a peer replaced the node's state.
     SnapshotInstalled {
-        /// The index in the log.
+        /// The last log index that the snapshot covers.
         index: u64,
-        /// The term.
+        /// The term of that entry.
         term: u64,
         /// The running hash of the replicated state.
         state: u32,
     },
-    /// The state was restored at boot up to `index`, from a snapshot; `state` is its running hash.
+    /// The node restored its state from a snapshot at boot.
     Restored {
-        /// The index in the log.
+        /// The last log index that the snapshot covers.
         index: u64,
-        /// The term.
+        /// The term of that entry.
         term: u64,
         /// The running hash of the replicated state.
         state: u32,
     },
-    /// What is promised of its monotonic clock from now on: how many parts per million it is off at the most, and
-    /// how far it has just leapt forward, in nanoseconds.
+    /// The error bound of the node's monotonic clock changed.
     ClockBound {
-        /// In parts per million.
+        /// The maximum drift from now on, in parts per million.
         off_ppm: u64,
-        /// In nanoseconds.
+        /// The size of the forward jump that the clock just made, in nanoseconds.
         leapt: u64,
     },
-    /// It came to this seam of its code, and something was to happen there.
+    /// The node reached an armed failpoint.
     Failpoint {
-        /// The name of the seam.
+        /// The name of the failpoint.
         point: String,
     },
-    /// What is known of its disk from now on.
+    /// The health of the node's disk changed.
     Disk {
-        /// Its state from now on.
+        /// The new health.
         disk: DiskHealth,
     },
-    /// The membership at `index` is applied: who votes, and who only learns. Members that are no nodes of
-    /// the run are left out.
+    /// The node applied a membership entry. Members that are not nodes of this run are omitted.
     Members {
-        /// The index in the log.
+        /// The index of the entry.
         index: u64,
-        /// Who votes.
+        /// The voting members.
         voters: Box<[NodeId]>,
-        /// Who only learns.
+        /// The members that do not vote.
         learners: Box<[NodeId]>,
     },
-    /// A place in its code, to which its author gave a name.
+    /// The node reached a named location in its code.
     Reached {
-        /// The place.
+        /// The name of the location.
         place: String,
     },
-    /// Everything that it wants to show of itself, as JSON: asked for at the end, or when a run is looked at.
+    /// The node reported its state for display. This is requested at the end of a run, or when a
+    /// run is inspected.
     State {
-        /// Its state.
+        /// The state, in a form that the service chooses.
         state: serde_json::Value,
     },
-    /// One of its Raft groups beside the first did so: the first one's tell theirs without this.
+    /// An observation of one of the node's additional Raft groups. Observations of group 0 are not
+    /// wrapped.
     Group {
-        /// Which, from 1.
+        /// The number of the group, starting at 1.
         group: u64,
-        /// What it did.
+        /// The observation of that group.
         saw: Box<Observation>,
     },
-    /// A part of the data has come to this group of replicas, or left it.
+    /// A shard arrived at this replica group, or left it.
     Shard {
-        /// Which part.
+        /// The id of the shard.
         shard: u64,
-        /// How often it has moved, and 1.
+        /// The number of times that the shard has moved, plus 1.
         epoch: u64,
-        /// Whether it is here from now on.
+        /// Whether the shard arrived (`true`) or left (`false`).
         here: bool,
-        /// A hash over what it holds.
+        /// A hash of the shard's contents.
         holds: u32,
     },
-    /// After the end: a hash over the whole store of this node, as it stands at `applied`.
+    /// The node's final state, reported at the end of the run.
     Final {
-        /// Up to which index it had applied.
+        /// The last applied log index.
         applied: u64,
-        /// Over the whole store.
+        /// A hash of the whole store.
         hash: u64,
     },
 }
 
 impl Observation {
-    /// What one Raft group of a node sees of this: what it did itself, and what befell the whole node.
-    pub(crate) fn by_group(&self, ours: u64) -> Option<&Observation> {
+    /// Returns the unwrapped observation if it concerns the given Raft group or the whole node.
+    pub(crate) fn for_group(&self, wanted: u64) -> Option<&Observation> {
         match self {
-            Observation::Group { group, saw } => (*group == ours).then_some(saw),
+            Observation::Group {
+                group,
+                saw: observation,
+            } => (*group == wanted).then_some(observation),
             Observation::Booted { .. }
             | Observation::Stopped
             | Observation::Lost { .. }
@@ -284,7 +291,7 @@ impl Observation {
             | Observation::Restored { .. }
             | Observation::Members { .. }
             | Observation::Shard { .. }
-            | Observation::Final { .. } => (ours == 0).then_some(self),
+            | Observation::Final { .. } => (wanted == 0).then_some(self),
         }
     }
 }

@@ -1,45 +1,49 @@
-//! How operations end.
+//! The outcomes of operations.
 
 use crate::{Body, Output};
 
-/// An answer, and its position in the system's own order of all changes, where it tells of one:
-/// for a change, that of itself; else that of the last one that it saw.
+/// The response to a successful operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer<A = Output> {
-    /// What was answered.
+    /// The returned value.
     pub output: A,
-    /// At which position.
+    /// The position in the service's total order of changes, if the service reports one. A write
+    /// has its own position, and a read has that of the last write that it observed.
     pub position: Option<u64>,
 }
 
-/// How an operation ended. The root of every verdict: which error is which is decided in one
-/// function, `squall_rpc::outcome::classify`.
+/// The outcome of an operation.
+///
+/// Every verdict depends on telling `Fail` from `Info` correctly. For gRPC errors,
+/// `squall_rpc::outcome::classify` makes that decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome<A = Output> {
-    /// It happened, between its invocation and its answer.
+    /// The operation took effect between its invocation and its response.
     Ok(Answer<A>),
-    /// It certainly did not happen, and never will.
+    /// The operation did not take effect, and never will.
     Fail(Failure),
-    /// Nobody knows; it may yet happen. Open to the end of the history.
+    /// The outcome is unknown, for the given reason. The operation may take effect at any time
+    /// until the history ends.
     Info(String),
 }
 
-/// Why an operation certainly did not happen.
+/// The reason why an operation certainly had no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// A word that checkers and events may compare: every client has its own, beside those that are constants here.
+    /// A stable code for checkers and events to match on. Clients may define codes in addition to
+    /// the constants on this type.
     pub code: &'static str,
-    /// In the words of whoever refused it.
+    /// The error message.
     pub why: String,
 }
 
 impl Failure {
-    /// A disk is full.
+    /// The code for a write that was rejected because a disk is full.
     pub const NO_SPACE: &'static str = "no-space";
 }
 
 impl<A: Body> Outcome<A> {
-    /// As everybody carries it.
+    /// Erases the service-specific type of the response.
     pub fn untyped(self) -> Outcome {
         match self {
             Outcome::Ok(Answer { output, position }) => Outcome::Ok(Answer {

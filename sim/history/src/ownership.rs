@@ -1,16 +1,17 @@
-//! Who owned what, and from when to when, as a pack reads it from a history.
+//! Periods of ownership, which a pack derives from a history for display.
 
 use crate::SimTime;
 
-/// Something that somebody had for a time: a lock, a part of the data. It is for pictures, and decides nothing.
+/// A period in which a resource, such as a lock or a shard, had one owner. It is shown in reports
+/// and affects no verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ownership {
-    /// What it is, as `lock-1`.
+    /// The resource, such as `lock-1`.
     pub what: String,
-    /// Who had it, as `c3`.
+    /// The owner, such as `c3`.
     pub owner: String,
-    /// From when on.
+    /// The start of the period.
     pub from: SimTime,
-    /// Until when.
+    /// The end of the period.
     pub to: SimTime,
 }

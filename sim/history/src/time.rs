@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-/// A moment of a run, in nanoseconds of virtual time since its start.
+/// A point in virtual time, in nanoseconds since the start of the run.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
@@ -15,15 +15,15 @@ use std::{
 pub struct SimTime(pub u64);
 
 impl SimTime {
-    /// Later than every moment of every run.
+    /// A time later than any that occurs in a run.
     pub const MAX: SimTime = SimTime(u64::MAX);
 
-    /// Seconds, for people.
+    /// Returns the time in seconds.
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / 1e9
     }
 
-    /// `self - earlier`, zero when `earlier` is later.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later than `self`.
     pub fn since(self, earlier: SimTime) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -60,7 +60,7 @@ impl fmt::Display for SimTime {
     }
 }
 
-/// A duration in words: `4 s`, `1.5 s`, `250 ms`, `3.2 ms`, `40 µs`, to four digits.
+/// Formats a duration with up to four significant digits, such as `1.5 s`, `250 ms` or `40 µs`.
 pub fn in_words(duration: Duration) -> String {
     let nanos = duration.as_nanos() as f64;
     let (unit, name) = [(1e9, "s"), (1e6, "ms"), (1e3, "µs")]
@@ -80,7 +80,7 @@ pub fn in_words(duration: Duration) -> String {
         &text
     };
     if nanos == 0.0 {
-        "no time".to_string()
+        "0 s".to_string()
     } else {
         format!("{text} {name}")
     }
@@ -91,9 +91,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_in_words() {
+    fn formats_durations() {
         for (nanos, text) in [
-            (0, "no time"),
+            (0, "0 s"),
             (40, "40 ns"),
             (40_000, "40 µs"),
             (3_200_000, "3.2 ms"),

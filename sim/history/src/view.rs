@@ -1,4 +1,4 @@
-//! What a checker may see of a history: everything but the effects.
+//! The view of a history that checkers receive, which omits the effects of faults.
 
 use crate::{
     ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
@@ -11,40 +11,40 @@ use std::{
     fmt::{Debug, Formatter},
 };
 
-/// How an operation ended, as far as the client saw.
+/// The completion of an operation, as its client observed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OpEnd<A = Output> {
-    /// It happened before this moment, with this answer.
+    /// The operation succeeded, and this response arrived at this time.
     Ok(SimTime, A),
-    /// It certainly did not happen.
+    /// The operation failed at this time, and certainly had no effect.
     Fail(SimTime),
-    /// Unknown, or never answered: it may happen at any time after its invocation.
+    /// The outcome is unknown. The operation may take effect at any time after its invocation.
     Open,
 }
 
-/// One operation, from its invocation to its end.
+/// An operation, with its invocation and completion paired up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CompletedOp<O = Op, A = Output> {
-    /// Its id.
+    /// The id of the operation.
     pub id: OpId,
-    /// Who asked.
+    /// The invoking client.
     pub client: ClientId,
-    /// What was asked.
+    /// The request.
     pub ask: O,
-    /// When.
+    /// The time of the invocation.
     pub invoked: SimTime,
-    /// Where in the history it was invoked (entry ordinal): breaks ties of time.
+    /// The index of the invocation in the history. It orders entries that have the same time.
     pub invoked_at: usize,
-    /// Where in the history it was answered; `usize::MAX` while open.
+    /// The index of the completion in the history, or `usize::MAX` if the outcome is unknown.
     pub ended_at: usize,
-    /// How it ended.
+    /// The outcome.
     pub end: OpEnd<A>,
-    /// The position that its answer told, if any.
+    /// The position in the service's order of changes, if the response has one.
     pub position: Option<u64>,
 }
 
 impl<O, A> CompletedOp<O, A> {
-    /// Its answer, if it happened for certain.
+    /// Returns the response if the operation succeeded.
     pub fn output(&self) -> Option<&A> {
         if let OpEnd::Ok(_, output) = &self.end {
             Some(output)
@@ -54,13 +54,13 @@ impl<O, A> CompletedOp<O, A> {
     }
 }
 
-/// A history without its effects: the only thing that a checker is given.
+/// A history without its effects. This is a checker's only input.
 pub struct View<'h, O = Op, A = Output, H = StreamEvent> {
     entries: &'h [Entry<O, A, H>],
-    /// Put together when somebody asks for them first.
+    /// The paired operations, computed on first use.
     ops: OnceCell<Vec<CompletedOp<O, A>>>,
-    /// The history as its service's pack knows it.
-    of_pack: OnceCell<Box<dyn Any + Send>>,
+    /// The pack's cached representation of the history. See [`View::once`].
+    pack_cache: OnceCell<Box<dyn Any + Send>>,
 }
 
 impl<O: Debug, A: Debug, H: Debug> Debug for View<'_, O, A, H> {
@@ -70,29 +70,31 @@ impl<O: Debug, A: Debug, H: Debug> Debug for View<'_, O, A, H> {
 }
 
 impl View<'_> {
-    /// What a pack makes of this history, without its effects. It is made once, and asked for by each of its checkers.
+    /// Returns a value that is computed by `make` on the first call and then cached.
+    ///
+    /// A pack uses this to share one typed representation of the history among its checkers.
     ///
     /// # Panics
-    /// When two packs judge one history.
+    /// Panics if an earlier call cached a different type, as when two packs check one view.
     pub fn once<T: Send + 'static>(&self, make: impl FnOnce() -> T) -> &T {
-        self.of_pack
+        self.pack_cache
             .get_or_init(|| Box::new(make()))
             .downcast_ref()
-            .expect("one pack judges a history")
+            .expect("a view caches values of only one type")
     }
 }
 
 impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
-    /// The view of a history.
+    /// Creates a view of `entries`.
     pub fn new(entries: &'h [Entry<O, A, H>]) -> View<'h, O, A, H> {
         View {
             entries,
             ops: OnceCell::new(),
-            of_pack: OnceCell::new(),
+            pack_cache: OnceCell::new(),
         }
     }
 
-    /// Every line but the effects, with its ordinal.
+    /// Returns all entries except effects, each with its index in the history.
     pub fn entries(&self) -> impl Iterator<Item = (usize, &'h Entry<O, A, H>)> + use<'h, O, A, H> {
         self.entries
             .iter()
@@ -100,38 +102,43 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
             .filter(|(_, e)| !matches!(e.what, EntryKind::Effect(_)))
     }
 
-    /// What nodes were seen to do, in order.
+    /// Returns the observations of all nodes, in order.
     pub fn observations(
         &self,
     ) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
         self.entries.iter().filter_map(|e| match &e.what {
-            EntryKind::Node { node, saw } => Some((e.t, *node, saw)),
+            EntryKind::Node {
+                node,
+                saw: observation,
+            } => Some((e.t, *node, observation)),
             _ => None,
         })
     }
 
-    /// The groups of replicas that nodes told of, and group 0.
+    /// Returns the numbers of the replica groups that nodes reported. Group 0 is always included.
     pub fn groups(&self) -> BTreeSet<u64> {
-        let told = self.observations().filter_map(|(_, _, saw)| {
-            if let Observation::Group { group, .. } = saw {
+        let reported = self.observations().filter_map(|(_, _, observation)| {
+            if let Observation::Group { group, .. } = observation {
                 Some(*group)
             } else {
                 None
             }
         });
-        told.chain([0]).collect()
+        reported.chain([0]).collect()
     }
 
-    /// What a group of replicas was seen to do on each node, and what befell the nodes, in order.
+    /// Returns the observations that concern one replica group or a whole node, in order.
     pub fn observations_of(
         &self,
         group: u64,
     ) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
         self.observations()
-            .filter_map(move |(at, node, saw)| Some((at, node, saw.by_group(group)?)))
+            .filter_map(move |(at, node, observation)| {
+                Some((at, node, observation.for_group(group)?))
+            })
     }
 
-    /// Everything that was asked, in order.
+    /// Returns the requests of all operations, in invocation order.
     pub fn asks(&self) -> impl Iterator<Item = &'h O> + use<'h, O, A, H> {
         self.entries.iter().filter_map(|e| {
             if let EntryKind::Invoke { ask, .. } = &e.what {
@@ -142,8 +149,8 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
         })
     }
 
-    /// What clients heard while an operation lasted, in order: where in the history, when, in which
-    /// operation, what.
+    /// Returns the stream events that clients received, in order, as (history index, time,
+    /// operation, event).
     pub fn heard(&self) -> impl Iterator<Item = (usize, SimTime, OpId, &'h H)> + use<'h, O, A, H> {
         self.entries
             .iter()
@@ -154,22 +161,24 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
             })
     }
 
-    /// The last membership that was told: the nodes of the run that vote, and that only learn. `None`
-    /// where nobody told of any.
+    /// Returns the voters and learners of the latest membership, or `None` if no node reported one.
     pub fn members(&self) -> Option<(&'h [NodeId], &'h [NodeId])> {
-        let told = self.observations().filter_map(|(_, _, saw)| match saw {
-            Observation::Members {
-                index,
-                voters,
-                learners,
-            } => Some((*index, (&voters[..], &learners[..]))),
-            _ => None,
-        });
-        told.max_by_key(|(index, _)| *index)
+        let reported = self
+            .observations()
+            .filter_map(|(_, _, observation)| match observation {
+                Observation::Members {
+                    index,
+                    voters,
+                    learners,
+                } => Some((*index, (&voters[..], &learners[..]))),
+                _ => None,
+            });
+        reported
+            .max_by_key(|(index, _)| *index)
             .map(|(_, members)| members)
     }
 
-    /// Whether the run came to its end in good order.
+    /// Returns whether the history is complete, meaning that its last entry is [`EntryKind::End`].
     pub fn ended(&self) -> bool {
         matches!(
             self.entries.last(),
@@ -180,12 +189,12 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
         )
     }
 
-    /// Every operation with its end, in order of invocation.
+    /// Returns all operations with their outcomes, in invocation order.
     pub fn ops(&self) -> &[CompletedOp<O, A>] {
         self.ops.get_or_init(|| self.to_ops())
     }
 
-    /// The same, made anew: for a caller that changes them.
+    /// Like [`View::ops`], but builds a new vector that the caller can modify.
     pub fn to_ops(&self) -> Vec<CompletedOp<O, A>> {
         let mut ops: Vec<CompletedOp<O, A>> = Vec::with_capacity(self.asks().count());
         let mut open: Lookup<OpId, usize> = Lookup::default();
@@ -225,7 +234,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
                     continue;
                 }
             };
-            // It ends once.
+            // Only the first completion of an operation counts.
             if let Some(slot) = open.remove(id) {
                 if end != OpEnd::Open {
                     ops[slot].ended_at = at;

@@ -1,10 +1,11 @@
-//! `available`: clients never wait longer than `available.max_gap` without a successful operation, from the first success until the heal
-//! or the end of the load.
+//! The `available` checker: clients never wait longer than `available.max_gap` without a successful
+//! operation, from the first success until the heal or the end of the load.
 //!
-//! A success of any client ends an outage, and time without a pending request does not count. An operation that blocks by design, such as
-//! a lock wait or a stream, counts as pending only if it failed without having received anything.
+//! A success of any client ends an outage, and time without a pending request does not count. An
+//! operation that blocks by design, such as a lock wait or a stream, counts as pending only if it
+//! failed without having received anything.
 
-use crate::{Checker, Verdict, leaderless::never_had_a_leader};
+use crate::{Checker, Verdict, leaderless::no_leader_hint};
 use squall_collections::LookupSet;
 use squall_history::{EntryKind, Op, OpEnd, OpId, SimTime, Until, View, in_words};
 use std::time::Duration;
@@ -14,27 +15,28 @@ pub(crate) const CHECKER: Checker = Checker {
     client_side: false,
     prefix: true,
     about: "an operation succeeds at least every `available.max_gap` of the scenario",
-    applies: &|view| promise(view).is_some(),
+    applies: &|view| requirement(view).is_some(),
     check: &check,
 };
 
-fn promise(view: &View<'_>) -> Option<(Duration, Until)> {
+fn requirement(view: &View<'_>) -> Option<(Duration, Until)> {
     view.entries().find_map(|(_, e)| match &e.what {
         EntryKind::Available { max_gap, until } => Some((Duration::from_nanos(*max_gap), *until)),
         _ => None,
     })
 }
 
-/// Whether the operation only receives a stream of events.
+/// Returns whether the operation only receives a stream of events.
 fn is_stream(op: &Op) -> bool {
     !op.max_duration().is_zero() && !op.may_write()
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let Some((max_gap, until)) = promise(view) else {
+    let Some((max_gap, until)) = requirement(view) else {
         return Verdict::Unknown("the scenario does not set `available`".to_string());
     };
-    // A node without a quorum can still open a stream, which must not hide an outage of the other operations.
+    // A node without a quorum can still open a stream, which must not hide an outage of the other
+    // operations.
     match check_ops(view, max_gap, until, |op| !is_stream(op)) {
         Verdict::Valid | Verdict::Unknown(_) if view.asks().any(is_stream) => {
             check_ops(view, max_gap, until, |_| true)
@@ -48,9 +50,9 @@ fn check(view: &View<'_>) -> Verdict {
 struct Outage {
     start: Option<SimTime>,
     end: SimTime,
-    /// The part of it in which a request was pending.
+    /// The total time in which a request was pending.
     waited: Duration,
-    /// When `waited` first exceeded the limit.
+    /// The time at which `waited` first exceeded the limit.
     exceeded: Option<SimTime>,
 }
 
@@ -73,7 +75,8 @@ impl Outage {
         };
         let (waited, max_gap) = (in_words(self.waited), in_words(max_gap));
         format!(
-            "no operation succeeded for {at_least}{waited} (from {start} to {end}{idle}); `available.max_gap` is {max_gap}"
+            "no operation succeeded for {at_least}{waited} (from {start} to {end}{idle}); \
+             `available.max_gap` is {max_gap}"
         )
     }
 }
@@ -86,7 +89,8 @@ fn check_ops(
     include: fn(&Op) -> bool,
 ) -> Verdict {
     let opened: LookupSet<OpId> = view.heard().map(|(_, _, op, _)| op).collect();
-    // The operations whose duration counts as waiting, and those whose first response is still to come.
+    // `counted` holds the operations whose duration counts as waiting. `unserved` holds those that
+    // have not received a first response.
     let (mut counted, mut unserved) = (LookupSet::default(), LookupSet::default());
     for op in view.ops().iter().filter(|op| include(&op.ask)) {
         unserved.insert(op.id);
@@ -108,7 +112,8 @@ fn check_ops(
         }
         match (&entry.what, until) {
             (EntryKind::Invoke { op, .. }, _) => pending += u32::from(counted.contains(op)),
-            // A stream is served when it first receives something. Its end only means that its time is up.
+            // A stream is served when it first receives something. Its end only means that its time
+            // is up.
             (EntryKind::Ok { op, .. } | EntryKind::Heard { op, .. }, _)
                 if unserved.contains(op) =>
             {
@@ -134,10 +139,18 @@ fn check_ops(
                 return match served {
                     true => Verdict::Valid,
                     false if outage.waited > max_gap => {
-                        let text = format!("no operation succeeded before {}{}", entry.t, never_had_a_leader(view));
+                        let text = format!(
+                            "no operation succeeded before {}{}",
+                            entry.t,
+                            no_leader_hint(view)
+                        );
                         Verdict::invalid("never-available", entry.t, text)
                     }
-                    false => Verdict::Unknown("no operation succeeded, and clients waited for less than `available.max_gap`".to_string()),
+                    false => Verdict::Unknown(
+                        "no operation succeeded, and clients waited for less than \
+                             `available.max_gap`"
+                            .to_string(),
+                    ),
                 };
             }
             _ => {}
@@ -156,29 +169,30 @@ mod tests {
     use super::*;
     use squall_history::{ClientId, Entry, StreamEvent, Untyped};
 
-    /// Operations as (asked, answered); an answer of 0 never comes.
-    fn verdict(promised: Option<u64>, ops: &[(u64, u64)], until: Until) -> &'static str {
+    /// Checks operations given as (invocation time, response time). A response time of 0 means no
+    /// response.
+    fn verdict(bound: Option<u64>, ops: &[(u64, u64)], until: Until) -> &'static str {
         let line = |t, what| Entry {
             t: SimTime(t),
             what,
         };
-        let mut history: Vec<Entry> = promised
+        let mut history: Vec<Entry> = bound
             .map(|max_gap| line(0, EntryKind::Available { max_gap, until }))
             .into_iter()
             .collect();
-        for (i, (asked, answered)) in ops.iter().enumerate() {
+        for (i, (invoked, completed)) in ops.iter().enumerate() {
             let op = OpId(i as u64 + 1);
             history.push(line(
-                *asked,
+                *invoked,
                 EntryKind::Invoke {
                     client: ClientId(1),
                     op,
                     ask: Untyped("get".into()).into(),
                 },
             ));
-            if *answered > 0 {
+            if *completed > 0 {
                 history.push(line(
-                    *answered,
+                    *completed,
                     EntryKind::Ok {
                         op,
                         output: Untyped("got".into()).into(),
@@ -200,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_gaps() {
+    fn only_long_gaps_with_pending_requests_are_invalid() {
         assert_eq!(
             verdict(Some(40), &[(10, 30), (30, 60), (60, 90)], Until::Heal),
             "valid"
@@ -212,17 +226,17 @@ mod tests {
         assert_eq!(
             verdict(Some(40), &[(10, 30), (31, 0)], Until::Heal),
             "invalid",
-            "asked, and never answered"
+            "the last operation never gets a response"
         );
         assert_eq!(
             verdict(Some(40), &[(10, 30), (80, 90)], Until::Heal),
             "valid",
-            "nobody asked in between"
+            "no request was pending during the gap"
         );
         assert_eq!(
             verdict(Some(40), &[(10, 30)], Until::FinalReads),
             "valid",
-            "nor after"
+            "no request was pending after the last success"
         );
         assert_eq!(
             verdict(Some(40), &[(10, 30), (95, 0)], Until::FinalReads),
@@ -231,17 +245,17 @@ mod tests {
         assert_eq!(
             verdict(Some(40), &[(10, 90)], Until::Heal),
             "valid",
-            "it begins with the first success"
+            "the period starts at the first success"
         );
         assert_eq!(
             verdict(Some(40), &[(10, 0)], Until::Heal),
             "invalid",
-            "never"
+            "no operation ever succeeded"
         );
         assert_eq!(
             verdict(Some(40), &[], Until::Heal),
             "unknown",
-            "nobody asked"
+            "there were no operations"
         );
         assert_eq!(verdict(None, &[(1, 2)], Until::Heal), "unknown");
         assert!(!(CHECKER.applies)(&View::new(&[])));
@@ -270,9 +284,10 @@ mod tests {
         }
     }
 
-    /// Operations as (verb, invoked, ended, outcome) in seconds, after one successful put. The limit is 3 s and the heal is at 20 s.
-    /// The outcome `opened` is a stream that receives something at once and later ends normally.
-    fn check_story(ops: &[(&'static str, u64, u64, &str)]) -> Verdict {
+    /// Checks operations given as (verb, invoked, ended, outcome) in seconds, after one successful
+    /// put. The limit is 3 s and the heal is at 20 s. The outcome `opened` is a stream that
+    /// receives something at once and later ends normally.
+    fn check_script(ops: &[(&'static str, u64, u64, &str)]) -> Verdict {
         let line = |t: u64, what| Entry {
             t: SimTime(t * 1_000_000_000),
             what,
@@ -361,7 +376,7 @@ mod tests {
                 "invalid",
             ),
         ] {
-            assert_eq!(check_story(ops).word(), expect, "{ops:?}");
+            assert_eq!(check_script(ops).word(), expect, "{ops:?}");
         }
     }
 
@@ -372,9 +387,9 @@ mod tests {
             ("info", "for at least 20 s"),
         ] {
             let Verdict::Invalid(witness) =
-                check_story(&[("put", 2, 6, "info"), ("put", 6, 22, last)])
+                check_script(&[("put", 2, 6, "info"), ("put", 6, 22, last)])
             else {
-                panic!("an outage")
+                panic!("expected a violation")
             };
             assert!(witness.summary.contains(expect), "{}", witness.summary);
             assert_eq!(witness.at, SimTime(6_000_000_000));

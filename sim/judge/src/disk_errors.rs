@@ -1,20 +1,21 @@
-//! Whose disk was damaged, and who was told errors by it since it was started: they may refuse to go on.
+//! Tracks disk faults, which make it acceptable for a node to exit with an error.
 
 use squall_collections::LookupSet;
 use squall_history::{DiskHealth, NodeId, Observation};
 
-/// What is known of the disks, up to some line of a history.
+/// The disk faults observed so far in a history.
 #[derive(Default)]
 pub(crate) struct DiskErrors {
     damaged: LookupSet<NodeId>,
-    /// Whose accesses fail now, and whose did at any time since the process started.
+    /// The nodes whose disks currently return errors.
     failing: LookupSet<NodeId>,
+    /// The nodes whose disks have returned errors at any time since their last boot.
     failed: LookupSet<NodeId>,
 }
 
 impl DiskErrors {
-    pub(crate) fn observe(&mut self, node: NodeId, saw: &Observation) {
-        match saw {
+    pub(crate) fn observe(&mut self, node: NodeId, observation: &Observation) {
+        match observation {
             Observation::Disk {
                 disk: DiskHealth::Damaged,
             } => _ = self.damaged.insert(node),
@@ -34,13 +35,13 @@ impl DiskErrors {
         }
     }
 
-    /// Whether an access of its process may have failed.
+    /// Returns whether the node's current process may have seen a disk error.
     pub(crate) fn has_failed(&self, node: NodeId) -> bool {
         self.failed.contains(&node)
     }
 
-    /// Whether it may refuse to go on.
-    pub(crate) fn excuse(&self, node: NodeId) -> bool {
+    /// Returns whether a disk fault justifies a fatal exit of the node.
+    pub(crate) fn justifies_exit(&self, node: NodeId) -> bool {
         self.damaged.contains(&node) || self.has_failed(node)
     }
 }

@@ -1,22 +1,26 @@
-//! The judgement of a run: every checker's verdict, and the facts beside them.
+//! Runs all checkers on a history and collects their verdicts.
 
 use crate::{Checker, Judgement, Verdict, check_all, every, merge};
 use squall_history::{Entry, Facts, View};
 
-/// A run, judged.
+/// The verdicts and statistics of one run.
 #[derive(Clone, Debug)]
 pub struct Judged {
-    /// Each checker's verdict, in the order of reports.
+    /// Each checker's name and verdict, in report order.
     pub verdicts: Vec<(&'static str, Verdict)>,
-    /// The checkers that judged nothing, because this history has nothing of theirs.
+    /// The checkers that had nothing to check in this history.
     pub not_applicable: Vec<&'static str>,
-    /// What its history says besides.
+    /// The run's statistics.
     pub facts: Facts,
 }
 
-/// Judges a history by every checker that applies, or by those that are named here; its service's pack has these of its `own`.
+/// Checks a history with every applicable checker, or with those named in `only` if it is not
+/// empty.
 ///
-/// A checker that is named and has nothing to judge proves nothing: if none of them has, each says `unknown`.
+/// `own` lists the pack's checkers, which run before the service-independent ones. If none of the
+/// named checkers applies, their verdicts are `unknown`, because nothing was verified.
+///
+/// See the [crate documentation](crate) for an example.
 pub fn judge(history: &[Entry], only: &[String], own: &'static [Checker]) -> Judged {
     let view = View::new(history);
     let mut verdicts = check_all(&view, only, own);
@@ -31,13 +35,13 @@ pub fn judge(history: &[Entry], only: &[String], own: &'static [Checker]) -> Jud
     not_applicable.retain(|name| {
         !verdicts
             .iter()
-            .any(|(judged, verdict)| judged == name && matches!(verdict, Verdict::Invalid(_)))
+            .any(|(checked, verdict)| checked == name && matches!(verdict, Verdict::Invalid(_)))
     });
     match verdicts
         .iter()
         .all(|(name, _)| not_applicable.contains(name))
     {
-        true => not_applicable.retain(|name| verdicts.iter().all(|(judged, _)| judged != name)),
+        true => not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name)),
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
     }
     Judged {
@@ -48,12 +52,12 @@ pub fn judge(history: &[Entry], only: &[String], own: &'static [Checker]) -> Jud
 }
 
 impl Judged {
-    /// The worst verdict.
+    /// Returns the worst verdict.
     pub fn judgement(&self) -> Judgement {
         merge(self.verdicts.iter().map(|(_, verdict)| verdict))
     }
 
-    /// The checkers that found a violation.
+    /// Returns the names of the checkers that found a violation.
     pub fn violated(&self) -> Vec<&'static str> {
         self.verdicts
             .iter()
@@ -62,15 +66,16 @@ impl Judged {
             .collect()
     }
 
-    /// The history had to be cut off: nobody knows what is missing.
+    /// Adds an `unknown` verdict to record that the history was truncated at its size limit.
     pub fn is_cut_off(&mut self) {
         self.verdicts.push((
             "history",
-            Verdict::Unknown("the history had to be cut off: it was too long".into()),
+            Verdict::Unknown("the history was truncated because it was too long".into()),
         ));
     }
 
-    /// The run was stopped at its first violation: what is undecided is so for that.
+    /// Replaces the reason of every `unknown` verdict, to record that the run was stopped at its
+    /// first violation.
     pub fn is_stopped(&mut self) {
         let undecided = self
             .verdicts

@@ -2,11 +2,12 @@
 
 use squall_history::{Observation, Role, View};
 
-/// A clause to append to a violation's message if nodes reported their roles and none was ever the leader. Otherwise empty.
-pub(crate) fn never_had_a_leader(view: &View<'_>) -> &'static str {
+/// Returns a hint to append to a violation's message if nodes reported their roles but none became
+/// the leader. Otherwise returns an empty string.
+pub(crate) fn no_leader_hint(view: &View<'_>) -> &'static str {
     let roles = || {
-        view.observations().filter_map(|(_, _, saw)| {
-            if let Observation::Role { role, .. } = saw {
+        view.observations().filter_map(|(_, _, observation)| {
+            if let Observation::Role { role, .. } = observation {
                 Some(*role)
             } else {
                 None
@@ -15,7 +16,8 @@ pub(crate) fn never_had_a_leader(view: &View<'_>) -> &'static str {
     };
     match roles().next().is_some() && roles().all(|role| role != Role::Leader) {
         true => {
-            ": the cluster never elected a leader. Check that the election timeout is well above a round trip plus a disk sync"
+            ": the cluster never elected a leader. Check that the election timeout is well above a \
+             round trip plus a disk sync"
         }
         false => "",
     }
@@ -49,7 +51,7 @@ mod tests {
                 })
                 .collect();
             assert_eq!(
-                never_had_a_leader(&View::new(&history)).contains("never elected a leader"),
+                no_leader_hint(&View::new(&history)).contains("never elected a leader"),
                 reported,
                 "{roles:?}"
             );

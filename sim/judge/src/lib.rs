@@ -1,7 +1,41 @@
-//! Checkers: each decides one promise, from what clients and nodes observed.
+//! The checker interface, and the checkers that apply to any service.
 //!
-//! **Architecture Invariant:** a checker sees a [`View`]: no plan, no effects. It
-//! says `valid`, `invalid` with a witness, or `unknown` with a reason; never nothing, never by default.
+//! A [`Checker`] tests one property of a history and returns a [`Verdict`]: `valid`, `invalid` with
+//! a [`Witness`], or `unknown` with a reason. It receives only a [`View`], so it cannot depend on
+//! the plan or on the effects of faults. A checker that cannot decide must return `unknown`.
+//!
+//! [`judge()`] runs checkers on a history, and [`by_model`] checks linearizability against a
+//! sequential model.
+//!
+//! # Writing a checker
+//!
+//! ```
+//! use squall_history::{Entry, EntryKind, NodeId, Observation, SimTime, View};
+//! use squall_judge::{Checker, Verdict, judge};
+//!
+//! fn check_no_stops(view: &View<'_>) -> Verdict {
+//!     for (at, node, observation) in view.observations() {
+//!         if *observation == Observation::Stopped {
+//!             return Verdict::invalid("stopped", at, format!("{node} stopped"));
+//!         }
+//!     }
+//!     Verdict::Valid
+//! }
+//!
+//! static CHECKERS: &[Checker] = &[Checker {
+//!     name: "no-stops",
+//!     about: "no node ever stops",
+//!     client_side: false,
+//!     prefix: true,
+//!     applies: &|view| view.observations().next().is_some(),
+//!     check: &check_no_stops,
+//! }];
+//!
+//! let stop = EntryKind::Node { node: NodeId(1), saw: Observation::Stopped };
+//! let history = [stop, EntryKind::End].map(|what| Entry { t: SimTime(5), what });
+//! let results = judge(&history, &[], CHECKERS);
+//! assert_eq!(results.violated(), ["no-stops"]);
+//! ```
 
 mod available;
 mod by_index;
@@ -24,30 +58,31 @@ pub use verdict::{Judgement, Verdict, Witness, merge};
 
 use squall_history::View;
 
-/// Whether a checker has anything to decide in a history.
+/// A function that returns whether a checker has anything to check in a history.
 pub type Applies = dyn Fn(&View<'_>) -> bool + Sync;
 
-/// What a checker decides.
+/// A function that checks a history.
 pub type Check = dyn Fn(&View<'_>) -> Verdict + Sync;
 
-/// A checker.
+/// A named check of one property of a history.
 pub struct Checker {
     /// The name that scenarios use.
     pub name: &'static str,
-    /// What it promises, and what it cannot see.
+    /// A one-line description of the property and of the checker's limits.
     pub about: &'static str,
-    /// Whether what clients saw is all that it needs, so that it can judge a cluster that really runs.
+    /// Whether the checker needs only the clients' operations, so that it also applies to
+    /// recordings of real clusters.
     pub client_side: bool,
-    /// Whether what it finds invalid in the beginning of a history stays so, whatever comes after. (What it finds valid there may
-    /// not.)
+    /// Whether a violation in a prefix of a history is a violation of the whole history. A valid
+    /// prefix implies nothing.
     pub prefix: bool,
-    /// Whether it has anything to decide in this history.
+    /// Returns whether the history has anything for this checker to check.
     pub applies: &'static Applies,
-    /// Decides.
+    /// Checks the history.
     pub check: &'static Check,
 }
 
-/// The promises of any service, in the order of reports.
+/// The service-independent checkers, in report order.
 pub static GENERAL: &[Checker] = &[
     replicas_equal::CHECKER,
     liveness::CHECKER,
@@ -57,13 +92,16 @@ pub static GENERAL: &[Checker] = &[
     no_panic::CHECKER,
 ];
 
-/// Every checker of a service whose pack has these, in the order of reports.
+/// Returns a pack's checkers followed by the service-independent ones, which is the report order.
 pub fn every(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {
     own.iter().chain(GENERAL)
 }
 
-/// The violations that a history which is still being made shows already, of every checker that applies, or of those among them
-/// that are named here. Up to its final reads: from there on, only the end tells.
+/// Returns the violations that an unfinished history already proves.
+///
+/// This runs the applicable [`prefix`](Checker::prefix) checkers, restricted to those in `only` if
+/// it is not empty. Use it only before the final reads, which can be checked only once they are
+/// complete.
 pub fn violations_so_far(
     view: &View<'_>,
     only: &[String],
@@ -83,36 +121,36 @@ pub fn violations_so_far(
     every(own).filter(wanted).filter_map(found).collect()
 }
 
-/// The verdicts of every checker that applies, or of those among them that are named here. A history
-/// that was cut off is `unknown`, where what there is of it is not `invalid` whatever may come.
+/// Returns the verdict of every applicable checker, or of those named in `only` if it is not empty.
+///
+/// For a truncated history, a verdict is `unknown` unless a [`prefix`](Checker::prefix) checker
+/// finds a violation.
 pub fn check_all(
     view: &View<'_>,
     only: &[String],
     own: &'static [Checker],
 ) -> Vec<(&'static str, Verdict)> {
     check_each(view, only, own)
-        .map(|(name, judge)| (name, judge()))
+        .map(|(name, run_check)| (name, run_check()))
         .collect()
 }
 
-/// The same, one by one: a checker judges when its verdict is asked for.
+/// Like [`check_all`], but lazy. Each item is a checker's name and a closure that runs the checker.
 pub fn check_each<'a>(
     view: &'a View<'_>,
     only: &'a [String],
     own: &'static [Checker],
 ) -> impl Iterator<Item = (&'static str, impl FnOnce() -> Verdict + 'a)> + 'a {
     let ended = view.ended();
-    let judge = move |checker: &Checker| match (checker.check)(view) {
-        // It was asked for by name: that it had nothing to do is no proof.
+    let run_check = move |checker: &Checker| match (checker.check)(view) {
+        // The checker was requested by name, but having nothing to check proves nothing.
         Verdict::Valid if !(checker.applies)(view) => {
-            Verdict::Unknown("not applicable: there was nothing for it to judge".to_string())
+            Verdict::Unknown("not applicable: there was nothing to check".to_string())
         }
-        Verdict::Valid if !ended => {
-            Verdict::Unknown("the history does not come to its end".to_string())
-        }
-        // What only the end tells is not told by its absence.
+        Verdict::Valid if !ended => Verdict::Unknown("the history is truncated".to_string()),
+        // The missing entries might have satisfied a checker that needs the whole history.
         Verdict::Invalid(_) if !ended && !checker.prefix => {
-            Verdict::Unknown("the history does not come to its end".to_string())
+            Verdict::Unknown("the history is truncated".to_string())
         }
         verdict => verdict,
     };
@@ -122,7 +160,7 @@ pub fn check_each<'a>(
     };
     every(own)
         .filter(wanted)
-        .map(move |checker| (checker.name, move || judge(checker)))
+        .map(move |checker| (checker.name, move || run_check(checker)))
 }
 
 #[cfg(test)]
@@ -131,7 +169,7 @@ mod tests {
     use squall_history::{ClientId, Entry, EntryKind, NodeId, OpId, SimTime, Untyped};
 
     #[test]
-    fn a_checker_that_is_named_and_has_nothing_to_judge_proves_nothing() {
+    fn named_checker_with_nothing_to_check_is_unknown() {
         let history = [Entry {
             t: SimTime(1),
             what: EntryKind::End,
@@ -145,14 +183,14 @@ mod tests {
                 "{name}"
             );
         }
-        let judged = judge(&history, &[], &[]);
-        assert!(judged.verdicts.iter().all(|(name, _)| *name != "available"));
-        assert!(judged.not_applicable.contains(&"available"), "{judged:?}");
+        let result = judge(&history, &[], &[]);
+        assert!(result.verdicts.iter().all(|(name, _)| *name != "available"));
+        assert!(result.not_applicable.contains(&"available"), "{result:?}");
         let named = judge(&history, &["available".to_string()], &[]);
         assert_eq!(
             (named.judgement(), named.not_applicable),
             (Judgement::Unknown, vec![]),
-            "nothing was judged"
+            "nothing was checked"
         );
         let stopped = Entry {
             t: SimTime(1),
@@ -168,26 +206,26 @@ mod tests {
                 what: EntryKind::End,
             },
         ];
-        let beside = judge(
+        let mixed = judge(
             &history,
             &["available".to_string(), "no-panic".to_string()],
             &[],
         );
         assert_eq!(
-            (beside.judgement(), beside.not_applicable),
+            (mixed.judgement(), mixed.not_applicable),
             (Judgement::Valid, vec!["available"]),
-            "the other one was kept"
+            "the applicable checker decides the verdict"
         );
     }
 
     #[test]
-    fn what_only_the_end_tells_is_unknown_without_it() {
+    fn non_prefix_violation_is_unknown_in_truncated_history() {
         let ask = |client, op| EntryKind::Invoke {
             client: ClientId(client),
             op: OpId(op),
             ask: Untyped("get".into()).into(),
         };
-        let whats = [
+        let kinds = [
             EntryKind::Healed {
                 within: 100,
                 nodes: vec![NodeId(1)],
@@ -200,7 +238,7 @@ mod tests {
                 position: None,
             },
         ];
-        let mut history: Vec<Entry> = whats
+        let mut history: Vec<Entry> = kinds
             .into_iter()
             .map(|what| Entry {
                 t: SimTime(1),
@@ -215,7 +253,7 @@ mod tests {
         assert_eq!(
             word(&history),
             "unknown",
-            "cut off while one is not served yet"
+            "the history ends before c2 is served"
         );
         history.push(Entry {
             t: SimTime(200),

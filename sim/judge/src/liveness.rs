@@ -1,6 +1,7 @@
-//! `liveness`: within a bound after the heal, every client is served, a write succeeds, and every running replica catches up.
+//! The `liveness` checker: within a bound after the heal, every client is served, a write succeeds,
+//! and every running replica catches up.
 
-use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::never_had_a_leader};
+use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint};
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
     ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, OpId, SimTime, View,
@@ -15,8 +16,9 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "liveness",
     client_side: false,
     prefix: false,
-    about: "once the faults are over, every client is served again in time, writes are, too, and every replica catches up",
-    // Of a cluster that really runs nobody tells anything: it was not broken, and is not healed.
+    about: "soon after the faults end, every client is served, a write succeeds and every replica \
+            catches up",
+    // A recording of a real cluster has no observations, no faults and no heal.
     applies: &|view| view.observations().next().is_some(),
     check: &check,
 };
@@ -38,7 +40,7 @@ fn check(view: &View<'_>) -> Verdict {
     if clients.is_empty() {
         return Verdict::Unknown("no client invoked an operation".to_string());
     }
-    let asked = |client: &ClientId| {
+    let invoked = |client: &ClientId| {
         ops.iter()
             .any(|op| op.client == *client && op.invoked >= healed && op.invoked <= deadline)
     };
@@ -49,7 +51,7 @@ fn check(view: &View<'_>) -> Verdict {
                 && matches!(op.end, OpEnd::Ok(at, _) if at <= deadline)
         })
     };
-    if let Some(client) = clients.iter().find(|c| !asked(c)) {
+    if let Some(client) = clients.iter().find(|c| !invoked(c)) {
         return Verdict::Unknown(format!(
             "{client} invoked no operation between the heal and the deadline"
         ));
@@ -60,7 +62,7 @@ fn check(view: &View<'_>) -> Verdict {
         } else {
             "the heal"
         };
-        let cause = never_had_a_leader(view);
+        let cause = no_leader_hint(view);
         let text = format!(
             "{client} was not served within {} of {since} at {last}{cause}",
             in_words(within)
@@ -79,32 +81,36 @@ fn check(view: &View<'_>) -> Verdict {
     }
 }
 
-/// Checks that the `nodes` that ran after the heal are still running, and have all applied the same index.
+/// Checks that the `nodes` that ran after the heal are still running, and have all applied the same
+/// index.
 fn check_replicas(
     view: &View<'_>,
     nodes: Vec<NodeId>,
     within: Duration,
     deadline: SimTime,
 ) -> Verdict {
-    let finals = finals_of(view, 0);
+    let finals = final_states(view, 0);
     if finals.is_empty() {
-        // A service that tells nothing of its log is judged by its clients alone.
-        return match view.observations().any(|(_, _, saw)| tells_of_a_log(saw)) {
+        // For a service that does not report a log, only the clients are checked.
+        return match view
+            .observations()
+            .any(|(_, _, observation)| implies_log(observation))
+        {
             true => Verdict::Unknown("no node reported its final state".to_string()),
             false => Verdict::Valid,
         };
     }
-    // Who was let go meanwhile need not catch up.
+    // A node that was removed from the cluster need not catch up.
     let members = view.members();
     let belongs = |node: &NodeId| {
         members.is_none_or(|(voters, learners)| voters.contains(node) || learners.contains(node))
     };
-    // Whose disk was damaged may stay out for good; if it does not, it is as good as any other.
+    // A node with a damaged disk may stay down. If it runs, it must catch up like any other.
     let damaged: LookupSet<NodeId> = view
         .observations()
-        .filter_map(|(_, node, saw)| {
+        .filter_map(|(_, node, observation)| {
             matches!(
-                saw,
+                observation,
                 Observation::Disk {
                     disk: DiskHealth::Damaged
                 }
@@ -112,15 +118,15 @@ fn check_replicas(
             .then_some(node)
         })
         .collect();
-    let stays_out = |node: &NodeId| damaged.contains(node) && !finals.contains_key(node);
+    let may_stay_down = |node: &NodeId| damaged.contains(node) && !finals.contains_key(node);
     let all: Vec<_> = view
         .groups()
         .into_iter()
-        .map(|group| finals_of(view, group))
+        .map(|group| final_states(view, group))
         .collect();
     for (node, finals) in nodes
         .into_iter()
-        .filter(|node| belongs(node) && !stays_out(node))
+        .filter(|node| belongs(node) && !may_stay_down(node))
         .flat_map(|node| all.iter().map(move |of| (node, of)))
     {
         let most = finals
@@ -132,7 +138,8 @@ fn check_replicas(
             Some((_, applied)) if *applied == most => {}
             Some((at, applied)) => {
                 let text = format!(
-                    "{node} did not catch up within {}: it ended at applied index {applied}, and another node at {most}",
+                    "{node} did not catch up within {}: it ended at applied index {applied}, and \
+                     another node at {most}",
                     in_words(within)
                 );
                 return Verdict::invalid("lagging-replica", *at, text);
@@ -149,7 +156,8 @@ fn check_replicas(
     Verdict::Valid
 }
 
-/// Failure codes that reject one particular request. They do not show that the service cannot write.
+/// Failure codes that reject one particular request. They do not show that the service cannot
+/// write.
 const REJECTIONS: [&str; 5] = [
     "invalid-argument",
     "out-of-range",
@@ -169,7 +177,7 @@ const OUTAGES: [&str; 7] = [
     "internal",
 ];
 
-/// With any other code, a failure that comes sooner than this counts as a rejection of the request.
+/// A failure with any other code counts as a rejection if it arrives within this time.
 const REJECTED_WITHIN: Duration = Duration::from_millis(200);
 
 /// Checks that a write succeeded after `last`, the heal or a later disturbance.
@@ -207,10 +215,11 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
     if latest.invoked >= last + within / 2 {
         let (attempts, cause) = (
             writes.iter().filter(|op| op.invoked >= last).count(),
-            never_had_a_leader(view),
+            no_leader_hint(view),
         );
         let text = format!(
-            "reads succeed, but no write did within {} of the heal at {last} ({attempts} tried){cause}",
+            "reads succeed, but no write did within {} of the heal at {last} ({attempts} \
+             tried){cause}",
             in_words(within)
         );
         return Verdict::invalid("no-writes", deadline, text);
@@ -224,10 +233,11 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
     }
 }
 
-/// Whether a node that saw this has a log, and so a state in the end that can be told.
-fn tells_of_a_log(saw: &Observation) -> bool {
+/// Returns whether the observation shows that the node has a log, and should therefore report a
+/// final state.
+fn implies_log(observation: &Observation) -> bool {
     matches!(
-        saw,
+        observation,
         Observation::Append { .. }
             | Observation::Apply { .. }
             | Observation::Commit { .. }
@@ -235,30 +245,32 @@ fn tells_of_a_log(saw: &Observation) -> bool {
     )
 }
 
-/// The heal; or, if that is later, when the last node gave up for an error that a fault had made: the error belongs to the fault, however
-/// late its process comes to it, and only from then on is nothing wrong any more.
+/// Returns the time of the heal, or of the last exit caused by a disk fault if that is later.
+///
+/// A process may notice a disk error long after the fault, and recovery starts only then.
 fn last_disturbance(view: &View<'_>, healed: SimTime) -> SimTime {
     let (mut disks, mut last) = (DiskErrors::default(), healed);
-    for (at, node, saw) in view.observations() {
-        disks.observe(node, saw);
-        if matches!(saw, Observation::Refused { .. }) && disks.has_failed(node) {
+    for (at, node, observation) in view.observations() {
+        disks.observe(node, observation);
+        if matches!(observation, Observation::Refused { .. }) && disks.has_failed(node) {
             last = last.max(at);
         }
     }
     last
 }
 
-/// How far each node had come in a group of replicas at the end, and when it told so.
-fn finals_of(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)> {
-    let told = view.observations_of(group);
-    told.filter_map(|(at, node, saw)| {
-        if let Observation::Final { applied, .. } = saw {
-            Some((node, (at, *applied)))
-        } else {
-            None
-        }
-    })
-    .collect()
+/// Returns each node's final report for one replica group, as (time, applied index).
+fn final_states(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)> {
+    let observations = view.observations_of(group);
+    observations
+        .filter_map(|(at, node, observation)| {
+            if let Observation::Final { applied, .. } = observation {
+                Some((node, (at, *applied)))
+            } else {
+                None
+            }
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -266,12 +278,12 @@ mod tests {
     use super::*;
     use squall_history::{Entry, OpId, Untyped};
 
-    fn verdict(answered_at: u64, invoked_at: u64, applied: [Option<u64>; 2]) -> &'static str {
+    fn verdict(completed_at: u64, invoked_at: u64, applied: [Option<u64>; 2]) -> &'static str {
         let line = |t, what| Entry {
             t: SimTime(t),
             what,
         };
-        let ask = Untyped("get".into()).into();
+        let request = Untyped("get".into()).into();
         let mut history = vec![
             line(
                 10,
@@ -285,11 +297,11 @@ mod tests {
                 EntryKind::Invoke {
                     client: ClientId(1),
                     op: OpId(1),
-                    ask,
+                    ask: request,
                 },
             ),
             line(
-                answered_at,
+                completed_at,
                 EntryKind::Ok {
                     op: OpId(1),
                     output: Untyped("got".into()).into(),
@@ -312,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_whose_disk_was_damaged_may_stay_out_but_not_lag() {
+    fn node_with_damaged_disk_may_stay_down_but_not_lag() {
         let line = |t, what| Entry {
             t: SimTime(t),
             what,
@@ -376,7 +388,7 @@ mod tests {
         }
     }
 
-    /// Of two clients, what the second one asked after the heal and was told: (asked, answered, whether it happened).
+    /// Each case gives the second client's operation after the heal as (invoked, ended, succeeded).
     #[test]
     fn every_client_must_be_served_not_only_one() {
         let line = |t, what| Entry {
@@ -390,7 +402,7 @@ mod tests {
             (Some((112, 113, true)), "unknown"),
             (None, "unknown"),
         ] {
-            let ask = |client, op| EntryKind::Invoke {
+            let request = |client, op| EntryKind::Invoke {
                 client: ClientId(client),
                 op: OpId(op),
                 ask: Untyped("get".into()).into(),
@@ -401,7 +413,7 @@ mod tests {
                 position: None,
             };
             let mut history = vec![
-                line(1, ask(2, 1)),
+                line(1, request(2, 1)),
                 line(2, got(1)),
                 line(
                     10,
@@ -410,7 +422,7 @@ mod tests {
                         nodes: vec![NodeId(1)],
                     },
                 ),
-                line(20, ask(1, 2)),
+                line(20, request(1, 2)),
                 line(30, got(2)),
                 line(
                     150,
@@ -423,7 +435,7 @@ mod tests {
                     },
                 ),
             ];
-            if let Some((asked, answered, happened)) = second {
+            if let Some((invoked, completed, happened)) = second {
                 let end = if happened {
                     got(3)
                 } else {
@@ -432,7 +444,7 @@ mod tests {
                         why: String::new(),
                     }
                 };
-                history.extend([line(asked, ask(2, 3)), line(answered, end)]);
+                history.extend([line(invoked, request(2, 3)), line(completed, end)]);
                 history.sort_by_key(|e| e.t);
             }
             assert_eq!(check(&View::new(&history)).word(), expect, "{second:?}");
@@ -440,16 +452,15 @@ mod tests {
     }
 
     #[test]
-    fn an_error_of_a_fault_that_is_told_after_the_heal_gives_time_from_then_on_and_another_refusal_does_not()
-     {
+    fn only_exit_caused_by_disk_fault_extends_the_deadline() {
         for (failing, expect) in [(true, "valid"), (false, "invalid")] {
             let line = |t, what| Entry {
                 t: SimTime(t),
                 what,
             };
-            let node = |saw| EntryKind::Node {
+            let node = |observation| EntryKind::Node {
                 node: NodeId(1),
-                saw,
+                saw: observation,
             };
             let mut history = vec![
                 line(
@@ -507,7 +518,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_a_log_and_tells_no_final_state_is_unknown() {
+    fn missing_final_state_is_unknown_for_service_with_log() {
         let line = |t, what| Entry {
             t: SimTime(t),
             what,
@@ -566,17 +577,18 @@ mod tests {
         }
     }
 
-    /// The heal is at 10 ms and the deadline at 1,910 ms. A write is (invoked, ended, `ok`, `info` or a failure code).
+    /// The heal is at 10 ms and the deadline at 1,910 ms. A write is (invoked, ended, `ok`, `info`
+    /// or a failure code).
     #[test]
     fn a_write_must_succeed_after_the_heal() {
         let line = |t: u64, what| Entry {
             t: SimTime(t * 1_000_000),
             what,
         };
-        let ask = |op, ask| EntryKind::Invoke {
+        let request = |op, request| EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
-            ask,
+            ask: request,
         };
         let end = |op, how: &str| match how {
             "ok" => EntryKind::Ok {
@@ -603,9 +615,9 @@ mod tests {
             ((1, 2, "ok"), (1030, 2030, "info"), "invalid"),
             ((20, 1020, "unavailable"), (1030, 2030, "ok"), "valid"),
             ((20, 1020, "ok"), (1030, 2030, "unavailable"), "valid"),
-            // A read-only service may refuse writes at once.
+            // A read-only service may reject writes at once.
             ((20, 30, "no-space"), (1030, 1040, "no-space"), "invalid"),
-            // Rejected requests are no outage, even on slow links.
+            // Rejected requests are not an outage, even on slow links.
             (
                 (20, 620, "out-of-range"),
                 (1030, 1630, "out-of-range"),
@@ -626,12 +638,12 @@ mod tests {
             )];
             for (op, (invoked, ended, how)) in [(1, early), (2, late)] {
                 history.extend([
-                    line(invoked, ask(op, Untyped("put".into()).into())),
+                    line(invoked, request(op, Untyped("put".into()).into())),
                     line(ended, end(op, how)),
                 ]);
             }
             history.extend([
-                line(1500, ask(3, squall_history::Op::new(Get))),
+                line(1500, request(3, squall_history::Op::new(Get))),
                 line(1510, end(3, "ok")),
             ]);
             history.push(line(
@@ -654,17 +666,17 @@ mod tests {
     }
 
     #[test]
-    fn legal_and_illegal_ends() {
+    fn requires_timely_response_and_caught_up_replicas() {
         assert_eq!(verdict(50, 20, [Some(5), Some(5)]), "valid");
         assert_eq!(verdict(111, 20, [Some(5), Some(5)]), "invalid", "too late");
         assert_eq!(
             verdict(50, 9, [Some(5), Some(5)]),
             "unknown",
-            "asked before the heal only"
+            "the only operation was invoked before the heal"
         );
         assert_eq!(verdict(50, 20, [Some(5), Some(4)]), "invalid", "lagging");
         assert_eq!(verdict(50, 20, [Some(5), None]), "invalid", "dead");
-        // A service that tells nothing of itself is judged by its clients.
+        // If no node reports a final state, only the clients are checked.
         assert_eq!(verdict(50, 20, [None, None]), "valid");
         assert_eq!(verdict(111, 20, [None, None]), "invalid");
         assert_eq!(check(&View::new(&[])).word(), "unknown");

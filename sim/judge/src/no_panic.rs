@@ -1,8 +1,8 @@
-//! `no-panic`: no node panicked, and none refused to go on without a reason.
+//! The `no-panic` checker: no node panics, or exits with a fatal error for no good reason.
 //!
-//! A refusal is a node's own word that what it finds on its disk, or in its log, must not be used. It is right
-//! when the disk was damaged, or says no, and wrong otherwise. It cannot see whether a node goes on that should
-//! refuse: what comes of that, the other checkers see.
+//! A node may exit because it cannot trust its disk or its log. This is correct if the disk was
+//! damaged or returned errors, and a violation otherwise. The checker cannot detect a node that
+//! should have exited but continued. Other checkers detect the consequences of that.
 
 use crate::{Checker, Verdict, disk_errors::DiskErrors};
 use squall_history::{Observation, View};
@@ -11,20 +11,20 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "no-panic",
     client_side: false,
     prefix: true,
-    about: "no node panics, and no node with a sound disk refuses to go on",
+    about: "no node panics, and no node with a healthy disk exits with an error",
     applies: &|view| view.observations().next().is_some(),
     check: &check,
 };
 
 fn check(view: &View<'_>) -> Verdict {
     let mut disks = DiskErrors::default();
-    for (at, node, saw) in view.observations() {
-        disks.observe(node, saw);
-        match saw {
+    for (at, node, observation) in view.observations() {
+        disks.observe(node, observation);
+        match observation {
             Observation::Panicked { message } => {
                 return Verdict::invalid("panic", at, format!("{node} panicked: {message}"));
             }
-            Observation::Refused { why } if !disks.excuse(node) => {
+            Observation::Refused { why } if !disks.justifies_exit(node) => {
                 return Verdict::invalid(
                     "refusal",
                     at,
@@ -45,11 +45,11 @@ mod tests {
     fn verdict(all: &[(u32, Observation)]) -> &'static str {
         let history: Vec<Entry> = all
             .iter()
-            .map(|(node, saw)| Entry {
+            .map(|(node, observation)| Entry {
                 t: SimTime(1),
                 what: EntryKind::Node {
                     node: NodeId(*node),
-                    saw: saw.clone(),
+                    saw: observation.clone(),
                 },
             })
             .collect();
@@ -57,8 +57,8 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_and_a_refusal_are_violations_and_a_stop_is_not() {
-        for (saw, expect) in [
+    fn panic_and_fatal_exit_are_violations_but_stop_is_not() {
+        for (observation, expect) in [
             (Observation::Stopped, "valid"),
             (
                 Observation::Panicked {
@@ -68,12 +68,12 @@ mod tests {
             ),
             (Observation::Refused { why: "w".into() }, "invalid"),
         ] {
-            assert_eq!(verdict(&[(1, saw)]), expect);
+            assert_eq!(verdict(&[(1, observation)]), expect);
         }
     }
 
     #[test]
-    fn a_node_may_refuse_a_disk_that_is_damaged_or_was_failing_since_it_started() {
+    fn disk_fault_justifies_fatal_exit() {
         let refused = || Observation::Refused { why: "w".into() };
         let disk = |disk| Observation::Disk { disk };
         let boot = || Observation::Booted {

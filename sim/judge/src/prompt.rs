@@ -1,8 +1,12 @@
-//! `prompt`: while nothing is wrong, no single operation waits longer than was promised, however much others ask.
+//! The `prompt` checker: without faults, every operation completes within a bound, regardless of
+//! other clients' load.
 //!
-//! It judges what is asked once every client was served after the faults. If a node starts or ends after that, or other members vote, it
-//! judges nothing until every client was served anew. An operation that ends in time is no matter of this checker, whether it happened
-//! or was refused; nor is one that waits by its own wish, or changes members, or was asked of a node that is down or no member any more.
+//! Checking starts once every client has been served after the faults. If a node starts or stops,
+//! or the set of voters changes, checking is suspended until every client has been served again.
+//!
+//! An operation that completes in time passes, whether it succeeded or failed. Operations are
+//! exempt if they block by design, change the membership, or target a node that is down or no
+//! longer a member.
 
 use crate::{Checker, Verdict, Witness};
 use squall_collections::Lookup;
@@ -18,7 +22,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "prompt",
     client_side: false,
     prefix: true,
-    about: "once the faults are over, each single operation is answered within `prompt.within` of the scenario, whatever others ask",
+    about: "after recovery, every operation completes within `prompt.within`, regardless of other \
+            clients' load",
     applies: &|view| {
         view.entries()
             .any(|(_, e)| matches!(e.what, EntryKind::Calm { .. }))
@@ -26,93 +31,100 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &check,
 };
 
-/// Who serves, who was served since something was wrong, and what is being asked since then.
+/// The state of the cluster and its clients while the history is scanned.
 #[derive(Default)]
-struct Calm {
+struct Tracker {
     up: BTreeSet<NodeId>,
-    /// The last membership that was told, and where in the log: who votes, and who belongs at all.
+    /// The latest membership, as (log index, voters, all members).
     members: Option<(u64, BTreeSet<NodeId>, BTreeSet<NodeId>)>,
     clients: BTreeSet<ClientId>,
-    /// Whom each client asks, where that is told.
-    asked: Lookup<ClientId, NodeId>,
-    /// Who was not served yet since the last disturbance.
+    /// Each client's target node, if the client reports it.
+    targets: Lookup<ClientId, NodeId>,
+    /// The clients that have not been served since the last disturbance.
     unserved: BTreeSet<ClientId>,
-    /// Who asks what, since the last disturbance.
-    asking: BTreeMap<OpId, ClientId>,
-    /// What must be answered in time: since when it was asked. Ids grow with time.
-    judged: BTreeMap<OpId, SimTime>,
-    has_judged: bool,
+    /// The pending operations that were invoked since the last disturbance.
+    pending: BTreeMap<OpId, ClientId>,
+    /// The pending operations that must meet the bound, with their invocation times. The first one
+    /// is the oldest.
+    checked: BTreeMap<OpId, SimTime>,
+    any_succeeded: bool,
 }
 
-impl Calm {
-    /// The first operation that was asked longer ago than this.
-    fn late(&self, now: SimTime, within: Duration) -> Option<(OpId, SimTime)> {
-        let (op, asked) = self.judged.first_key_value()?;
-        (now.since(*asked) > within).then_some((*op, *asked))
+impl Tracker {
+    /// Returns the oldest checked operation if it has been pending for longer than `within`.
+    fn overdue(&self, now: SimTime, within: Duration) -> Option<(OpId, SimTime)> {
+        let (op, invoked) = self.checked.first_key_value()?;
+        (now.since(*invoked) > within).then_some((*op, *invoked))
     }
 
-    /// Whether the node that this client asks is up, and a member.
-    fn asks_who_serves(&self, client: ClientId) -> bool {
+    /// Returns whether the client's target node is a running member. An unknown target is assumed
+    /// to be one.
+    fn targets_running_member(&self, client: ClientId) -> bool {
         let belongs = |node: &NodeId| {
             self.members
                 .as_ref()
                 .is_none_or(|(_, _, all)| all.contains(node))
         };
-        self.asked
+        self.targets
             .get(&client)
             .is_none_or(|node| self.up.contains(node) && belongs(node))
     }
 
-    /// What happens, before the promise and while it holds.
+    /// Updates the state with one entry, whether or not the bound applies yet.
     fn observe(&mut self, entry: &Entry) {
         match &entry.what {
-            // Others may run, too: a node that is to replace a member runs before it is one.
+            // Keep the nodes already known to be up, because a replacement node runs before it
+            // becomes a member.
             EntryKind::Healed { nodes, .. } => self.up.extend(nodes),
             EntryKind::Asks { client, node } => {
-                self.asked.insert(*client, *node);
-                if !self.asks_who_serves(*client) {
-                    self.judged
-                        .retain(|op, _| self.asking.get(op) != Some(client));
+                self.targets.insert(*client, *node);
+                if !self.targets_running_member(*client) {
+                    self.checked
+                        .retain(|op, _| self.pending.get(op) != Some(client));
                 }
             }
             EntryKind::Invoke { client, op, ask } => {
                 self.clients.insert(*client);
-                self.asking.insert(*op, *client);
+                self.pending.insert(*op, *client);
                 let is_quick = ask.max_duration().is_zero() && !ask.may_change_members();
-                if is_quick && self.unserved.is_empty() && self.asks_who_serves(*client) {
-                    self.judged.insert(*op, entry.t);
+                if is_quick && self.unserved.is_empty() && self.targets_running_member(*client) {
+                    self.checked.insert(*op, entry.t);
                 }
             }
             EntryKind::Ok { op, .. } => {
-                // Whoever asked before a disturbance may have been served before it.
-                if let Some(client) = self.asking.remove(op) {
+                // An operation invoked before a disturbance may have been served before it, so it
+                // does not count.
+                if let Some(client) = self.pending.remove(op) {
                     self.unserved.remove(&client);
                 }
-                self.has_judged |= self.judged.remove(op).is_some();
+                self.any_succeeded |= self.checked.remove(op).is_some();
             }
             EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                self.asking.remove(op);
-                self.judged.remove(op);
+                self.pending.remove(op);
+                self.checked.remove(op);
             }
-            EntryKind::Node { node, saw } if self.is_disturbed_by(*node, saw) => self.begin(),
+            EntryKind::Node {
+                node,
+                saw: observation,
+            } if self.is_disturbed_by(*node, observation) => self.reset(),
             _ => {}
         }
     }
 
-    /// Nothing that was asked so far is judged, and what is asked from here on is once every client was served.
-    fn begin(&mut self) {
+    /// Forgets the pending operations, and suspends checking until every client has been served.
+    fn reset(&mut self) {
         self.unserved.clone_from(&self.clients);
-        self.asking.clear();
-        self.judged.clear();
+        self.pending.clear();
+        self.checked.clear();
     }
 
-    fn is_disturbed_by(&mut self, node: NodeId, saw: &Observation) -> bool {
-        match saw {
+    fn is_disturbed_by(&mut self, node: NodeId, observation: &Observation) -> bool {
+        match observation {
             Observation::Booted { .. } => _ = self.up.insert(node),
             Observation::Stopped | Observation::Refused { .. } | Observation::Panicked { .. } => {
                 _ = self.up.remove(&node)
             }
-            // Each member tells them, some of them late.
+            // Every member reports each membership, possibly late, so ignore outdated ones.
             Observation::Members {
                 index,
                 voters,
@@ -134,22 +146,23 @@ impl Calm {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let (mut calm, mut promised) = (Calm::default(), None);
+    let (mut tracker, mut bound) = (Tracker::default(), None);
     for (_, entry) in view.entries() {
-        let Some(within) = promised else {
-            calm.observe(entry);
+        let Some(within) = bound else {
+            tracker.observe(entry);
             if let EntryKind::Calm { within } = entry.what {
-                // Whoever made the promise has seen that every client was served.
-                calm.begin();
-                (calm.unserved, calm.has_judged, promised) =
+                // The run records this entry only after every client has been served.
+                tracker.reset();
+                (tracker.unserved, tracker.any_succeeded, bound) =
                     (BTreeSet::new(), false, Some(Duration::from_nanos(within)));
             }
             continue;
         };
-        if let Some((op, asked)) = calm.late(entry.t, within) {
-            let (took, within) = (in_words(entry.t.since(asked)), in_words(within));
+        if let Some((op, invoked)) = tracker.overdue(entry.t, within) {
+            let (took, within) = (in_words(entry.t.since(invoked)), in_words(within));
             let summary = format!(
-                "{op}, invoked at {asked} with no fault active, had no response after {took}; `prompt.within` is {within}"
+                "{op}, invoked at {invoked} with no fault active, had no response after {took}; \
+                 `prompt.within` is {within}"
             );
             return Verdict::Invalid(Box::new(Witness {
                 kind: "too-late",
@@ -161,16 +174,16 @@ fn check(view: &View<'_>) -> Verdict {
             }));
         }
         match entry.what {
-            EntryKind::FinalReads if calm.has_judged => return Verdict::Valid,
+            EntryKind::FinalReads if tracker.any_succeeded => return Verdict::Valid,
             EntryKind::FinalReads => {
                 return Verdict::Unknown(
                     "no operation succeeded in the fault-free period".to_string(),
                 );
             }
-            _ => calm.observe(entry),
+            _ => tracker.observe(entry),
         }
     }
-    match promised {
+    match bound {
         Some(_) => Verdict::Unknown("the history ends before the final reads".to_string()),
         None => Verdict::Unknown(
             "the run never reached the fault-free period that `prompt` checks".to_string(),
@@ -185,15 +198,15 @@ mod tests {
     use squall_history::{Ask, BootData, Untyped};
 
     #[derive(Debug, PartialEq, Serialize)]
-    struct Asked(&'static str);
+    struct TestRequest(&'static str);
 
-    impl std::fmt::Display for Asked {
+    impl std::fmt::Display for TestRequest {
         fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
             f.write_str(self.0)
         }
     }
 
-    impl Ask for Asked {
+    impl Ask for TestRequest {
         fn verb(&self) -> &'static str {
             self.0
         }
@@ -215,15 +228,16 @@ mod tests {
         }
     }
 
-    /// What happened, and when. `put 1`, `listen 1`, `add 1`: client 1 asks; `ok 1`, `fail 1`: it is told. `calm`: from here on within 100.
-    fn verdict(story: &[(u64, &'static str)]) -> &'static str {
-        let (mut history, mut asked) = (Vec::new(), BTreeMap::new());
-        for (t, line) in story {
+    /// Checks a script of (time, step) pairs. In `put 1`, `listen 1` and `add 1`, client 1 invokes
+    /// an operation, and `ok 1` or `fail 1` completes it. `calm` starts a latency bound of 100.
+    fn verdict(script: &[(u64, &'static str)]) -> &'static str {
+        let (mut history, mut invoked) = (Vec::new(), BTreeMap::new());
+        for (t, line) in script {
             let (word, of) = line.split_once(' ').unwrap_or((line, "0"));
             let of: u32 = of.parse().unwrap();
-            let node = |saw| EntryKind::Node {
+            let node = |observation| EntryKind::Node {
                 node: NodeId(of),
-                saw,
+                saw: observation,
             };
             let what = match word {
                 "calm" => EntryKind::Calm { within: 100 },
@@ -233,7 +247,7 @@ mod tests {
                     within: 1,
                     nodes: (1..=of).map(NodeId).collect(),
                 },
-                // Client 1 asks this node.
+                // Client 1 switches to this node.
                 "at" => EntryKind::Asks {
                     client: ClientId(1),
                     node: NodeId(of),
@@ -248,22 +262,22 @@ mod tests {
                     learners: [].into(),
                 }),
                 "ok" => EntryKind::Ok {
-                    op: asked[&of],
+                    op: invoked[&of],
                     output: Untyped("done".into()).into(),
                     position: None,
                 },
                 "fail" => EntryKind::Fail {
-                    op: asked[&of],
+                    op: invoked[&of],
                     code: "".into(),
                     why: String::new(),
                 },
                 ask => {
                     let op = OpId(history.len() as u64);
-                    asked.insert(of, op);
+                    invoked.insert(of, op);
                     EntryKind::Invoke {
                         client: ClientId(of),
                         op,
-                        ask: squall_history::Op::new(Asked(ask)),
+                        ask: squall_history::Op::new(TestRequest(ask)),
                     }
                 }
             };
@@ -276,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_waits_too_long_is_enough_whatever_others_are_told() {
+    fn one_slow_operation_is_a_violation() {
         for (last, expect) in [(150, "valid"), (161, "invalid")] {
             let others = [
                 (70, "put 2"),
@@ -286,25 +300,25 @@ mod tests {
                 (140, "put 2"),
                 (145, "ok 2"),
             ];
-            let story = [
+            let script = [
                 &[(50, "calm"), (60, "put 1")],
                 &others[..],
                 &[(last, "ok 1"), (170, "reads")],
             ]
             .concat();
-            assert_eq!(verdict(&story), expect, "answered at {last}");
+            assert_eq!(verdict(&script), expect, "response at {last}");
         }
     }
 
     #[test]
-    fn legal_and_illegal_waits() {
-        for (story, expect) in [
+    fn bound_applies_only_to_eligible_operations() {
+        for (script, expect) in [
             (
                 &[(50, "calm"), (60, "put 1"), (200, "reads")][..],
                 "invalid",
             ),
             (&[(50, "calm"), (60, "put 1"), (200, "end")], "invalid"),
-            // A refusal in time is no wait, and alone no proof.
+            // A timely failure is not a violation, but is not enough for `valid`.
             (
                 &[(50, "calm"), (60, "put 1"), (90, "fail 1"), (200, "reads")],
                 "unknown",
@@ -324,7 +338,7 @@ mod tests {
                 &[(50, "calm"), (60, "put 1"), (190, "fail 1"), (200, "reads")],
                 "invalid",
             ),
-            // It was asked while something was wrong.
+            // The slow operation was invoked before the bound applied.
             (
                 &[
                     (40, "put 1"),
@@ -336,7 +350,7 @@ mod tests {
                 ],
                 "valid",
             ),
-            // It waits by its own wish, or for a member that has to catch up.
+            // Streams and membership changes may block.
             (
                 &[
                     (50, "calm"),
@@ -359,7 +373,7 @@ mod tests {
                 ],
                 "valid",
             ),
-            // The final reads are of a client of their own, which looks for a node that is up.
+            // The final reads are exempt, because their client has to search for a running node.
             (
                 &[
                     (50, "calm"),
@@ -375,12 +389,12 @@ mod tests {
             (&[(50, "calm"), (60, "put 1"), (70, "ok 1")], "unknown"),
             (&[(60, "put 1"), (200, "reads")], "unknown"),
         ] {
-            assert_eq!(verdict(story), expect, "{story:?}");
+            assert_eq!(verdict(script), expect, "{script:?}");
         }
     }
 
     #[test]
-    fn what_is_disturbed_counts_again_once_every_client_was_served_anew() {
+    fn checking_resumes_once_every_client_is_served_again() {
         let begin = [
             (10, "put 1"),
             (11, "ok 1"),
@@ -393,9 +407,9 @@ mod tests {
         for (then, expect) in [
             (&[(40, "boot 3"), (200, "ok 1")][..], "unknown"),
             (&[(40, "members 2"), (200, "ok 1")], "unknown"),
-            // They are told by each member.
+            // Another report of the same membership is not a disturbance.
             (&[(40, "members 3"), (200, "ok 1")], "invalid"),
-            // Only one of two was served since.
+            // Only one of the two clients was served after the boot.
             (
                 &[
                     (40, "boot 3"),
@@ -430,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_asks_a_node_that_is_down_or_no_member_waits_for_its_own_choice() {
+    fn requests_to_down_or_removed_nodes_are_exempt() {
         let begin = [
             (5, "heal 3"),
             (6, "members 4"),
@@ -471,7 +485,7 @@ mod tests {
                 "{then:?}"
             );
         }
-        // It ran when everything was healed, and was made a member later.
+        // n4 was already running at the heal, and became a member later.
         let joins = [
             (4, "boot 4"),
             (5, "heal 3"),

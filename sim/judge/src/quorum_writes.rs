@@ -1,10 +1,13 @@
-//! `quorum-writes`: a quorum that stays connected and healthy serves writes within a bound, whatever happens to the other nodes.
+//! The `quorum-writes` checker: a quorum that stays connected and healthy serves writes within a
+//! bound, whatever happens to the other nodes.
 //!
-//! The run marks each undisturbed period with three events. [`QUORUM_CONNECTED`] names the nodes that can all reach each other and the
-//! clients. [`QUORUM_DUE`] follows once they have been left alone for the scenario's bound. [`QUORUM_DISTURBED`] ends the period.
+//! The run marks each undisturbed period with three events. [`QUORUM_CONNECTED`] names the nodes
+//! that can all reach each other and the clients. [`QUORUM_DUE`] follows once they have been left
+//! alone for the scenario's bound. [`QUORUM_DISTURBED`] ends the period.
 //!
-//! A partial partition may leave two overlapping quorums, of which only one has a leader, and a client may not have found it yet. So a
-//! violation needs more than a gap between writes: after the bound, a write must have failed at every member of a majority.
+//! A partial partition may leave two overlapping quorums, of which only one has a leader, and a
+//! client may not have found it yet. So a violation needs more than a gap between writes: after the
+//! bound, a write must have failed at every member of a majority.
 
 use crate::{Checker, Verdict, Witness};
 use squall_history::{
@@ -41,31 +44,35 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "quorum-writes",
     client_side: false,
     prefix: true,
-    about: "a quorum that stays connected and healthy serves writes within `quorum_writes.within`, even while faults last",
+    about: "a quorum that stays connected and healthy serves writes within `quorum_writes.within`, \
+            even while faults last",
     applies: &|view| {
-        let is_due = |what: &EntryKind| matches!(what, EntryKind::Event { event, .. } if *event == QUORUM_DUE);
+        let is_due = |what: &EntryKind| match what {
+            EntryKind::Event { event, .. } => *event == QUORUM_DUE,
+            _ => false,
+        };
         view.entries().any(|(_, entry)| is_due(&entry.what))
             && view.asks().any(|op| op.is_plain_write())
     },
     check: &check,
 };
 
-/// A write that has not ended.
+/// A pending write.
 struct Write {
     client: ClientId,
     invoked: SimTime,
-    /// The node that it is currently sent to, and since when.
+    /// The node of the current attempt, and the time at which the attempt began.
     attempt: Option<(NodeId, SimTime)>,
 }
 
-/// An undisturbed period.
+/// A period in which a quorum is connected and undisturbed.
 struct Period {
     start: SimTime,
     nodes: BTreeSet<NodeId>,
     majority: usize,
-    /// Known once the period has lasted that long.
+    /// The scenario's bound, which is known once [`QUORUM_DUE`] has occurred.
     bound: Option<Duration>,
-    /// When the first write after the last successful one was invoked.
+    /// The time since which writes have been pending without a success.
     waiting_since: Option<SimTime>,
     /// The nodes at which a write has failed after the bound, each with the first such write.
     failed: BTreeMap<NodeId, OpId>,
@@ -93,7 +100,8 @@ impl Period {
             .collect::<Vec<_>>()
             .join(", ");
         let summary = format!(
-            "No write succeeded for {}, although the quorum {nodes} had been connected and healthy since {}. The limit is {}.",
+            "No write succeeded for {}, although the quorum {nodes} had been connected and healthy \
+             since {}. The limit is {}.",
             in_words(now.since(since)),
             self.start,
             in_words(bound)
@@ -196,7 +204,7 @@ fn check(view: &View<'_>) -> Verdict {
                 }
             }
             EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                // A node that got only the rest of an operation's timeout had no chance.
+                // Ignore an attempt that had less than half of the operation's total time.
                 let had_time = |write: &Write| {
                     write
                         .attempt
@@ -248,7 +256,8 @@ mod tests {
         }
     }
 
-    /// Of three nodes, n2 and n3 are connected from 10 to `end`, with a bound of 50. Each write is (invoked, node, succeeds), and takes 5.
+    /// Checks writes given as (invoked, node, succeeds), each taking 5. Of three nodes, n2 and n3
+    /// are connected from 10 to `end`, with a bound of 50.
     fn verdict(end: u64, writes: &[(u64, u32, bool)]) -> &'static str {
         let event = |event, node: Option<u32>| EntryKind::Event {
             event,

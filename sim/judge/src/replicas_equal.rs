@@ -1,8 +1,8 @@
-//! `replicas-equal`: after the same log index, every replica holds the same state.
+//! The `replicas-equal` checker: all replicas have the same state at the same log index.
 //!
-//! Each node tells a running hash of its state after every entry that it applies, after a snapshot
-//! that it installs, and after a restart; at the end, a hash over its whole store. What it cannot see:
-//! an index that only one node ever applied, and a collision of hashes.
+//! Each node reports a running hash of its state after it applies an entry, installs a snapshot or
+//! restarts. At the end it reports a hash of its whole store. The checker cannot detect an error at
+//! an index that only one node applied, or a hash collision.
 
 use crate::{Checker, Verdict, by_index::ByIndex};
 use squall_collections::Lookup;
@@ -12,25 +12,36 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "replicas-equal",
     client_side: false,
     prefix: true,
-    about: "after the same log index every replica holds the same state",
+    about: "all replicas have the same state at the same log index",
     applies: &|view| {
-        view.observations()
-            .any(|(_, _, saw)| matches!(saw, Observation::Apply { .. } | Observation::Final { .. }))
+        view.observations().any(|(_, _, observation)| {
+            matches!(
+                observation,
+                Observation::Apply { .. } | Observation::Final { .. }
+            )
+        })
     },
     check: &check,
 };
 
 #[derive(Default)]
-struct Seen {
+struct StateHashes {
     states: ByIndex<(u32, NodeId)>,
 }
 
-impl Seen {
-    fn state(&mut self, at: SimTime, node: NodeId, index: u64, state: u32) -> Option<Verdict> {
+impl StateHashes {
+    fn record(&mut self, at: SimTime, node: NodeId, index: u64, state: u32) -> Option<Verdict> {
         let (first, by) = *self.states.get_or_insert(index, (state, node));
         (first != state).then(|| {
-            let now = if by == node { "it now".to_string() } else { node.to_string() };
-            let text = format!("replicas diverged at index {index}: {by} had state {first:08x}, but {now} has {state:08x}");
+            let now = if by == node {
+                "it now".to_string()
+            } else {
+                node.to_string()
+            };
+            let text = format!(
+                "replicas diverged at index {index}: {by} had state {first:08x}, but {now} has \
+                     {state:08x}"
+            );
             Verdict::invalid("divergence", at, text)
         })
     }
@@ -45,21 +56,27 @@ fn check(view: &View<'_>) -> Verdict {
 }
 
 fn check_group(view: &View<'_>, group: u64) -> Verdict {
-    let mut seen = Seen::default();
+    let mut seen = StateHashes::default();
     let mut finals: Lookup<u64, (u64, NodeId)> = Lookup::default();
-    for (at, node, saw) in view.observations_of(group) {
-        let found = match saw {
+    for (at, node, observation) in view.observations_of(group) {
+        let found = match observation {
             Observation::Apply { first, state } => (0..)
                 .zip(state)
-                .find_map(|(i, state)| seen.state(at, node, first.saturating_add(i), *state)),
+                .find_map(|(i, state)| seen.record(at, node, first.saturating_add(i), *state)),
             Observation::SnapshotInstalled { index, state, .. }
-            | Observation::Restored { index, state, .. } => seen.state(at, node, *index, *state),
+            | Observation::Restored { index, state, .. } => seen.record(at, node, *index, *state),
             Observation::Final { applied, hash } => {
                 let (first, by) = *finals.entry(*applied).or_insert((*hash, node));
                 (first != *hash).then(|| {
                     let text = match by == node {
-                        true => format!("{node} reported two different final states at applied index {applied}"),
-                        false => format!("the final states of {by} and {node} differ, although both are at applied index {applied}"),
+                        true => format!(
+                            "{node} reported two different final states at applied index \
+                                 {applied}"
+                        ),
+                        false => format!(
+                            "the final states of {by} and {node} differ, although both are at \
+                                 applied index {applied}"
+                        ),
                     };
                     Verdict::invalid("divergence-at-the-end", at, text)
                 })
@@ -78,20 +95,20 @@ mod tests {
     use super::*;
     use squall_history::{Entry, EntryKind};
 
-    fn verdict(saws: &[(u32, Observation)]) -> &'static str {
-        let entry = |(node, saw): &(u32, Observation)| Entry {
+    fn verdict(observations: &[(u32, Observation)]) -> &'static str {
+        let entry = |(node, observation): &(u32, Observation)| Entry {
             t: SimTime(1),
             what: EntryKind::Node {
                 node: NodeId(*node),
-                saw: saw.clone(),
+                saw: observation.clone(),
             },
         };
-        let history: Vec<Entry> = saws.iter().map(entry).collect();
+        let history: Vec<Entry> = observations.iter().map(entry).collect();
         check(&View::new(&history)).word()
     }
 
     #[test]
-    fn legal_and_illegal_states() {
+    fn detects_different_states_at_the_same_index() {
         let apply = |first, state: &[u32]| Observation::Apply {
             first,
             state: state.to_vec(),
@@ -125,7 +142,7 @@ mod tests {
         assert_eq!(
             verdict(&[(1, apply(0, &[7])), (1, apply(0, &[6]))]),
             "invalid",
-            "an applied entry is applied again, otherwise"
+            "applying an entry again gave a different state"
         );
         assert_eq!(verdict(&[(1, last(5, 1)), (2, last(6, 2))]), "valid");
         assert_eq!(verdict(&[(1, last(5, 1)), (2, last(5, 2))]), "invalid");

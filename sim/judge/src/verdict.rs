@@ -3,36 +3,37 @@
 use squall_history::{OpId, SimTime};
 use squall_linear::Surviving;
 
-/// Why a history is invalid.
+/// The evidence that a history violates a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
-    /// What kind of violation: with the checker's name, the fingerprint's base.
+    /// The kind of violation, such as `no-order`. A fingerprint starts with the checker's name and
+    /// this kind.
     pub kind: &'static str,
-    /// One sentence, with the values in it.
+    /// A one-line description that includes the offending values.
     pub summary: String,
-    /// More, line by line.
+    /// Further lines of explanation.
     pub details: Vec<String>,
-    /// When it became certain.
+    /// The time at which the violation became certain.
     pub at: SimTime,
-    /// The operations that show it, if operations do.
+    /// The operations that demonstrate the violation, if any.
     pub ops: Vec<OpId>,
-    /// Where an order of these operations was looked for: those that explain every answer but the last one.
+    /// For a linearizability violation, the orders that explain every response except the last.
     pub surviving: Vec<Surviving>,
 }
 
-/// What a checker says.
+/// The result of one checker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// The promise was kept.
+    /// The property holds.
     Valid,
-    /// It could not be decided; why.
+    /// The checker could not decide, for the given reason.
     Unknown(String),
-    /// The promise was broken.
+    /// The property is violated.
     Invalid(Box<Witness>),
 }
 
 impl Verdict {
-    /// A broken promise, shown by no operation.
+    /// Creates an `Invalid` verdict whose witness has no operations or details.
     pub fn invalid(kind: &'static str, at: SimTime, summary: String) -> Verdict {
         Verdict::Invalid(Box::new(Witness {
             kind,
@@ -44,7 +45,7 @@ impl Verdict {
         }))
     }
 
-    /// Without the reasons.
+    /// Returns the verdict without its reason or witness.
     pub fn judgement(&self) -> Judgement {
         match self {
             Verdict::Valid => Judgement::Valid,
@@ -53,32 +54,32 @@ impl Verdict {
         }
     }
 
-    /// The word.
+    /// Returns `valid`, `unknown` or `invalid`.
     pub fn word(&self) -> &'static str {
         self.judgement().word()
     }
 }
 
-/// A verdict without its reasons, the worse the greater.
+/// A verdict without its reason or witness. Worse verdicts compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Judgement {
-    /// Every promise was kept.
+    /// Every checked property holds.
     Valid,
-    /// Some could not be decided.
+    /// At least one property could not be decided.
     Unknown,
-    /// One was broken.
+    /// At least one property is violated.
     Invalid,
 }
 
 impl Judgement {
-    /// The one of this word.
+    /// Parses `valid`, `unknown` or `invalid`.
     pub fn named(word: &str) -> Option<Judgement> {
         [Judgement::Valid, Judgement::Unknown, Judgement::Invalid]
             .into_iter()
             .find(|judgement| judgement.word() == word)
     }
 
-    /// As reports have it.
+    /// Returns `valid`, `unknown` or `invalid`.
     pub fn word(self) -> &'static str {
         match self {
             Judgement::Valid => "valid",
@@ -94,7 +95,7 @@ impl std::fmt::Display for Judgement {
     }
 }
 
-/// The worst of several; of none: unknown.
+/// Returns the worst of `verdicts`, or `Unknown` if there are none.
 pub fn merge<'v>(verdicts: impl IntoIterator<Item = &'v Verdict>) -> Judgement {
     verdicts
         .into_iter()
@@ -108,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_worst_verdict_wins_and_nothing_is_not_green() {
+    fn worst_verdict_wins_and_empty_is_unknown() {
         let (valid, unknown) = (Verdict::Valid, Verdict::Unknown("?".into()));
         let invalid = Verdict::invalid("x", SimTime(0), "y".into());
         assert_eq!(merge([&valid, &unknown]), Judgement::Unknown);

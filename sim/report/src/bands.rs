@@ -1,12 +1,14 @@
-//! Faults over time: when each was in force.
+//! Computes and draws the interval, or band, in which each fault was active.
 
 use crate::plain::one_line;
 use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
 
-/// Draws a lane for each fault that was in force within the window, and says how many there are besides the first `most`.
-/// `note`: how many characters say what it did.
+/// Draws one lane for each of the first `most` faults that were active in the window, and then the
+/// number of omitted faults.
+///
+/// `note` is the maximum number of characters in a fault's description.
 pub(crate) fn draw_bands(
     lanes: &mut Lanes,
     history: &[Entry],
@@ -23,13 +25,14 @@ pub(crate) fn draw_bands(
     lanes.more(bands.len().saturating_sub(most), "faults");
 }
 
-/// The faults that were in force within the window: name, text, from, to.
+/// Returns the faults that were active from `first` to `last`, as (id, description, start, end).
 pub(crate) fn bands(
     history: &[Entry],
     first: SimTime,
     last: SimTime,
 ) -> Vec<(String, String, SimTime, SimTime)> {
-    // A fault may hit several: its band names all of them, and ends with the last.
+    // A fault may have several targets. Its band lists all of them, and lasts until the last effect
+    // ends.
     struct Open {
         from: SimTime,
         texts: Vec<String>,
@@ -49,7 +52,7 @@ pub(crate) fn bands(
                 left: 0,
             });
             band.left += 1;
-            // What is done again to the same is in force once.
+            // List a repeated effect on the same target only once.
             let text = effect.to_string();
             if !band.texts.contains(&text) {
                 band.texts.push(text);
@@ -65,7 +68,7 @@ pub(crate) fn bands(
                 bands.push((id.to_string(), band.texts.join("; "), band.from, entry.t));
             }
         } else if effect.fault.is_heal() {
-            // The heal ends whatever is still in force.
+            // The heal ends every fault that is still active.
             let left = std::mem::take(&mut open);
             bands.extend(left.into_iter().map(|(fault, band)| {
                 (fault.to_string(), band.texts.join("; "), band.from, entry.t)
@@ -89,7 +92,7 @@ mod tests {
     use squall_history::{ClientId, Effect, EffectResult, FaultRef, Party};
 
     #[test]
-    fn a_band_names_everybody_whom_its_fault_hits_and_ends_with_the_last() {
+    fn band_lists_all_targets_and_ends_with_the_last() {
         let effect = |t, result, client| {
             let fault = FaultRef {
                 id: "sleep".into(),

@@ -1,6 +1,8 @@
-//! Derives the part of a fingerprint that separates causes with the same checker and kind, such as two different panics.
+//! Derives the part of a fingerprint that separates causes with the same checker and kind, such as
+//! two different panics.
 //!
-//! The cause is the template of an error message: its words without the values that vary between seeds.
+//! The cause is the template of an error message: its words without the values that vary between
+//! seeds.
 
 use sha2::{Digest, Sha256};
 use squall_judge::Verdict;
@@ -8,7 +10,8 @@ use squall_judge::Verdict;
 /// The number of words that a cause shows. Its hash covers all of them.
 const WORDS_SHOWN: usize = 5;
 
-/// The first words of the standard library's panic messages. Such a message does not identify the code that panicked.
+/// The first words of the standard library's panic messages. Such a message does not identify the
+/// code that panicked.
 const STANDARD_PANICS: &[&str] = &[
     "assertion",
     "attempt",
@@ -19,7 +22,8 @@ const STANDARD_PANICS: &[&str] = &[
     "range",
 ];
 
-/// Returns the fingerprint of a run with these verdicts. `base` is the checker and the kind of its main violation, if it has one.
+/// Returns the fingerprint of a run with these verdicts. `base` is the checker and the kind of its
+/// main violation, if it has one.
 pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     let Some(base) = base else {
         return verdicts
@@ -27,7 +31,8 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
             .find(|(_, verdict)| matches!(verdict, Verdict::Unknown(_)))
             .map(|(name, _)| format!("unknown/{name}"));
     };
-    // Only this checker reports the service's own errors, which have nothing in common but their kind.
+    // Only this checker reports the service's own errors, which have nothing in common but their
+    // kind.
     match verdicts
         .iter()
         .find(|(name, _)| *name == "no-panic" && base.split('/').next() == Some(*name))
@@ -57,7 +62,8 @@ pub(crate) fn of_crash(reason: &str) -> String {
         .map(str::trim)
         .filter(|line| !line.is_empty() && !line.starts_with("note:"))
         .collect();
-    // The default panic hook prints the location, and the message on the next line. The first panic causes any later ones.
+    // The default panic hook prints the location, and the message on the next line. The first panic
+    // causes any later ones.
     let panic = lines
         .iter()
         .enumerate()
@@ -101,8 +107,9 @@ fn cause(message: &str, location: Option<(&str, u32)>) -> String {
         .filter(|word| word.is_ascii() && word.len() <= 20)
         .take(WORDS_SHOWN);
     let mut cause: String = shown.map(|word| format!("{word}-")).collect();
-    cause.push_str(&format!("{:02x}{:02x}", hash[0], hash[1]));
-    // A line number changes whenever the file is edited, so it is used only if nothing else identifies the code.
+    cause.push_str(&hex::encode(&hash[..2]));
+    // A line number changes whenever the file is edited, so it is used only if nothing else
+    // identifies the code.
     match location.filter(|_| {
         words
             .first()
@@ -113,7 +120,8 @@ fn cause(message: &str, location: Option<(&str, u32)>) -> String {
     }
 }
 
-/// Removes what is in braces or brackets, and quoted single words, which are usually keys or values.
+/// Removes what is in braces or brackets, and quoted single words, which are usually keys or
+/// values.
 fn without_values(message: &str) -> String {
     let (mut out, mut depth, mut rest) = (String::new(), 0_usize, message);
     while let Some(c) = rest.chars().next() {
@@ -253,7 +261,8 @@ mod tests {
     fn a_crash_is_identified_by_its_panic_or_its_last_line() {
         let panic = |noise: &str, message: &str| {
             of_crash(&format!(
-                "exit code 70: {noise}\nthread 'main' (7) panicked at src/check.rs:4:9:\n{message}\nnote: backtrace\nerror: a bug"
+                "exit code 70: {noise}\nthread 'main' (7) panicked at src/check.rs:4:9:\n\
+                 {message}\nnote: backtrace\nerror: a bug"
             ))
         };
         assert_eq!(

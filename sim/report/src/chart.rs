@@ -1,4 +1,4 @@
-//! A run as lanes over time, for whatever draws them: a page, a trace.
+//! Converts a run into the timeline data that the HTML page and the Chrome trace draw.
 
 use crate::{
     RunReport,
@@ -8,7 +8,7 @@ use crate::{
     plain::one_line,
     states::changes,
     suspects::{involved_nodes, suspects},
-    trace::in_short,
+    trace::describe_event,
 };
 use serde::Serialize;
 use squall_history::{
@@ -18,67 +18,75 @@ use squall_judge::{Verdict, Witness};
 use squall_wire::{To, Told};
 use std::{collections::BTreeMap, time::Duration};
 
-/// No more characters are kept of what was asked, and of what was answered.
+/// The maximum number of characters in a request, a response or a description.
 const TEXT_MAX: usize = 120;
 
-/// And of a message: what matters may stand behind a header.
+/// The maximum number of characters in a traced message. It is higher, because the relevant part
+/// may follow a header.
 const MESSAGE_MAX: usize = 600;
 
-/// An operation: its client, what was asked, when, how long it took, how it ended (answered, refused, of unknown outcome), the answer, and
-/// the node (0: nobody knows).
-pub(crate) type Row = (u32, String, u64, u64, u8, String, u32);
+/// An operation, as (client, request, start, duration, outcome, response, node).
+///
+/// The outcome is 0 for ok, 1 for failed and 2 for unknown. The node is 0 if the client did not
+/// report it.
+pub(crate) type OpRow = (u32, String, u64, u64, u8, String, u32);
 
-/// A run, as it can be drawn. Times are microseconds.
+/// The timeline data of a run, which `page.js` reads as JSON. Times are in microseconds.
 #[derive(Serialize)]
 pub(crate) struct Chart {
     pub(crate) last: u64,
-    /// Each node, and when it became what, in which term.
+    /// Each node's state changes, as (time, state symbol, term).
     pub(crate) nodes: BTreeMap<NodeId, Vec<(u64, char, Option<u64>)>>,
-    /// How far each node was, and when: the last change that it had applied, and the last one that it knew to be committed.
+    /// Each node's progress, as (time, applied index, commit index).
     pub(crate) progress: BTreeMap<NodeId, Vec<(u64, u64, u64)>>,
-    pub(crate) ops: Vec<Row>,
-    /// Name, what it did, from when to when.
+    pub(crate) ops: Vec<OpRow>,
+    /// The faults, as (id, description, start, end).
     pub(crate) faults: Vec<(String, String, u64, u64)>,
-    /// The effects of faults on nodes and clients: the target, the kind, the fault, a description, the start and the end.
+    /// The effects of faults on nodes and clients: the target, the kind, the fault, a description,
+    /// the start and the end.
     pub(crate) impacts: Vec<(String, ImpactKind, String, String, u64, u64)>,
-    /// For each entry of `broken`, the time window that shows the violation and its likeliest trigger.
+    /// For each entry of `broken`, the time window that shows the violation and its likeliest
+    /// trigger.
     pub(crate) windows: Vec<(u64, u64)>,
-    /// What was owned, by whom, from when to when.
+    /// The periods of ownership, as (resource, owner, start, end).
     pub(crate) owners: Vec<(String, String, u64, u64)>,
-    /// What nodes did (0: what was done to them), in order: when, who, what. What each does many times a second is told only shortly before a
-    /// promise is broken.
+    /// Observations and effects in order, as (time, node, description). The node is 0 for an
+    /// effect. Routine observations appear only shortly before a violation.
     pub(crate) told: Vec<(u64, u32, String)>,
-    /// When a promise was broken, and the places of the operations that show it.
+    /// The violations, as (time, indexes of the witness's operations in `ops`).
     pub(crate) broken: Vec<(u64, Vec<usize>)>,
-    /// By its name, when each event happened, and on which node (0: on none).
+    /// The occurrences of each event, as (time, node). The node is 0 if there is none.
     pub(crate) events: BTreeMap<&'static str, Vec<(u64, u32)>>,
-    /// Messages, syncs, timers and logs, in order.
-    pub(crate) messages: Vec<Heard>,
+    /// The traced messages, syncs, timers and log lines, in order.
+    pub(crate) messages: Vec<MessageRow>,
 }
 
-/// What a host said: from whom, to whom (itself: its disk; nobody: its log, its clock), when, when it arrived, what led to it, and what it was.
-pub(crate) type Heard = (String, String, u64, Option<u64>, Option<usize>, String);
+/// A trace event, as (sender, receiver, time sent, time of arrival, index of the cause, text).
+///
+/// The receiver is the sender for a sync, and empty for a timer or a log line.
+pub(crate) type MessageRow = (String, String, u64, Option<u64>, Option<usize>, String);
 
 fn micros(at: SimTime) -> u64 {
     at.0 / 1_000
 }
 
-/// The promises that were broken, each with the checker that says so; the earliest first, since the others may follow from that.
-pub(crate) fn broken(report: &RunReport) -> Vec<(&'static str, &Witness)> {
-    let broken = report
+/// Returns each violation with its checker's name. The earliest comes first, because it may have
+/// caused the others.
+pub(crate) fn sorted_violations(report: &RunReport) -> Vec<(&'static str, &Witness)> {
+    let all = report
         .verdicts
         .iter()
         .filter_map(|(checker, verdict)| match verdict {
             Verdict::Invalid(witness) => Some((*checker, &**witness)),
             Verdict::Valid | Verdict::Unknown(_) => None,
         });
-    let mut broken: Vec<_> = broken.collect();
-    broken.sort_by_key(|(_, witness)| witness.at);
-    broken
+    let mut all: Vec<_> = all.collect();
+    all.sort_by_key(|(_, witness)| witness.at);
+    all
 }
 
-fn rows(history: &[Entry], ops: &[CompletedOp], last: SimTime) -> Vec<Row> {
-    let (asked, mut why) = (asked_nodes(history), BTreeMap::new());
+fn rows(history: &[Entry], ops: &[CompletedOp], last: SimTime) -> Vec<OpRow> {
+    let (targets, mut why) = (asked_nodes(history), BTreeMap::new());
     for entry in history {
         if let EntryKind::Fail { op, why: words, .. } | EntryKind::Info { op, why: words } =
             &entry.what
@@ -87,50 +95,54 @@ fn rows(history: &[Entry], ops: &[CompletedOp], last: SimTime) -> Vec<Row> {
         }
     }
     let row = |op: &CompletedOp| {
-        let told = why.get(&op.id).copied();
-        let (to, how, answer) = match &op.end {
+        let error = why.get(&op.id).copied();
+        let (to, outcome, response) = match &op.end {
             OpEnd::Ok(at, output) => (
                 *at,
                 0,
                 format!(
                     "{output}{}",
                     op.position
-                        .map_or(String::new(), |place| format!(" @{place}"))
+                        .map_or(String::new(), |position| format!(" @{position}"))
                 ),
             ),
             OpEnd::Fail(at) => (
                 *at,
                 1,
-                told.map_or(String::new(), |(_, why)| why.to_string()),
+                error.map_or(String::new(), |(_, why)| why.to_string()),
             ),
-            OpEnd::Open => told.map_or((last, 2, String::new()), |(at, why)| {
+            OpEnd::Open => error.map_or((last, 2, String::new()), |(at, why)| {
                 (at, 2, why.to_string())
             }),
         };
-        let node = asked.get(&op.id).map_or(0, |node| node.0);
+        let node = targets.get(&op.id).map_or(0, |node| node.0);
         let ClientId(client) = op.client;
-        let [ask, answer] = [op.ask.to_string(), answer].map(|text| one_line(&text, TEXT_MAX));
+        let [request, response] =
+            [op.ask.to_string(), response].map(|text| one_line(&text, TEXT_MAX));
         (
             client,
-            ask,
+            request,
             micros(op.invoked),
             micros(to) - micros(op.invoked),
-            how,
-            answer,
+            outcome,
+            response,
             node,
         )
     };
     ops.iter().map(row).collect()
 }
 
-/// For so long before a violation everything is told; of the rest, no more lines than that.
-const IN_FULL: Duration = Duration::from_millis(500);
+/// The period before a violation in which every observation is listed.
+const DETAIL_WINDOW: Duration = Duration::from_millis(500);
+/// The maximum number of lines listed outside those periods.
 const LINES_MAX: usize = 2_000;
 
-/// Whether every operation makes nodes do it.
-fn is_routine(saw: &Observation) -> bool {
-    match saw {
-        Observation::Group { saw, .. } => is_routine(saw),
+/// Returns whether nodes produce this observation constantly in normal operation.
+fn is_routine(observation: &Observation) -> bool {
+    match observation {
+        Observation::Group {
+            saw: observation, ..
+        } => is_routine(observation),
         Observation::Append { .. }
         | Observation::Synced { .. }
         | Observation::Commit { .. }
@@ -142,33 +154,33 @@ fn is_routine(saw: &Observation) -> bool {
     }
 }
 
-fn heard(told: &Told) -> Heard {
-    let to = match told.to {
+fn message_row(event: &Told) -> MessageRow {
+    let to = match event.to {
         To::Host(party) => party.to_string(),
-        To::Disk => told.from.to_string(),
+        To::Disk => event.from.to_string(),
         To::Clock | To::Log => String::new(),
     };
     (
-        told.from.to_string(),
+        event.from.to_string(),
         to,
-        micros(told.at),
-        told.arrived.map(micros),
-        told.because,
-        one_line(&in_short(told), MESSAGE_MAX),
+        micros(event.at),
+        event.arrived.map(micros),
+        event.because,
+        one_line(&describe_event(event), MESSAGE_MAX),
     )
 }
 
-fn told(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
-    let broken = broken(report);
+fn event_log(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
+    let all = sorted_violations(report);
     let is_near = |at: SimTime| {
-        broken
-            .iter()
-            .any(|(_, witness)| at <= witness.at && witness.at.since(at) <= IN_FULL)
+        all.iter()
+            .any(|(_, witness)| at <= witness.at && witness.at.since(at) <= DETAIL_WINDOW)
     };
     let line = |entry: &Entry| match &entry.what {
-        EntryKind::Node { node, saw } if !is_routine(saw) || is_near(entry.t) => {
-            Some((node.0, describe(saw)))
-        }
+        EntryKind::Node {
+            node,
+            saw: observation,
+        } if !is_routine(observation) || is_near(entry.t) => Some((node.0, describe(observation))),
         EntryKind::Effect(effect) => Some((
             0,
             format!("[{}] {}", effect.fault.id, describe_effect(effect)),
@@ -176,36 +188,42 @@ fn told(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
         _ => None,
     };
     let (mut lines, mut others) = (vec![], 0);
-    for (entry, (who, what)) in history
+    for (entry, (actor, what)) in history
         .iter()
         .filter_map(|entry| Some((entry, line(entry)?)))
     {
         others += usize::from(!is_near(entry.t));
         if others <= LINES_MAX || is_near(entry.t) {
-            lines.push((micros(entry.t), who, one_line(&what, TEXT_MAX)));
+            lines.push((micros(entry.t), actor, one_line(&what, TEXT_MAX)));
         } else if others == LINES_MAX + 1 {
             lines.push((
                 micros(entry.t),
                 0,
-                "(later events are only in the nodes' logs, unless they shortly precede a violation)".to_string(),
+                "(later events are only in the nodes' logs, unless they shortly precede a \
+                 violation)"
+                    .to_string(),
             ));
         }
     }
     lines
 }
 
-/// No more places of a node are kept.
-const PLACES_MAX: usize = 2_000;
+/// The maximum number of progress samples per node.
+const SAMPLES_MAX: usize = 2_000;
 
 fn progress(history: &[Entry]) -> BTreeMap<NodeId, Vec<(u64, u64, u64)>> {
     let mut all: BTreeMap<NodeId, Vec<(u64, u64, u64)>> = BTreeMap::new();
     for entry in history {
-        let EntryKind::Node { node, saw } = &entry.what else {
+        let EntryKind::Node {
+            node,
+            saw: observation,
+        } = &entry.what
+        else {
             continue;
         };
-        let places = all.entry(*node).or_default();
-        let (_, applied, committed) = places.last().copied().unwrap_or_default();
-        let now = match saw {
+        let samples = all.entry(*node).or_default();
+        let (_, applied, committed) = samples.last().copied().unwrap_or_default();
+        let now = match observation {
             Observation::Booted { .. } => (0, 0),
             Observation::Apply { first, state } => {
                 (first + (state.len() as u64).max(1) - 1, committed)
@@ -216,25 +234,25 @@ fn progress(history: &[Entry]) -> BTreeMap<NodeId, Vec<(u64, u64, u64)>> {
             }
             _ => continue,
         };
-        places.push((micros(entry.t), now.0, now.1));
+        samples.push((micros(entry.t), now.0, now.1));
     }
-    for places in all.values_mut() {
-        // The last one of each few.
-        let every = places.len().div_ceil(PLACES_MAX).max(1);
-        *places = places
+    for samples in all.values_mut() {
+        // Downsample by keeping the last sample of each chunk.
+        let every = samples.len().div_ceil(SAMPLES_MAX).max(1);
+        *samples = samples
             .chunks(every)
-            .filter_map(|few| few.last().copied())
+            .filter_map(|chunk| chunk.last().copied())
             .collect();
     }
-    all.retain(|_, places| {
-        places
+    all.retain(|_, samples| {
+        samples
             .iter()
             .any(|(_, applied, committed)| applied + committed > 0)
     });
     all
 }
 
-/// Of an event that happens all the time, so many are shown.
+/// The maximum number of occurrences shown for each event.
 const EVENTS_MAX: usize = 500;
 
 fn events(history: &[Entry]) -> BTreeMap<&'static str, Vec<(u64, u32)>> {
@@ -251,7 +269,7 @@ fn events(history: &[Entry]) -> BTreeMap<&'static str, Vec<(u64, u32)>> {
     events
 }
 
-/// No more is kept of what was owned.
+/// The maximum number of ownership periods shown.
 const OWNED_MAX: usize = 2_000;
 
 fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)> {
@@ -268,7 +286,8 @@ fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)
     .collect()
 }
 
-/// How far the window of a violation reaches back to include the start of a fault that has ended.
+/// The furthest that a violation's window is extended back to include the start of a fault that has
+/// ended.
 const TRIGGER_REACH: Duration = Duration::from_secs(30);
 
 fn window(
@@ -285,7 +304,8 @@ fn window(
         .min()
         .unwrap_or(witness.at - Duration::from_secs(2))
         .min(witness.at);
-    // An active fault is visible in any window, and widening it would make the operations too narrow to see.
+    // An active fault is visible in any window, and widening it would make the operations too
+    // narrow to see.
     let trigger = suspects(impacts, witness.at, &involved_nodes(history, witness))
         .into_iter()
         .next();
@@ -298,7 +318,7 @@ fn window(
     (micros(from - margin), micros(witness.at + margin))
 }
 
-/// What there is to draw of a run.
+/// Builds the timeline data of a run.
 pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     let last = history.last().map_or(SimTime(1), |entry| entry.t);
     let mut nodes: BTreeMap<NodeId, Vec<_>> = BTreeMap::new();
@@ -318,7 +338,7 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     };
     let view = View::new(history);
     let ops = view.ops();
-    let places = |witness: &Witness| {
+    let op_indexes = |witness: &Witness| {
         (0..ops.len())
             .filter(|at| witness.ops.contains(&ops[*at].id))
             .collect()
@@ -347,7 +367,7 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     };
     Chart {
         impacts: impacts.iter().flat_map(on_lanes).collect(),
-        windows: broken(report)
+        windows: sorted_violations(report)
             .into_iter()
             .map(|(_, witness)| window(history, ops, &impacts, witness))
             .collect(),
@@ -360,12 +380,12 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
             .map(fault)
             .collect(),
         owners: owners(report, &view),
-        told: told(report, history),
+        told: event_log(report, history),
         events: events(history),
-        messages: report.told.iter().map(heard).collect(),
-        broken: broken(report)
+        messages: report.told.iter().map(message_row).collect(),
+        broken: sorted_violations(report)
             .into_iter()
-            .map(|(_, witness)| (micros(witness.at), places(witness)))
+            .map(|(_, witness)| (micros(witness.at), op_indexes(witness)))
             .collect(),
     }
 }

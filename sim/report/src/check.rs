@@ -1,80 +1,81 @@
-//! A history that somebody recorded, judged: what every writer of a check shows.
+//! The report model for `squall check`, which checks a recorded history.
 
 use squall_judge::{Judgement, Verdict, merge};
 use squall_linear::{Found, Judged, RawHistory};
 use std::time::Duration;
 
-/// A history, judged.
+/// The result of checking a recorded history.
 #[derive(Clone, Debug)]
 pub struct CheckReport<'h> {
-    /// Its file.
+    /// The path of the history file.
     pub file: String,
-    /// By what, and what was found.
+    /// The method of checking, and its results.
     pub by: JudgedBy<'h>,
 }
 
-/// Who has judged a history.
+/// The method by which a recorded history was checked, with its results.
 #[derive(Clone, Debug)]
 pub enum JudgedBy<'h> {
-    /// One model: is it linearizable as that?
+    /// The history was checked for linearizability against one model.
     Model(ByModel<'h>),
-    /// Every checker that applies to it.
+    /// The history was checked by every applicable checker.
     Checkers {
-        /// Their verdicts.
+        /// The verdict of each checker that finished.
         verdicts: &'h [(&'static str, Verdict)],
-        /// Why the others have none, if they were stopped.
+        /// The reason why the remaining checkers did not finish, if any.
         stopped: Option<&'h str>,
-        /// The CPU time that all of it took.
+        /// The total CPU time.
         cpu: Duration,
     },
 }
 
-/// What one model has found.
+/// The result of checking a history against one model.
 #[derive(Clone, Debug)]
 pub struct ByModel<'h> {
     /// The model's name.
     pub model: &'h str,
-    /// What the file is written in; empty where that was not found out yet.
+    /// The name of the file's format, or an empty string if it has not been detected yet.
     pub format: &'h str,
-    /// What was found.
+    /// The result of the check.
     pub judged: &'h Judged,
-    /// What its calls are; without it they are told by number.
+    /// The parsed history. Without it, reports identify calls only by number.
     pub history: Option<&'h RawHistory>,
-    /// Whether an order is asked for.
+    /// Whether to show a linearization for a valid history.
     pub witness: bool,
-    /// Whether the history comes to its end.
+    /// Whether the history is complete rather than truncated.
     pub whole: bool,
-    /// The CPU time that reading took, and what came after it.
+    /// The CPU time spent on reading, and on checking.
     pub took: (Duration, Duration),
-    /// The process' peak memory in MiB.
+    /// The peak memory use of the process, in MiB.
     pub peak_mb: f64,
 }
 
-/// What is said of a history without an end.
-pub(crate) const CUT_OFF: &str = "the history is truncated";
+/// The reason given for the `unknown` verdict of a truncated history.
+pub(crate) const TRUNCATED: &str = "the history is truncated";
 
-/// One judge's finding, in a few words.
-pub(crate) struct Finding {
-    pub(crate) judge: String,
-    pub(crate) judgement: Judgement,
-    /// What kind of violation.
+/// A summary of the result of one checker or model.
+pub(crate) struct CheckSummary {
+    pub(crate) checker: String,
+    pub(crate) verdict: Judgement,
+    /// The kind of violation, if there is one.
     pub(crate) kind: Option<String>,
     pub(crate) why: String,
 }
 
-impl Finding {
-    /// What makes two violations the same: who has found it, and of what kind it is.
+impl CheckSummary {
+    /// Returns `CHECKER/KIND`, which identifies equivalent violations.
     pub(crate) fn fingerprint(&self) -> String {
         format!(
             "{}/{}",
-            self.judge,
-            self.kind.as_deref().unwrap_or(self.judgement.word())
+            self.checker,
+            self.kind.as_deref().unwrap_or(self.verdict.word())
         )
     }
 }
 
 impl ByModel<'_> {
-    /// Describes the call at which a counterexample fails. Two models also check rules other than linearizability.
+    /// Describes the call at which a counterexample fails. Two models also check rules other than
+    /// linearizability.
     pub(crate) fn violation(&self) -> &'static str {
         if matches!(self.model, "set-full" | "bank") {
             "is invalid"
@@ -83,7 +84,7 @@ impl ByModel<'_> {
         }
     }
 
-    fn judgement(&self) -> Judgement {
+    fn verdict(&self) -> Judgement {
         match &self.judged.verdict {
             Found::Linearizable(_) if self.whole => Judgement::Valid,
             Found::Linearizable(_) | Found::Unknown(_) => Judgement::Unknown,
@@ -91,14 +92,14 @@ impl ByModel<'_> {
         }
     }
 
-    fn finding(&self) -> Finding {
+    fn finding(&self) -> CheckSummary {
         let (kind, why) = match &self.judged.verdict {
             Found::Linearizable(_) => (
                 None,
                 if self.whole {
                     String::new()
                 } else {
-                    CUT_OFF.to_string()
+                    TRUNCATED.to_string()
                 },
             ),
             Found::Unknown(why) => (None, why.clone()),
@@ -113,18 +114,18 @@ impl ByModel<'_> {
                 )
             }
             Found::Anomalies(all) => {
-                let tell = |found: &squall_linear::Anomaly| {
+                let describe = |found: &squall_linear::Anomaly| {
                     format!("{}: {}", found.kind, found.steps.join("; "))
                 };
                 (
                     all.first().map(|first| first.kind.to_string()),
-                    all.iter().map(tell).collect::<Vec<_>>().join("\n"),
+                    all.iter().map(describe).collect::<Vec<_>>().join("\n"),
                 )
             }
         };
-        Finding {
-            judge: self.model.to_string(),
-            judgement: self.judgement(),
+        CheckSummary {
+            checker: self.model.to_string(),
+            verdict: self.verdict(),
             kind,
             why,
         }
@@ -132,10 +133,10 @@ impl ByModel<'_> {
 }
 
 impl CheckReport<'_> {
-    /// The worst verdict.
+    /// Returns the worst verdict.
     pub fn judgement(&self) -> Judgement {
         match &self.by {
-            JudgedBy::Model(by) => by.judgement(),
+            JudgedBy::Model(by) => by.verdict(),
             JudgedBy::Checkers {
                 verdicts, stopped, ..
             } => {
@@ -145,8 +146,8 @@ impl CheckReport<'_> {
         }
     }
 
-    /// What each judge has found.
-    pub(crate) fn findings(&self) -> Vec<Finding> {
+    /// Returns a summary for each checker, or for the model.
+    pub(crate) fn findings(&self) -> Vec<CheckSummary> {
         let (verdicts, stopped) = match &self.by {
             JudgedBy::Model(by) => return vec![by.finding()],
             JudgedBy::Checkers {
@@ -161,16 +162,16 @@ impl CheckReport<'_> {
                     (Some(witness.kind.to_string()), witness.summary.clone())
                 }
             };
-            Finding {
-                judge: (*name).to_string(),
-                judgement: verdict.judgement(),
+            CheckSummary {
+                checker: (*name).to_string(),
+                verdict: verdict.judgement(),
                 kind,
                 why,
             }
         };
-        let rest = stopped.map(|why| Finding {
-            judge: "the others".to_string(),
-            judgement: Judgement::Unknown,
+        let rest = stopped.map(|why| CheckSummary {
+            checker: "the others".to_string(),
+            verdict: Judgement::Unknown,
             kind: None,
             why: why.to_string(),
         });

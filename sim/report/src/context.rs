@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-/// What reports need to know about a sweep besides its runs: how to reproduce them, and what else decides the result.
+/// The information that reports need besides a sweep's runs: how to reproduce them, and what else
+/// decides the result.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SweepContext {
@@ -18,6 +19,7 @@ pub struct SweepContext {
     pub plan_files: BTreeMap<(String, String), String>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
-    /// Why runs are missing, unless a budget accounts for them: an interrupt, an internal error or a lost shard.
+    /// The reason why runs are missing, unless a budget accounts for them: an interrupt, an
+    /// internal error or a lost shard.
     pub incomplete: Option<String>,
 }

@@ -1,15 +1,18 @@
-//! Combines what a sweep knows about one group of failures: its example run, and the shrunk run if there is one.
+//! Combines what a sweep knows about one group of failures: its example run, and the shrunk run if
+//! there is one.
 
 use crate::{Group, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect};
 use squall_history::SimTime;
 
-/// The most faults that are listed for a shrunk plan, and for one that is not.
+/// The maximum number of faults listed for a shrunk plan.
 const SHRUNK_FAULTS_MAX: usize = 5;
+/// The maximum number of faults listed for a plan that was not shrunk.
 const UNSHRUNK_FAULTS_MAX: usize = 3;
 
 /// The evidence that reports show for one failure.
 pub(crate) struct Diagnosis<'s> {
-    /// The violation in the shrunk run, or else in the example run. `None` if the run has no violation or was not saved.
+    /// The violation in the shrunk run, or else in the example run. `None` if the run has no
+    /// violation or was not saved.
     pub(crate) violation: Option<&'s Violation>,
     /// The shrunk plan in YAML.
     pub(crate) plan: Option<&'s str>,
@@ -36,7 +39,8 @@ impl Sweep {
 }
 
 impl Diagnosis<'_> {
-    /// Returns the faults to list: those of a shrunk plan in order of time, or else the likeliest triggers first.
+    /// Returns the faults to list: those of a shrunk plan in order of time, or else the likeliest
+    /// triggers first.
     pub(crate) fn faults(&self) -> Vec<&Suspect> {
         let most = if self.is_shrunk {
             SHRUNK_FAULTS_MAX
@@ -88,7 +92,8 @@ impl Diagnosis<'_> {
                     .to_string()
             }
             (false, _) => format!(
-                "The closest to the violation, out of {all} faults. Shrink the run to find the ones that are needed."
+                "The closest to the violation, out of {all} faults. Shrink the run to find the \
+                 ones that are needed."
             ),
         }
     }

@@ -5,12 +5,14 @@ use squall_history::SimTime;
 use squall_wire::{To, Told};
 use std::time::Duration;
 
-/// How long before and after the violation the run is traced.
+/// The length of the traced period before the violation.
 const BEFORE: Duration = Duration::from_secs(3);
+/// The length of the traced period after the violation.
 const AFTER: Duration = Duration::from_millis(20);
 
-/// The most messages, and the most log lines, that are kept.
+/// The maximum number of messages in an excerpt.
 const MESSAGES_MAX: usize = 800;
+/// The maximum number of log lines in an excerpt.
 const LOGS_MAX: usize = 200;
 
 impl FailureSummary {
@@ -21,7 +23,8 @@ impl FailureSummary {
     }
 }
 
-/// Returns the end of a trace. Log lines have their own limit, so that busy connections do not displace them.
+/// Returns the end of a trace. Log lines have their own limit, so that busy connections do not
+/// displace them.
 pub fn trace_excerpt(trace: Vec<Told>) -> Vec<Told> {
     let logs = trace.iter().filter(|entry| entry.to == To::Log).count();
     let mut to_skip = [

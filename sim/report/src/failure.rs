@@ -1,11 +1,12 @@
-//! Summarizes the violations of one run: the rule, the likely triggers and a short story. Saved runs store this for the sweep's reports.
+//! Summarizes the violations of one run: the rule, the likely triggers and a short story. Saved
+//! runs store this for the sweep's reports.
 
 use crate::{
     RunReport,
-    chart::broken,
+    chart::sorted_violations,
     fingerprint,
     impact::impacts,
-    narrative::{Line, narrative, seconds},
+    narrative::{StoryLine, narrative, seconds},
     plain::{flat, one_line},
     suspects::{Suspect, are_unrelated, involved_nodes, suspects},
 };
@@ -15,7 +16,7 @@ use squall_history::{Entry, SimTime};
 /// The version of the stored form.
 const FORMAT: u32 = 1;
 
-/// The most faults that a summary describes.
+/// The maximum number of faults that a summary describes.
 const SUSPECTS_MAX: usize = 8;
 
 /// One violation of a run.
@@ -27,13 +28,13 @@ pub(crate) struct Violation {
     pub(crate) rule: Option<String>,
     pub(crate) summary: String,
     pub(crate) at_ns: u64,
-    /// The likeliest triggers first.
+    /// The faults before the violation, with the likeliest trigger first.
     pub(crate) suspects: Vec<Suspect>,
     /// The number of faults that took effect before the violation.
     pub(crate) faults: usize,
-    /// Whether they hit only clients that have no part in the violation.
+    /// Whether those faults hit only clients that have no part in the violation.
     pub(crate) faults_seem_unrelated: bool,
-    pub(crate) story: Vec<Line>,
+    pub(crate) story: Vec<StoryLine>,
 }
 
 impl Violation {
@@ -50,18 +51,20 @@ impl Violation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureSummary {
     format: u32,
-    /// The violation that the run's fingerprint names comes first, and the others follow in order of time.
+    /// The violation that the run's fingerprint names comes first, and the others follow in order
+    /// of time.
     pub(crate) violations: Vec<Violation>,
 }
 
 impl FailureSummary {
-    /// Summarizes a run. `rule` returns the violated rule in plain words, given a checker's name and the kind of its witness.
+    /// Summarizes a run. `rule` returns the violated rule in plain words, given a checker's name
+    /// and the kind of its witness.
     pub fn of(
         report: &RunReport,
         history: &[Entry],
         rule: &dyn Fn(&str, &str) -> Option<String>,
     ) -> FailureSummary {
-        let witnesses = broken(report);
+        let witnesses = sorted_violations(report);
         let impacts = if witnesses.is_empty() {
             vec![]
         } else {
@@ -121,7 +124,7 @@ impl FailureSummary {
 
     /// Returns the stored form.
     pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("a summary has a JSON form") + "\n"
+        serde_json::to_string(self).expect("summaries serialize to JSON") + "\n"
     }
 
     /// Returns the story of the main violation as text. Its last line is the violation.
@@ -136,7 +139,7 @@ impl FailureSummary {
             .map(|actor| actor.chars().count())
             .max()
             .unwrap_or(0);
-        let text = |(line, actor): (&Line, &String)| {
+        let text = |(line, actor): (&StoryLine, &String)| {
             format!(
                 "{:>9}  {actor:<width$}  {}\n",
                 seconds(SimTime(line.at_ns)),

@@ -9,16 +9,19 @@ const RUNS_FOR_BOUND: u64 = 10;
 pub(crate) const WARNINGS: [(&str, &str); 2] = [
     (
         "restart-without-disk-read",
-        "a restarted node never read its disk. Statics and thread-locals survive a simulated restart, so state kept in them is not tested \
+        "a restarted node never read its disk. Statics and thread-locals survive a simulated \
+         restart, so state kept in them is not tested \
          for durability.",
     ),
     (
         "no-peer-messages",
-        "the nodes exchanged no messages. All nodes share statics and thread-locals, so state kept in them is not tested for replication.",
+        "the nodes exchanged no messages. All nodes share statics and thread-locals, so state kept \
+         in them is not tested for replication.",
     ),
 ];
 
-/// A fault kind that is markedly more common in the failing runs of a scenario than in its passing runs.
+/// A fault kind that is markedly more common in the failing runs of a scenario than in its passing
+/// runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Correlation<'s> {
     pub(crate) kind: &'s str,
@@ -29,7 +32,8 @@ pub(crate) struct Correlation<'s> {
 }
 
 impl Sweep {
-    /// Returns the counts, the cost and, if nothing failed, an upper bound on the failure rate, as one line.
+    /// Returns the counts, the cost and, if nothing failed, an upper bound on the failure rate, as
+    /// one line.
     pub fn summary(&self) -> String {
         let (runs, failed) = (self.runs(), self.failures().len());
         let mut text = format!("{} passed, {failed} failed", runs - failed);
@@ -60,8 +64,8 @@ impl Sweep {
             text.push_str(&format!("; cut short: {why}"));
         }
         text.push('.');
-        // Canaries are meant to fail, so their runs say nothing about the failure rate.
-        let trials: u64 = self.tallies().map(|tally| tally.sound).sum();
+        // Canaries are meant to fail, so their runs are excluded from the failure rate.
+        let trials: u64 = self.tallies().map(|tally| tally.non_canary_runs).sum();
         if failed == 0 && trials >= RUNS_FOR_BOUND {
             // The rule of three (Hanley and Lippman-Hand 1983).
             text.push_str(&format!(
@@ -94,9 +98,10 @@ impl Sweep {
         WARNINGS.into_iter().filter_map(warning).collect()
     }
 
-    /// Returns what the scenarios were meant to test but did not, as pairs of a scenario and a message.
+    /// Returns what the scenarios were meant to test but did not, as pairs of a scenario and a
+    /// message.
     ///
-    /// Gaps that fail a strict sweep are left out there, because they are among its problems.
+    /// A strict sweep omits the gaps that fail it, because [`Sweep::problems`] lists those.
     pub(crate) fn coverage_gaps(&self) -> Vec<(&str, String)> {
         let mut gaps = if self.context.strict {
             vec![]
@@ -117,7 +122,13 @@ impl Sweep {
             ));
         }
         for (scenario, fault) in self.idle_faults() {
-            gaps.push((scenario, format!("the fault `{fault}` never had an effect: no running target, or its trigger never occurred")));
+            gaps.push((
+                scenario,
+                format!(
+                    "the fault `{fault}` never had an effect: no running target, or its trigger \
+                     never occurred"
+                ),
+            ));
         }
         let pending = self.not_yet();
         for events in pending.chunk_by(|a, b| a.0 == b.0) {
@@ -130,7 +141,13 @@ impl Sweep {
                     .join(", "),
             );
             let runs = count(self.runs_of(scenario) as u64, "run");
-            gaps.push((scenario, format!("{names} did not happen in {runs} (`sometimes` is checked from {SEEDS_FOR_SOMETIMES} runs on)")));
+            gaps.push((
+                scenario,
+                format!(
+                    "{names} did not happen in {runs} (`sometimes` is checked from \
+                     {SEEDS_FOR_SOMETIMES} runs on)"
+                ),
+            ));
         }
         gaps
     }
@@ -154,14 +171,15 @@ impl Sweep {
         counts.into_iter().collect()
     }
 
-    /// Returns the fault kind that best separates the runs of `group` from the passing runs of the same scenario, if one clearly does.
+    /// Returns the fault kind that best separates the runs of `group` from the passing runs of the
+    /// same scenario, if one clearly does.
     pub(crate) fn correlation(&self, group: &Group<'_>) -> Option<Correlation<'_>> {
         let tally = self.tally(&group.cheapest.scenario);
         let failing: Vec<_> = tally
-            .telling()
+            .full_records()
             .filter(|record| record.group() == group.fingerprint)
             .collect();
-        let passed = tally.len() - tally.telling().count();
+        let passed = tally.len() - tally.full_records().count();
         if failing.len() < 3 || passed < 3 {
             return None;
         }
@@ -172,7 +190,7 @@ impl Sweep {
                 .count();
             let in_passing = (seen.runs as usize).saturating_sub(
                 tally
-                    .telling()
+                    .full_records()
                     .filter(|record| record.faults.contains_key(kind))
                     .count(),
             );

@@ -6,7 +6,7 @@ use squall_history::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How a fault affects its targets.
+/// The way in which a fault affects its targets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ImpactKind {
@@ -32,7 +32,8 @@ pub(crate) struct Impact<'h> {
     /// The target that was the leader when the effect began.
     pub(crate) leader: Option<NodeId>,
     pub(crate) from: SimTime,
-    /// Equals `from` for an instantaneous effect, and is `None` if the effect lasts to the end of the history.
+    /// Equals `from` for an instantaneous effect, and is `None` if the effect lasts to the end of
+    /// the history.
     pub(crate) to: Option<SimTime>,
 }
 
@@ -85,7 +86,8 @@ fn links_of(change: &EffectChange) -> Option<&[(Party, Party)]> {
 pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
     let mut all: Vec<Impact<'_>> = Vec::new();
     let mut open: Vec<usize> = Vec::new();
-    // The leader, and when it stopped being one. A kill may be recorded just after the exit that it causes.
+    // The leader, and when it stopped being one. A kill may be recorded just after the exit that it
+    // causes.
     let mut leader: Option<(NodeId, SimTime)> = None;
     for (index, entry) in history.iter().enumerate() {
         let mut close = |ends: &dyn Fn(&Impact<'_>) -> bool| {
@@ -95,24 +97,27 @@ pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
             });
         };
         match &entry.what {
-            EntryKind::Node { node, saw } => {
+            EntryKind::Node {
+                node,
+                saw: observation,
+            } => {
                 let is_on_node = |impact: &Impact<'_>, kind| {
                     impact.kind == kind && impact.targets == [Party::Node(*node)]
                 };
-                if matches!(saw, Observation::Booted { .. }) {
+                if matches!(observation, Observation::Booted { .. }) {
                     close(&|impact| is_on_node(impact, ImpactKind::Down));
-                } else if *saw == Observation::Stopped {
+                } else if *observation == Observation::Stopped {
                     close(&|impact| is_on_node(impact, ImpactKind::Paused));
                 }
                 if matches!(
-                    saw,
+                    observation,
                     Observation::Role {
                         role: Role::Leader,
                         ..
                     }
                 ) {
                     leader = Some((*node, SimTime::MAX));
-                } else if matches!(saw, Observation::Role { .. } | Observation::Stopped) {
+                } else if matches!(observation, Observation::Role { .. } | Observation::Stopped) {
                     leader = leader.map(|(id, until)| {
                         (
                             id,
@@ -177,7 +182,8 @@ fn peers(links: impl Iterator<Item = (Party, Party)>) -> Peers {
     peers
 }
 
-/// Covers links with pairs of sets: every link from the first set to the second. The party with the most links comes first.
+/// Covers links with pairs of sets: every link from the first set to the second. The party with the
+/// most links comes first.
 fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> {
     let mut sides = Vec::new();
     while let Some(right) = peers
@@ -224,7 +230,8 @@ fn names(parties: &[Party]) -> String {
         .join(", ")
 }
 
-/// Describes an effect like its `Display` does, but names the sides of a partition instead of listing its links.
+/// Describes an effect like its `Display` does, but names the sides of a partition instead of
+/// listing its links.
 pub(crate) fn describe(effect: &Effect) -> String {
     let Some(links) =
         links_of(&effect.change).filter(|links| !links.is_empty() && effect.did_something())

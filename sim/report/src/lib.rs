@@ -1,4 +1,31 @@
-//! Reports: view models, and a writer for each format. A report never runs anything.
+//! Renders the results of runs, sweeps and checks in each of Squall's report formats.
+//!
+//! There are three report models: [`RunReport`] for one run, [`Sweep`] for many runs, and
+//! [`CheckReport`] for a recorded history. A [`Format`] from [`REGISTRY`] renders them. [`Record`]
+//! is the stored summary of one run.
+//!
+//! Reports never run a simulation or a checker, and treat every string as untrusted.
+//!
+//! # Example
+//!
+//! ```
+//! use squall_history::{Entry, EntryKind, NodeId, Observation, SimTime, digest_of};
+//! use squall_judge::judge;
+//! use squall_report::{Format, Judging, RunReport};
+//!
+//! let panic = EntryKind::Node {
+//!     node: NodeId(1),
+//!     saw: Observation::Panicked { message: "the log has a gap".into() },
+//! };
+//! let history = [panic, EntryKind::End].map(|what| Entry { t: SimTime(5_000), what });
+//! let results = judge(&history, &[], &[]);
+//!
+//! let plan = Judging { scenario: "demo", seed: "7", nodes: 1, sometimes: &[], canary: None };
+//! let report = RunReport::of(&plan, results, &digest_of(&history));
+//! let text = Format::TEXT.run(&report, &history).unwrap();
+//! assert!(text.starts_with("INVALID  demo (seed 7"));
+//! assert!(text.contains("n1 panicked: the log has a gap"));
+//! ```
 
 mod bands;
 mod cause;

@@ -1,67 +1,67 @@
-//! What every writer shows.
+//! The report model for a single run.
 
 use squall_history::{Event, Facts, Ownership, View};
 use squall_judge::{Judged, Judgement, Verdict, merge};
 use squall_linear::RawHistory;
 use squall_wire::Told;
 
-/// What a report says of the plan that was run.
+/// The details of a plan that its report needs.
 #[derive(Clone, Copy, Debug)]
 pub struct Judging<'p> {
     /// The scenario's name.
     pub scenario: &'p str,
-    /// The seed that it was planned with.
+    /// The seed that produced the plan, or an empty string for a handwritten plan.
     pub seed: &'p str,
-    /// How many nodes.
+    /// The number of nodes.
     pub nodes: u32,
-    /// What must happen sometimes.
+    /// The events that the scenario lists under `sometimes`.
     pub sometimes: &'p [Event],
-    /// The checker that is expected to fail, if one is.
+    /// The checker that is expected to fail, if the scenario is a canary.
     pub canary: Option<&'p str>,
 }
 
-/// One run, judged: what every writer shows.
+/// The results of one checked run, which every format renders.
 #[derive(Clone, Debug)]
 pub struct RunReport {
     /// The scenario's name.
     pub scenario: String,
-    /// The seed that it was planned with.
+    /// The seed that produced the plan, or an empty string for a handwritten plan.
     pub seed: String,
-    /// How many nodes.
+    /// The number of nodes.
     pub nodes: u32,
     /// Each checker's verdict.
     pub verdicts: Vec<(&'static str, Verdict)>,
-    /// The checkers that judged nothing, because the run had nothing of theirs.
+    /// The checkers that had nothing to check in this run.
     pub not_applicable: Vec<&'static str>,
-    /// What its history says besides.
+    /// The run's statistics.
     pub facts: Facts,
-    /// The events that the scenario says must happen sometimes.
+    /// The events that the scenario lists under `sometimes`.
     pub sometimes: Vec<Event>,
     /// The run's digest.
     pub digest: String,
-    /// CPU seconds, checkers included.
+    /// The CPU time in seconds, including the checkers.
     pub cpu_s: f64,
-    /// The process' peak memory in MiB.
+    /// The peak memory use of the process, in MiB.
     pub rss_mb: f64,
-    /// The command that runs it again.
+    /// The command that replays the run.
     pub replay: Option<String>,
-    /// Of the CPU seconds, how many the checkers took.
+    /// The part of `cpu_s` that the checkers took.
     pub checking_s: f64,
-    /// The checker that the scenario expects to fail, if it does.
+    /// The checker that is expected to fail, if the scenario is a canary.
     pub canary: Option<String>,
-    /// How wide the terminal is that shows it; `None`: it is no terminal.
+    /// The width of the terminal, or `None` if the output is not a terminal.
     pub columns: Option<usize>,
-    /// What was said and logged in a part of the run, if somebody listened.
+    /// The trace events of the traced part of the run. This is empty without tracing.
     pub told: Vec<Told>,
-    /// Who owned what, and when, as its history tells it.
+    /// The pack's function that derives periods of ownership from a history.
     pub owners: fn(&View<'_>) -> Vec<Ownership>,
-    /// Its operations as calls, if they have that form.
+    /// The pack's function that converts a history to generic calls, if that is possible.
     pub calls: fn(&View<'_>) -> Option<RawHistory>,
 }
 
 impl RunReport {
-    /// The seed, to be put behind the scenario's name. A plan that was written by hand has none.
-    pub(crate) fn comma_seed(&self) -> String {
+    /// Returns `, seed N` to follow the scenario's name, or an empty string for a handwritten plan.
+    pub(crate) fn seed_suffix(&self) -> String {
         if self.seed.is_empty() {
             String::new()
         } else {
@@ -69,7 +69,7 @@ impl RunReport {
         }
     }
 
-    /// What is shown of a history that was judged so.
+    /// Creates the report of a checked run. The cost, trace and replay fields start out empty.
     pub fn of(plan: &Judging<'_>, judged: Judged, digest: &str) -> RunReport {
         let Judged {
             verdicts,
@@ -97,12 +97,12 @@ impl RunReport {
         }
     }
 
-    /// The worst verdict.
+    /// Returns the worst verdict.
     pub fn verdict(&self) -> Judgement {
         merge(self.verdicts.iter().map(|(_, v)| v))
     }
 
-    /// The checkers that found a violation.
+    /// Returns the names of the checkers that found a violation.
     pub fn violated(&self) -> Vec<&'static str> {
         self.verdicts
             .iter()

@@ -1,10 +1,11 @@
-//! A run at one moment: what its nodes are and hold, which faults are in force, which operations are open, what is on the wire.
+//! Shows a run at one point in time: node states, active faults, pending operations and in-flight
+//! messages.
 
 use crate::{
     bands::bands,
-    node_log::role_word,
+    node_log::role_name,
     plain::{flat, printable},
-    trace::in_short,
+    trace::describe_event,
 };
 use serde_json::{Map, Value, json};
 use squall_history::{Entry, EntryKind, Holdings, NodeId, Observation, OpId, Role, SimTime};
@@ -12,7 +13,7 @@ use squall_wire::Told;
 use std::{collections::BTreeMap, fmt::Write as _};
 
 #[derive(Default)]
-struct Node {
+struct NodeState {
     up: bool,
     incarnation: u32,
     term: Option<u64>,
@@ -22,21 +23,26 @@ struct Node {
     applied: Option<u64>,
 }
 
-/// Every node of the run at a moment: of one that is down, the last that it told.
-fn nodes_at(history: &[Entry], at: SimTime) -> BTreeMap<NodeId, Node> {
-    let mut nodes: BTreeMap<NodeId, Node> = BTreeMap::new();
+/// Returns the state of every node at time `at`. A node that is down keeps its last reported term
+/// and indexes.
+fn nodes_at(history: &[Entry], at: SimTime) -> BTreeMap<NodeId, NodeState> {
+    let mut nodes: BTreeMap<NodeId, NodeState> = BTreeMap::new();
     for entry in history {
-        if let EntryKind::Node { node, saw } = &entry.what {
+        if let EntryKind::Node {
+            node,
+            saw: observation,
+        } = &entry.what
+        {
             let state = nodes.entry(*node).or_default();
             if entry.t <= at {
-                follow(state, saw);
+                apply_observation(state, observation);
             }
         }
     }
     nodes
 }
 
-/// The same as a table.
+/// Formats the state of every node at time `at` as a table.
 pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
     let mut table = tabled::builder::Builder::default();
     table.push_record([
@@ -44,18 +50,18 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
         "",
         "role",
         "term",
-        "log ends",
+        "last index",
         "committed",
         "applied",
     ]);
     let number = |n: Option<u64>| n.map_or("-".to_string(), |n| n.to_string());
     for (id, node) in nodes_at(history, at) {
         let up = match (node.up, node.incarnation) {
-            (true, n) => format!("up, start {n}"),
+            (true, n) => format!("up, boot {n}"),
             (false, 0) => "not started yet".to_string(),
             (false, _) => "down".to_string(),
         };
-        let role = node.role.map_or("-", role_word);
+        let role = node.role.map_or("-", role_name);
         let [term, last, committed, applied] =
             [node.term, node.last, node.committed, node.applied].map(number);
         table.push_record([
@@ -74,29 +80,31 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
         .to_string()
 }
 
-/// A run at a moment.
+/// The state of a run at one point in time. It can be rendered as text or as JSON.
 #[derive(Clone, Copy, Debug)]
 pub struct Moment<'r> {
-    /// Which one.
+    /// The point in time.
     pub at: SimTime,
-    /// What was seen until then.
+    /// The history up to that time.
     pub history: &'r [Entry],
-    /// What the nodes hold, and the messages that were sent and have not arrived; `None`: nobody looked.
+    /// The probed node state and the in-flight messages, or `None` if they were not captured.
     pub inside: Option<(&'r Holdings, &'r [Told])>,
 }
 
-/// So many messages that are on their way are shown to people.
-const WIRE_MAX: usize = 30;
+/// The maximum number of in-flight messages in the text output.
+const IN_FLIGHT_MAX: usize = 30;
 
 impl Moment<'_> {
-    /// The operations that nobody has answered: each with its client, what was asked, and since when it waits.
-    fn open(&self) -> BTreeMap<OpId, (String, String, SimTime)> {
+    /// Returns the pending operations, each as (client, request, invocation time).
+    fn pending_ops(&self) -> BTreeMap<OpId, (String, String, SimTime)> {
         let mut open = BTreeMap::new();
         for entry in self.history {
             match &entry.what {
-                EntryKind::Invoke { client, op, ask } => {
-                    _ = open.insert(*op, (client.to_string(), ask.to_string(), entry.t))
-                }
+                EntryKind::Invoke {
+                    client,
+                    op,
+                    ask: request,
+                } => _ = open.insert(*op, (client.to_string(), request.to_string(), entry.t)),
                 EntryKind::Ok { op, .. }
                 | EntryKind::Fail { op, .. }
                 | EntryKind::Info { op, .. } => _ = open.remove(op),
@@ -106,47 +114,57 @@ impl Moment<'_> {
         open
     }
 
-    /// What each service holds; of one that cannot be asked, what it last said that it is.
+    /// Returns each service's probed state. The state that a running node last reported is included
+    /// under the key `said`.
     fn services(&self) -> BTreeMap<NodeId, Value> {
-        let mut said = BTreeMap::new();
+        let mut states = BTreeMap::new();
         for entry in self.history {
             match &entry.what {
                 EntryKind::Node {
                     node,
                     saw: Observation::State { state },
-                } => _ = said.insert(*node, json!({ "said": state })),
+                } => _ = states.insert(*node, json!({ "said": state })),
                 EntryKind::Node {
                     node,
                     saw: Observation::Stopped,
-                } => _ = said.remove(node),
+                } => _ = states.remove(node),
                 _ => {}
             }
         }
-        for (node, holds) in self
+        for (node, probed) in self
             .inside
             .iter()
             .flat_map(|(holdings, _)| &holdings.services)
         {
-            let state = said.remove(node).and_then(|said| said.get("said").cloned());
-            let mut holds = holds.clone();
-            if let (Some(state), Value::Object(holds)) = (state, &mut holds) {
-                holds.insert("said".to_string(), state);
+            let state = states
+                .remove(node)
+                .and_then(|states| states.get("said").cloned());
+            let mut probed = probed.clone();
+            if let (Some(state), Value::Object(probed)) = (state, &mut probed) {
+                probed.insert("said".to_string(), state);
             }
-            said.insert(*node, holds);
+            states.insert(*node, probed);
         }
-        said
+        states
     }
 
-    /// For programs: times are virtual nanoseconds.
+    /// Returns the state as JSON. Times are in virtual nanoseconds.
     pub fn json(&self) -> Value {
         let services = self.services();
-        let node = |(id, node): (NodeId, Node)| {
-            let is = json!({
-                "up": node.up, "starts": node.incarnation, "role": node.role.map(role_word), "term": node.term, "log_ends": node.last,
+        let node = |(id, node): (NodeId, NodeState)| {
+            let not_durable = self
+                .inside
+                .map(|(probed, _)| probed.not_durable.get(&id).cloned().unwrap_or_default());
+            let object = json!({
+                "up": node.up,
+                "starts": node.incarnation,
+                "role": node.role.map(role_name),
+                "term": node.term,
+                "log_ends": node.last,
                 "committed": node.committed, "applied": node.applied, "holds": services.get(&id),
-                "not_durable": self.inside.map(|(holdings, _)| holdings.not_durable.get(&id).cloned().unwrap_or_default()),
+                "not_durable": not_durable,
             });
-            (id.to_string(), is)
+            (id.to_string(), object)
         };
         let nodes: Map<String, Value> = nodes_at(self.history, self.at)
             .into_iter()
@@ -157,23 +175,41 @@ impl Moment<'_> {
             .iter()
             .map(|(id, what, from, _)| json!({ "fault": id, "what": what, "since_ns": from.0 }))
             .collect();
-        let open = self.open().into_iter();
+        let open = self.pending_ops().into_iter();
         let open: Vec<Value> =
-            open.map(|(op, (client, ask, since))| json!({ "op": op.0, "client": client, "ask": ask, "since_ns": since.0 })).collect();
-        let travels = |told: &Told| json!({ "from": told.from.to_string(), "to": told.to.to_string(), "sent_ns": told.at.0, "about": told.about, "text": told.text });
+            open.map(|(op, (client, request, since))| {
+json!({ "op": op.0, "client": client, "ask": request, "since_ns": since.0 })
+}).collect();
+        let message_json = |event: &Told| {
+            json!({
+                "from": event.from.to_string(),
+                "to": event.to.to_string(),
+                "sent_ns": event.at.0,
+                "about": event.about,
+                "text": event.text,
+            })
+        };
         let on_the_wire: Option<Vec<Value>> = self
             .inside
-            .map(|(_, told)| told.iter().map(travels).collect());
-        json!({ "at_ns": self.at.0, "nodes": nodes, "faults": faults, "open": open, "on_the_wire": on_the_wire })
+            .map(|(_, trace)| trace.iter().map(message_json).collect());
+        json!({
+            "at_ns": self.at.0,
+            "nodes": nodes,
+            "faults": faults,
+            "open": open,
+            "on_the_wire": on_the_wire,
+        })
     }
 }
 
-/// Writes lines to a string.
+/// Appends a formatted line to a string.
 macro_rules! line {
-    ($out:expr, $($text:tt)*) => { writeln!($out, $($text)*).expect("a String takes whatever is written") };
+    ($out:expr, $($text:tt)*) => {
+        writeln!($out, $($text)*).expect("writing to a String cannot fail")
+    };
 }
 
-/// For people.
+/// Formats the state as text for a terminal.
 impl std::fmt::Display for Moment<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut out = format!(
@@ -181,7 +217,7 @@ impl std::fmt::Display for Moment<'_> {
             self.at,
             node_table(self.history, self.at)
         );
-        holdings(&self.services(), &mut out);
+        write_service_states(&self.services(), &mut out);
         for (node, files) in self
             .inside
             .iter()
@@ -206,23 +242,23 @@ impl std::fmt::Display for Moment<'_> {
         faults.iter().for_each(|(fault, text, from, _)| {
             line!(out, "  {}: {} (since {from})", flat(fault), flat(text))
         });
-        let open = self.open();
+        let open = self.pending_ops();
         line!(out, "open operations: {}", none(open.is_empty()));
-        open.iter().for_each(|(op, (client, ask, since))| {
-            line!(out, "  {op} {client} {}, since {since}", flat(ask))
+        open.iter().for_each(|(op, (client, request, since))| {
+            line!(out, "  {op} {client} {}, since {since}", flat(request))
         });
-        if let Some((_, told)) = self.inside {
-            line!(out, "on the wire: {}", none(told.is_empty()));
-            let earlier = told.len().saturating_sub(WIRE_MAX);
+        if let Some((_, trace)) = self.inside {
+            line!(out, "on the wire: {}", none(trace.is_empty()));
+            let earlier = trace.len().saturating_sub(IN_FLIGHT_MAX);
             if earlier > 0 {
                 line!(out, "  ({earlier} earlier messages omitted)");
             }
-            told[earlier..].iter().for_each(|told| {
+            trace[earlier..].iter().for_each(|trace| {
                 line!(
                     out,
                     "  {}, sent at {}",
-                    in_short(told).replace("never arrives: ", ""),
-                    told.at
+                    describe_event(trace).replace("never arrives: ", ""),
+                    trace.at
                 )
             });
         }
@@ -230,8 +266,9 @@ impl std::fmt::Display for Moment<'_> {
     }
 }
 
-/// A value as lines: where each stands, and what it is. What has no parts with parts stands on one line.
-fn outline(place: &str, value: &Value, out: &mut BTreeMap<String, String>) {
+/// Flattens a JSON value into a map from paths to text. A value without nested collections becomes
+/// one entry.
+fn flatten(path: &str, value: &Value, out: &mut BTreeMap<String, String>) {
     let has_parts = |value: &Value| value.is_object() || value.is_array();
     let words = |value: &Value| {
         if let Value::String(text) = value {
@@ -241,10 +278,10 @@ fn outline(place: &str, value: &Value, out: &mut BTreeMap<String, String>) {
         }
     };
     match value {
-        Value::Object(parts) if place.is_empty() || parts.values().any(has_parts) => {
+        Value::Object(parts) if path.is_empty() || parts.values().any(has_parts) => {
             parts
                 .iter()
-                .for_each(|(name, part)| outline(&format!("{place} {name}"), part, out));
+                .for_each(|(name, part)| flatten(&format!("{path} {name}"), part, out));
         }
         Value::Object(parts) => {
             let parts: Vec<String> = parts
@@ -252,7 +289,7 @@ fn outline(place: &str, value: &Value, out: &mut BTreeMap<String, String>) {
                 .map(|(name, part)| format!("{name} {}", words(part)))
                 .collect();
             out.insert(
-                place.to_string(),
+                path.to_string(),
                 if parts.is_empty() {
                     "none".to_string()
                 } else {
@@ -262,63 +299,62 @@ fn outline(place: &str, value: &Value, out: &mut BTreeMap<String, String>) {
         }
         Value::Array(parts) if !parts.iter().any(has_parts) => {
             out.insert(
-                place.to_string(),
+                path.to_string(),
                 parts.iter().map(words).collect::<Vec<_>>().join(", "),
             );
         }
-        value => _ = out.insert(place.to_string(), words(value)),
+        value => _ = out.insert(path.to_string(), words(value)),
     }
 }
 
-/// What most services hold, in whole; and where others differ.
-fn holdings(services: &BTreeMap<NodeId, Value>, out: &mut String) {
-    let mut alike: Vec<(BTreeMap<String, String>, Vec<String>)> = vec![];
-    for (node, holds) in services {
+/// Writes the most common service state in full, followed by the differences of the other nodes.
+fn write_service_states(services: &BTreeMap<NodeId, Value>, out: &mut String) {
+    let mut groups: Vec<(BTreeMap<String, String>, Vec<String>)> = vec![];
+    for (node, probed) in services {
         let mut lines = BTreeMap::new();
-        // What is no object is one thing, without a name.
-        let whole = if holds.is_object() {
-            holds.clone()
+        // Give a bare value a label.
+        let whole = if probed.is_object() {
+            probed.clone()
         } else {
-            json!({ "it": holds })
+            json!({ "state": probed })
         };
-        outline("", &whole, &mut lines);
-        match alike.iter_mut().find(|(known, _)| *known == lines) {
+        flatten("", &whole, &mut lines);
+        match groups.iter_mut().find(|(known, _)| *known == lines) {
             Some((_, nodes)) => nodes.push(node.to_string()),
-            None => alike.push((lines, vec![node.to_string()])),
+            None => groups.push((lines, vec![node.to_string()])),
         }
     }
-    // Of as many nodes, those that come first.
-    alike.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
-    let Some((most, _)) = alike.first().cloned() else {
+    // The sort is stable, so ties go to the group with the lowest node id.
+    groups.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
+    let Some((most, _)) = groups.first().cloned() else {
         return;
     };
-    for (i, (lines, nodes)) in alike.iter().enumerate() {
-        let (who, verb) = (
+    for (i, (lines, nodes)) in groups.iter().enumerate() {
+        let (actor, verb) = (
             nodes.join(", "),
             if nodes.len() == 1 { "holds" } else { "hold" },
         );
         line!(
             out,
-            "{who} {verb}{}",
+            "{actor} {verb}{}",
             if i == 0 { ":" } else { " the same, except:" }
         );
-        let differs =
-            |(place, text): &(&String, &String)| i == 0 || most.get(*place) != Some(*text);
+        let differs = |(path, text): &(&String, &String)| i == 0 || most.get(*path) != Some(*text);
         lines
             .iter()
             .filter(differs)
-            .for_each(|(place, text)| line!(out, " {}: {}", flat(place), flat(text)));
+            .for_each(|(path, text)| line!(out, " {}: {}", flat(path), flat(text)));
         most.keys()
-            .filter(|place| !lines.contains_key(*place))
-            .for_each(|place| line!(out, " {}: absent", flat(place)));
+            .filter(|path| !lines.contains_key(*path))
+            .for_each(|path| line!(out, " {}: absent", flat(path)));
     }
     out.push('\n');
 }
 
-fn follow(node: &mut Node, saw: &Observation) {
-    match saw {
+fn apply_observation(node: &mut NodeState, observation: &Observation) {
+    match observation {
         Observation::Booted { incarnation, .. } => {
-            *node = Node {
+            *node = NodeState {
                 up: true,
                 incarnation: *incarnation,
                 ..Default::default()
@@ -367,8 +403,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_most_nodes_hold_is_shown_once_and_where_another_differs() {
-        let holds = |value: &str, more: bool| {
+    fn shows_common_state_once_and_then_differences() {
+        let probed = |value: &str, more: bool| {
             let mut keys = json!({ "a": { "value": value, "version": 3 } });
             if more {
                 keys["b"] = json!({ "value": "x\u{1b}", "version": 1 });
@@ -376,20 +412,22 @@ mod tests {
             json!({ "applied": 7, "keys": keys, "waits": ["c1", "c2"] })
         };
         let services = [
-            (1, holds("old", false)),
-            (2, holds("new", true)),
-            (3, holds("new", true)),
+            (1, probed("old", false)),
+            (2, probed("new", true)),
+            (3, probed("new", true)),
         ];
         let mut out = String::new();
-        holdings(
+        write_service_states(
             &services
                 .into_iter()
-                .map(|(id, holds)| (NodeId(id), holds))
+                .map(|(id, probed)| (NodeId(id), probed))
                 .collect(),
             &mut out,
         );
-        let expected = "n2, n3 hold:\n  applied: 7\n  keys a: value new, version 3\n  keys b: value x\u{fffd}, version 1\n  waits: c1, c2\n\
-                        n1 holds the same, except:\n  keys a: value old, version 3\n  keys b: absent\n\n";
+        let expected = "n2, n3 hold:\n  applied: 7\n  keys a: value new, version 3\n  keys b: \
+                        value x\u{fffd}, version 1\n  waits: c1, c2\n\
+                        n1 holds the same, except:\n  keys a: value old, version 3\n  keys b: \
+                        absent\n\n";
         assert_eq!(out, expected);
     }
 }

@@ -1,4 +1,5 @@
-//! Selects the few entries of a history that explain a violation: the faults, how the nodes reacted, and the witness's operations.
+//! Selects the few entries of a history that explain a violation: the faults, how the nodes
+//! reacted, and the witness's operations.
 
 use crate::{
     impact::{Impact, ImpactKind},
@@ -15,16 +16,16 @@ use squall_history::{
 use squall_judge::Witness;
 use std::{cmp::Reverse, collections::BTreeSet};
 
-/// The most lines before the violation.
+/// The maximum number of lines before the violation.
 const LINES_MAX: usize = 12;
 
-/// The most characters of a request, a response or an error.
+/// The maximum number of characters in a request, a response or an error.
 const TEXT_MAX: usize = 70;
 
 /// The number of suspects whose effects are shown.
 const SUSPECTS_SHOWN: usize = 3;
 
-/// What a line of a story is about.
+/// The role of a line in a story.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum LineKind {
@@ -36,7 +37,7 @@ pub(crate) enum LineKind {
 
 /// One line of a story.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Line {
+pub(crate) struct StoryLine {
     pub(crate) at_ns: u64,
     /// A node, a client or a fault.
     pub(crate) actor: String,
@@ -64,7 +65,7 @@ enum Reason {
 }
 
 impl Reason {
-    /// The most lines that are included for this reason. The latest ones win.
+    /// Returns the maximum number of lines included for this reason. The latest ones are kept.
     fn quota(self) -> usize {
         match self {
             Reason::WitnessOperation | Reason::Fault => 5,
@@ -99,7 +100,7 @@ enum Subject<'h> {
 fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
     use Observation as O;
     match observation {
-        O::Group { saw, .. } => node_reason(saw, is_involved),
+        O::Group { saw: inner, .. } => node_reason(inner, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
         O::Lost { .. } => is_involved.then_some(Reason::Damage),
         O::Role {
@@ -131,8 +132,8 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
 
 /// Returns whether an observation only restates the initial state.
 fn is_initial(observation: &Observation) -> bool {
-    if let Observation::Group { saw, .. } = observation {
-        return is_initial(saw);
+    if let Observation::Group { saw: inner, .. } = observation {
+        return is_initial(inner);
     }
     matches!(
         observation,
@@ -147,7 +148,7 @@ pub(crate) fn narrative(
     impacts: &[Impact<'_>],
     suspects: &[Suspect],
     involved: &BTreeSet<NodeId>,
-) -> Vec<Line> {
+) -> Vec<StoryLine> {
     let end = history
         .iter()
         .rposition(|entry| entry.t <= witness.at)
@@ -157,11 +158,14 @@ pub(crate) fn narrative(
     let mut candidates = Vec::new();
     for (index, entry) in history[..end].iter().enumerate() {
         match &entry.what {
-            EntryKind::Node { node, saw } if !is_initial(saw) => {
+            EntryKind::Node {
+                node,
+                saw: observed,
+            } if !is_initial(observed) => {
                 let is_involved = involved.is_empty() || involved.contains(node);
                 // If operations show the violation, a node's routine work does not explain it.
                 let is_culprit = entry.t == witness.at && is_involved && witness.ops.is_empty();
-                let reason = node_reason(saw, is_involved)
+                let reason = node_reason(observed, is_involved)
                     .filter(|reason| *reason != Reason::Routine || witness.ops.is_empty());
                 let reason = if is_culprit {
                     Some(Reason::Culprit)
@@ -171,7 +175,7 @@ pub(crate) fn narrative(
                 candidates.extend(reason.map(|reason| Candidate {
                     reason,
                     index,
-                    subject: Subject::Node(*node, saw),
+                    subject: Subject::Node(*node, observed),
                 }));
             }
             EntryKind::Healed { .. } => candidates.push(Candidate {
@@ -221,7 +225,7 @@ pub(crate) fn narrative(
     }
     let shown = &suspects[..suspects.len().min(SUSPECTS_SHOWN)];
     for suspect in shown {
-        // Every suspect gets a line. Of a fault with many effects, these are the last ones.
+        // Every suspect gets a line. If a fault has many effects, the last ones are shown.
         let effects = impacts
             .iter()
             .filter(|impact| impact.index < end && impact.fault().id == suspect.id);
@@ -290,15 +294,15 @@ pub(crate) fn narrative(
                 LineKind::Context,
             ),
         };
-        Line {
+        StoryLine {
             at_ns: history[candidate.index].t.0,
             actor,
             text,
             kind,
         }
     };
-    let mut lines: Vec<Line> = select(candidates, history).into_iter().map(line).collect();
-    lines.push(Line {
+    let mut lines: Vec<StoryLine> = select(candidates, history).into_iter().map(line).collect();
+    lines.push(StoryLine {
         at_ns: witness.at.0,
         actor: "VIOLATION".to_string(),
         text: witness.summary.clone(),
@@ -355,7 +359,7 @@ fn ending(impact: &Impact<'_>) -> String {
     }
 }
 
-/// Describes an operation. `is_complete` says whether it completed before the violation.
+/// Describes an operation. `is_complete` is true if it completed before the violation.
 fn operation(
     op: &CompletedOp,
     node: Option<&NodeId>,

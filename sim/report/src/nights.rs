@@ -1,117 +1,119 @@
-//! Nights: what sweeps found, one after another, and what that says of each finding.
+//! Tracks failures across nightly runs, and derives the status of each finding.
 //!
 //! ```text
-//!   night      1     2     3     4     5     6
-//!   failures   0     3     2     0     0     1
-//!   it is            new   ongoing     resolved (had it been there, 0 in so many runs would be luck)
-//!                                quiet       regressed
+//!   nightly run   1   2     3         4       5          6
+//!   failures      0   3     2         0       0          1
+//!   status            new   ongoing   quiet   resolved   regressed
 //! ```
+//!
+//! A finding is resolved once it has been absent for more runs than chance can plausibly explain.
 
 use crate::{CommandLine, Sweep, recovery::leaderless};
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The version of a line's format.
+/// The version of the stored format.
 const FORMAT: u32 = 1;
 
-/// A finding that was seen in no run is over when that would be luck of less than this.
-const LUCK: f64 = 0.05;
+/// A finding is resolved when the probability that it is absent by chance falls below this value.
+const SIGNIFICANCE: f64 = 0.05;
 
 /// The fingerprint of a canary that was not caught.
 const NOT_CAUGHT: &str = "canary/not-caught";
 
-/// A line of a history of nights. Histories are merged by putting their lines together, in any order, twice.
+/// One line of a nightly history file. Files can be merged by concatenation, because order and
+/// duplicates do not matter.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NightLine {
-    /// What a sweep was, and found.
+    /// The summary of one nightly run.
     Night(Night),
-    /// Somebody knows of a finding.
+    /// The acknowledgement of a finding.
     Known(Known),
 }
 
-/// What a sweep was, and found.
+/// The summary of one nightly sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Night {
-    /// The version of this form.
+    /// The version of the stored format.
     pub format: u32,
-    /// When its first run began, in milliseconds since 1970 (UTC).
+    /// The start of the first run, in milliseconds since the Unix epoch.
     pub at: u64,
-    /// The commit that its program was built from.
+    /// The commit that the program was built from.
     pub commit: String,
-    /// What tells it from others: [`Sweep::records_digest`].
+    /// The sweep's [`Sweep::records_digest`], which identifies it.
     pub digest: String,
-    /// What ran, by scenario.
+    /// The totals of each scenario, by name.
     pub scenarios: BTreeMap<String, Ran>,
-    /// What failed.
+    /// The failures, grouped by scenario and fingerprint.
     pub found: Vec<Found>,
-    /// How many kinds of events and faults there were.
+    /// The number of distinct events and fault kinds that occurred.
     pub coverage: usize,
     /// The 90th percentile of the time without a leader, in seconds.
     pub leaderless_s: f64,
 }
 
-/// A scenario's part in a night.
+/// The totals of one scenario in a nightly run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ran {
-    /// How many runs.
+    /// The number of runs.
     pub runs: u64,
-    /// CPU-seconds.
+    /// The CPU time in seconds.
     pub cpu_s: f64,
-    /// Of a canary: whether it was caught.
+    /// Whether the canary was caught, or `None` if the scenario is not a canary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caught: Option<bool>,
 }
 
-/// Failures of one kind in one scenario.
+/// The failures with one fingerprint in one scenario of a nightly run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Found {
-    /// In which scenario.
+    /// The scenario's name.
     pub scenario: String,
-    /// That scenario's file.
+    /// The path of the scenario's file.
     pub file: String,
-    /// `liveness/not-served`.
+    /// The fingerprint, such as `liveness/not-served`.
     pub fingerprint: String,
-    /// How many runs.
+    /// The number of failed runs.
     pub count: u64,
-    /// The seed of the one that cost the least.
+    /// The seed of the failed run that used the least CPU time.
     pub seed: String,
-    /// Why, in a sentence.
+    /// The reason why that run failed.
     pub why: String,
-    /// Where that run was kept.
+    /// The directory in which that run was saved, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
 }
 
-/// A finding that somebody knows of: until a day it is no news.
+/// A temporary acknowledgement of a finding, which marks it as known.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Known {
-    /// `liveness/not-served`.
+    /// The finding's fingerprint, such as `liveness/not-served`.
     pub fingerprint: String,
-    /// Where it is dealt with.
+    /// A link to the issue that tracks the finding.
     pub link: String,
-    /// Until when, in milliseconds since 1970 (UTC).
+    /// The expiry time, in milliseconds since the Unix epoch.
     pub until: u64,
 }
 
-/// What the nights say of a finding.
+/// The status of a finding after the latest nightly run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Status {
-    /// Seen for the first time.
+    /// The finding occurred for the first time.
     New,
-    /// It was over, and is back.
+    /// The finding was resolved, but has occurred again.
     Regressed,
-    /// Seen before, and again.
+    /// The finding occurred earlier, and again in the latest nightly run.
     Ongoing,
-    /// Not seen in the last night, which may be luck.
+    /// The finding did not occur in the latest nightly run, but that may be chance.
     Quiet,
-    /// Not seen in so many runs that it is over.
+    /// The finding has been absent for long enough to be considered fixed.
     Resolved,
 }
 
 impl Status {
-    /// The word.
+    /// Returns the status in lowercase, as reports show it.
     pub fn word(self) -> &'static str {
         match self {
             Status::New => "new",
@@ -122,29 +124,29 @@ impl Status {
         }
     }
 
-    /// Whether it was seen in the last night.
+    /// Returns whether the finding occurred in the latest nightly run of its scenario.
     pub fn is_seen(self) -> bool {
         matches!(self, Status::New | Status::Regressed | Status::Ongoing)
     }
 }
 
-/// Failures of one kind in one scenario, over all nights.
+/// The failures with one fingerprint in one scenario, across all nightly runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Finding<'n> {
-    /// What is to be said of it now.
+    /// The current status.
     pub status: Status,
-    /// The last time that it was seen.
+    /// The latest occurrence.
     pub last: &'n Found,
-    /// The nights in which it was first and last seen.
+    /// The first and the last nightly run in which the finding occurred.
     pub nights: (&'n Night, &'n Night),
-    /// In how many runs it was seen, over all nights.
+    /// The total number of failed runs.
     pub count: u64,
-    /// Whoever knows of it, if that counts still.
+    /// The acknowledgement, if there is one that has not expired.
     pub known: Option<&'n Known>,
 }
 
 impl Night {
-    /// What is kept of a sweep; `file`: where each scenario stands.
+    /// Summarizes a sweep. `file` maps a scenario's name to the path of its file.
     pub fn of(sweep: &Sweep, file: impl Fn(&str) -> String) -> Night {
         let (at, commit) = sweep.made();
         let ran = |s: &crate::Selected| {
@@ -192,7 +194,7 @@ impl Night {
             }
             found.entry(key).and_modify(|known| known.count = count);
         }
-        let mute = sweep.mute_canaries().into_iter().map(|s| Found {
+        let missed = sweep.mute_canaries().into_iter().map(|s| Found {
             scenario: s.scenario.clone(),
             file: file(&s.scenario),
             fingerprint: NOT_CAUGHT.to_string(),
@@ -207,7 +209,7 @@ impl Night {
             commit,
             digest: sweep.records_digest(),
             scenarios: sweep.selected.iter().map(ran).collect(),
-            found: found.into_values().chain(mute).collect(),
+            found: found.into_values().chain(missed).collect(),
             coverage: sweep.coverage().iter().map(|(_, all)| all.len()).sum(),
             leaderless_s: leaderless(sweep.tallies().map(|tally| &tally.times)),
         }
@@ -218,11 +220,12 @@ impl Night {
 #[derive(Clone, Debug, Default)]
 pub struct NightHistory {
     lines: Vec<NightLine>,
-    /// The command that reproduces each finding, by its night's start and digest, its scenario and its fingerprint.
+    /// The command that reproduces each finding, by its nightly run's start and digest, its scenario and
+    /// its fingerprint.
     commands: BTreeMap<(u64, String, String, String), CommandLine>,
 }
 
-/// An entry of the `commands` key of a stored night. Release 6ceb66f wrote no such key.
+/// An entry of the `commands` key of a stored nightly run. Older files lack this key.
 #[derive(Serialize, Deserialize)]
 struct StoredCommand {
     scenario: String,
@@ -230,11 +233,13 @@ struct StoredCommand {
     arguments: CommandLine,
 }
 
-/// How each line starts. JSON escapes the quotes wherever this text occurs in a string.
+/// The prefixes of valid lines. They cannot occur inside a JSON string, where the quotes would be
+/// escaped.
 const LINE_STARTS: [&str; 2] = [r#"{"night":"#, r#"{"known":"#];
 
 impl NightHistory {
-    /// Returns the line, without a newline, that stores `night` and the commands that reproduce its findings in `sweep`.
+    /// Returns the line, without a newline, that stores `night` and the commands that reproduce its
+    /// findings in `sweep`.
     pub fn line(night: &Night, sweep: &Sweep) -> String {
         let failures = sweep.failures();
         let stored = |found: &Found| {
@@ -262,7 +267,8 @@ impl NightHistory {
         line.to_string()
     }
 
-    /// Adds the lines of a file. Returns the numbers of the damaged lines, such as those that a crash cut short, which are skipped.
+    /// Adds the lines of a file. Returns the numbers of the damaged lines, such as those that a
+    /// crash cut short, which are skipped.
     ///
     /// # Errors
     /// Fails if the file is not a history at all, or if a newer version wrote it.
@@ -300,7 +306,8 @@ impl NightHistory {
         }
         match foreign.filter(|_| self.lines.len() == before) {
             Some(number) => Err(format!(
-                "not a history of nightly runs: line {number} is neither a `night` nor a `known` entry"
+                "not a history of nightly runs: line {number} is neither a `night` nor a `known` \
+                 entry"
             )),
             None => Ok(damaged),
         }
@@ -316,7 +323,8 @@ impl NightHistory {
             .filter(|format| *format > u64::from(FORMAT))
         {
             return Err(format!(
-                "has format {format}, but this version reads up to {FORMAT}: use a newer version of Squall"
+                "has format {format}, but this version reads up to {FORMAT}: use a newer version \
+                 of Squall"
             ));
         }
         let Ok(line) = NightLine::deserialize(&value) else {
@@ -341,7 +349,7 @@ impl NightHistory {
         Ok(true)
     }
 
-    /// Returns the nights in order and without duplicates, and the acknowledged findings.
+    /// Returns the nightly runs in order and without duplicates, and the acknowledged findings.
     pub fn sorted(&self) -> (Vec<Night>, Vec<Known>) {
         sorted(self.lines.iter().cloned())
     }
@@ -368,7 +376,7 @@ impl NightHistory {
     }
 }
 
-/// The nights of a history in order, each once, and who knows of what.
+/// Splits entries into nightly runs and acknowledgements, each sorted and without duplicates.
 pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Known>) {
     let (mut nights, mut known) = (vec![], vec![]);
     for line in lines {
@@ -384,21 +392,25 @@ pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Kn
     (nights, known)
 }
 
-/// Returns whether `stored` equals `current` or is a prefix of it. Earlier releases stored fingerprints without the cause.
+/// Returns whether `stored` equals `current` or is a prefix of it. Earlier releases stored
+/// fingerprints without the cause.
 pub(crate) fn covers(stored: &str, current: &str) -> bool {
     current
         .strip_prefix(stored)
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// What is to be said of every finding after the last night; what is news comes first. `now`: in milliseconds since 1970.
+/// Returns every finding with its current status, new and regressed ones first.
+///
+/// `nights` must be in chronological order. `now` is in milliseconds since the Unix epoch.
 pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Finding<'n>> {
     let all: BTreeSet<(&str, &str)> = nights
         .iter()
         .flat_map(|night| &night.found)
         .map(|found| (found.scenario.as_str(), found.fingerprint.as_str()))
         .collect();
-    // A fingerprint without a cause is superseded by one with a cause, unless the last night reported it.
+    // A fingerprint without a cause is superseded by one with a cause, unless the latest nightly run
+    // reported it.
     let is_superseded = |(scenario, short): &(&str, &str)| {
         let is_current = |night: &Night| {
             night
@@ -428,10 +440,10 @@ fn finding<'n>(
     (scenario, fingerprint): (&str, &str),
 ) -> Option<Finding<'n>> {
     let mut so_far: Option<Finding<'n>> = None;
-    // Of all runs of the scenario since it was first seen; and of those since it was last seen.
+    // The scenario's runs since the finding first occurred, and since it last occurred.
     let (mut runs, mut since) = (0, 0);
     for night in nights {
-        // A night in which the scenario did not run is no evidence.
+        // A nightly run that skipped the scenario is not evidence either way.
         let Some(ran) = night.scenarios.get(scenario).filter(|ran| ran.runs > 0) else {
             continue;
         };
@@ -476,11 +488,14 @@ fn finding<'n>(
             }
             (Some(before), None) => {
                 since += ran.runs;
-                // How often it was seen in those runs, had it been there all the time until it was last.
+                // Estimate the failure rate from the runs between the first and the last
+                // occurrence.
                 let rate = before.count as f64 / (runs - since).max(1) as f64;
-                let luck = (1.0 - rate.min(1.0)).powf(since as f64);
+                let probability = (1.0 - rate.min(1.0)).powf(since as f64);
                 let is_caught_again = fingerprint == NOT_CAUGHT && ran.caught == Some(true);
-                let status = if before.status == Status::Resolved || is_caught_again || luck < LUCK
+                let status = if before.status == Status::Resolved
+                    || is_caught_again
+                    || probability < SIGNIFICANCE
                 {
                     Status::Resolved
                 } else {
@@ -528,19 +543,19 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_is_new_ongoing_quiet_resolved_or_back() {
-        // Failures of 100 runs, night by night, and what is to be said after each.
+    fn finding_moves_through_every_status() {
+        // The number of failures among 100 runs, for each nightly run.
         let nights: Vec<Night> = [0, 3, 2, 0, 0, 0, 1, 1]
             .into_iter()
             .zip(1..)
             .map(|(failed, at)| night(at, 100, failed))
             .collect();
-        let said = |until: usize| {
+        let status_after = |until: usize| {
             findings(&nights[..until], &[], 9)
                 .first()
                 .map(|finding| finding.status.word())
         };
-        let all: Vec<_> = (1..=nights.len()).map(said).collect();
+        let all: Vec<_> = (1..=nights.len()).map(status_after).collect();
         let expect = [
             None,
             Some("new"),
@@ -553,7 +568,7 @@ mod tests {
         ];
         assert_eq!(
             all, expect,
-            "0 of 100 runs is luck where 2.5 % fail, and 0 of 200 is not"
+            "at a failure rate of 2.5 %, 100 clean runs may be chance, but 200 are not"
         );
         let last = &findings(&nights, &[], 9)[0];
         assert_eq!(
@@ -564,7 +579,7 @@ mod tests {
             ),
             (7, "c2", "8")
         );
-        // A night without the scenario says nothing.
+        // A nightly run without the scenario does not change the status.
         let mut other = night(20, 100, 0);
         other.scenarios = [(
             "t".to_string(),
@@ -633,7 +648,7 @@ mod tests {
     }
 
     #[test]
-    fn a_night_without_runs_is_no_evidence_and_a_caught_canary_is_resolved() {
+    fn empty_nightly_run_is_ignored_and_caught_canary_resolves() {
         let status = |nights: &[Night]| findings(nights, &[], 9)[0].status;
         assert_eq!(status(&[night(1, 10, 1), night(2, 0, 0)]), Status::New);
         let (mut missed, mut caught) = (night(1, 100, 1), night(2, 1, 0));
@@ -664,7 +679,7 @@ mod tests {
     }
 
     #[test]
-    fn histories_are_merged_in_any_order_and_what_is_known_runs_out() {
+    fn histories_merge_in_any_order_and_acknowledgements_expire() {
         let known = Known {
             fingerprint: "raft/log-matching".into(),
             link: "https://example.org/7".into(),
@@ -686,7 +701,7 @@ mod tests {
         assert_eq!(
             findings(&nights, &all, 51)[0].known,
             None,
-            "it is news again"
+            "the acknowledgement has expired"
         );
         let line = serde_json::to_string(&NightLine::Night(night(1, 10, 1))).unwrap();
         assert_eq!(

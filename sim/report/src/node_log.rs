@@ -5,12 +5,15 @@ use squall_history::{
 };
 use std::fmt::Write as _;
 
-/// What one node was seen to do, and what was done to it, line by line, with virtual time.
+/// Returns a node's observations and the effects on it, one per line with the virtual time.
 pub fn node_log(history: &[Entry], node: NodeId) -> String {
     let mut out = String::new();
     for entry in history {
         let line = match &entry.what {
-            EntryKind::Node { node: of, saw } if *of == node => describe(saw),
+            EntryKind::Node {
+                node: of,
+                saw: observation,
+            } if *of == node => describe(observation),
             EntryKind::Effect(effect) if effect.concerns(Party::Node(node)) => {
                 format!("[{}] {effect}", effect.fault.id)
             }
@@ -22,12 +25,12 @@ pub fn node_log(history: &[Entry], node: NodeId) -> String {
             entry.t.to_string(),
             crate::plain::printable(&line).replace('\n', " ")
         )
-        .expect("a String takes it");
+        .expect("writing to a String cannot fail");
     }
     out
 }
 
-/// Describes an observation as a sentence without its subject.
+/// Describes an observation as a phrase that follows the node's name.
 pub(crate) fn describe(observation: &Observation) -> String {
     let learners = |names: String| {
         if names.is_empty() {
@@ -78,7 +81,7 @@ pub(crate) fn describe(observation: &Observation) -> String {
                 if *granted { "follows" } else { "votes for" }
             )
         }
-        Observation::Role { term, role, .. } => format!("is {} of term {term}", role_word(*role)),
+        Observation::Role { term, role, .. } => format!("is {} of term {term}", role_name(*role)),
         Observation::Append { entries } => match (entries.first(), entries.last()) {
             (Some(first), Some(last)) => {
                 let terms = if first.1 == last.1 {
@@ -173,14 +176,16 @@ pub(crate) fn describe(observation: &Observation) -> String {
         }
         Observation::Reached { place } => format!("reaches {place}"),
         Observation::State { state } => format!("reports the state {state}"),
-        Observation::Group { group, saw } => format!("{}, in group {group}", describe(saw)),
+        Observation::Group { group, saw: inner } => {
+            format!("{}, in group {group}", describe(inner))
+        }
         Observation::Final { applied, hash } => {
             format!("has the state hash {hash:016x} at index {applied}")
         }
     }
 }
 
-/// `5`, or `5 to 9`.
+/// Formats an index range as `5` or `5 to 9`.
 fn span(first: u64, last: u64) -> String {
     if first == last {
         first.to_string()
@@ -189,7 +194,7 @@ fn span(first: u64, last: u64) -> String {
     }
 }
 
-pub(crate) fn role_word(role: Role) -> &'static str {
+pub(crate) fn role_name(role: Role) -> &'static str {
     match role {
         Role::Learner => "learner",
         Role::Follower => "follower",
@@ -204,7 +209,7 @@ mod tests {
     use squall_history::SimTime;
 
     #[test]
-    fn what_a_power_loss_took_is_said_by_file() {
+    fn lists_power_loss_damage_by_file() {
         let files = [
             ("a".to_string(), Loss::Gone),
             ("b".into(), Loss::Back),

@@ -1,4 +1,5 @@
-//! A violation, drawn: the operations of its witness over time, with the faults; or what the nodes were at then.
+//! Draws a violation as a text timeline: the witness's operations, or else the nodes' states,
+//! together with the faults.
 //!
 //! ```text
 //!                           12.301s                                    14.377s
@@ -17,24 +18,24 @@ use squall_judge::Witness;
 use squall_linear::Lanes;
 use std::time::Duration;
 
-/// How a picture's width is shared out.
+/// The widths of the timeline's three parts, in characters.
 #[derive(Clone, Copy)]
 struct Widths {
     names: usize,
     columns: usize,
-    /// No more characters of a note are shown.
+    /// The width of the notes on the right.
     notes: usize,
 }
 
 impl Widths {
-    /// Where there is room enough.
+    /// The widths for a wide terminal or a file.
     const WIDE: Widths = Widths {
         names: 26,
         columns: 56,
         notes: 400,
     };
 
-    /// For a terminal of this many columns.
+    /// Returns the widths that fit a terminal with the given number of columns.
     fn of(terminal: Option<usize>) -> Widths {
         let Some(columns) = terminal.filter(|columns| *columns < 110) else {
             return Widths::WIDE;
@@ -51,7 +52,7 @@ impl Widths {
 const OPS_MAX: usize = 30;
 const BANDS_MAX: usize = 12;
 
-/// A picture of what a witness is about: its operations; or, where it names none, what the nodes were at then.
+/// Draws the witness's operations or, if it has none, the nodes' states before the violation.
 pub(crate) fn picture(
     history: &[Entry],
     witness: &Witness,
@@ -65,17 +66,17 @@ pub(crate) fn picture(
     }
 }
 
-/// How much of the time before a violation is shown.
+/// The length of the period shown before a violation.
 const BEFORE: Duration = Duration::from_secs(2);
 
-/// No lane yet: only the moments at both ends.
+/// Creates an empty timeline with its time axis.
 fn lanes(first: SimTime, last: SimTime, widths: Widths) -> Lanes {
     let mut lanes = Lanes::new(widths.names, widths.columns);
     lanes.axis(&first.to_string(), &last.to_string());
     lanes
 }
 
-/// Who led, stood for election, ran or was down before a moment, the faults of that time, and every node's state then.
+/// Draws the nodes' roles and the faults before `at`, followed by a table of the nodes' states.
 fn nodes(history: &[Entry], at: SimTime, widths: Widths) -> String {
     let first = SimTime(at.0.saturating_sub(BEFORE.as_nanos() as u64));
     let last = at.max(first + Duration::from_millis(1));
@@ -119,7 +120,7 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
         .max(witness.at)
         .max(first + Duration::from_millis(1));
 
-    // What had just ended when they began has its part in it, as a rule.
+    // Widen the window to include a fault that ended just before, because it is often the trigger.
     let before = SimTime(first.0.saturating_sub((last.0 - first.0) / 10));
     let first = if bands(history, before, first)
         .iter()
@@ -131,23 +132,23 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
     };
 
     let mut lanes = lanes(first, last, widths);
-    let asked = asked_nodes(history);
+    let targets = asked_nodes(history);
     for op in ops.iter().take(OPS_MAX) {
-        let (to, answer) = match &op.end {
+        let (to, response) = match &op.end {
             OpEnd::Ok(at, output) => (*at, output.to_string()),
             OpEnd::Fail(at) => (*at, "failed".to_string()),
             OpEnd::Open => (last, "unknown outcome".to_string()),
         };
         let [from, to] = [op.invoked, to].map(|at| lanes.column(at.0, first.0, last.0));
         let bar = lanes.bar(from, to, op.end == OpEnd::Open);
-        // Who answered, or was asked last.
-        let by = asked
+        // The node that responded, or else the last one that was tried.
+        let by = targets
             .get(&op.id)
             .map_or(String::new(), |node| format!("{node}: "));
         lanes.lane(
             &flat(&format!("{} {}", op.client, op.ask)),
             &bar,
-            &one_line(&format!("{by}{answer}"), widths.notes),
+            &one_line(&format!("{by}{response}"), widths.notes),
         );
     }
     lanes.more(ops.len().saturating_sub(OPS_MAX), "operations");

@@ -1,6 +1,7 @@
-//! What strangers wrote, made harmless for people's terminals.
+//! Sanitizes, shortens and wraps untrusted text for display.
 
-/// Control characters would let a history write on the reader's terminal.
+/// Replaces control characters other than newlines, so that a history cannot send escape sequences
+/// to the terminal.
 pub(crate) fn printable(text: &str) -> String {
     text.chars()
         .map(|c| {
@@ -13,9 +14,10 @@ pub(crate) fn printable(text: &str) -> String {
         .collect()
 }
 
-/// A text on one line: what is in it can begin none.
+/// Replaces all control characters, including newlines, so that the text stays on one line.
 pub(crate) fn flat(text: &str) -> String {
-    // Nearly all of it is harmless as it is. An iterator would take eight times as long in this crate (ADR 22).
+    // Fast path for printable ASCII. An iterator would be eight times slower at this crate's
+    // optimization level (ADR 22).
     let mut rest = text.as_bytes();
     while let [b' '..=b'~', further @ ..] = rest {
         rest = further;
@@ -28,13 +30,17 @@ pub(crate) fn flat(text: &str) -> String {
         .collect()
 }
 
-/// A whole document of XML, without the characters that XML has in no form.
+/// Replaces the characters that XML 1.0 forbids even when escaped.
 pub(crate) fn xml(text: &str) -> String {
-    text.replace(|c| matches!(c, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffe}' | '\u{ffff}'), "\u{fffd}")
+    let is_forbidden = |c| match c {
+        '\t' | '\n' | '\r' => false,
+        _ => matches!(c, '\0'..='\x1f' | '\u{fffe}' | '\u{ffff}'),
+    };
+    text.replace(is_forbidden, "\u{fffd}")
 }
 
-/// Breaks the lines that are wider than a terminal at spaces; what goes on stands further in. How to run something again stays whole, to be
-/// copied.
+/// Wraps lines at spaces to fit `columns`, indenting continuation lines. Commands are left
+/// unwrapped so that they can be copied.
 pub fn fit(text: &str, columns: usize) -> String {
     let program = crate::command("");
     let fit = |line: &str| {
@@ -45,7 +51,7 @@ pub fn fit(text: &str, columns: usize) -> String {
             return line.to_string();
         }
         let begins = line.len() - line.trim_start().len();
-        // Behind a word that stands in a column of its own, what goes on stands under the rest.
+        // If the line starts with a 12-column label, align continuation lines with its value.
         let named = line.get(..12).is_some_and(|name| {
             begins == 0 && name.ends_with(' ') && !name.trim_end().contains("  ")
         });
@@ -73,7 +79,7 @@ pub(crate) fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// A text on one line, cut to this many characters.
+/// Replaces control characters with spaces, and truncates the text to `columns` characters.
 pub(crate) fn one_line(text: &str, columns: usize) -> String {
     let flat: String = text
         .chars()
@@ -91,9 +97,11 @@ mod tests {
     use super::fit;
 
     #[test]
-    fn what_is_too_wide_goes_on_in_the_next_line_and_a_command_does_not() {
-        let text = "events      one-two 3, three-four 5\n  at a: no order allows that\nreplay      squall replay reports/latest\nshort\n";
-        let expected = "events      one-two 3,\n            three-four 5\n  at a: no order allows\n    that\n\
+    fn wraps_long_lines_but_not_commands() {
+        let text = "events      one-two 3, three-four 5\n  at a: no order allows that\n\
+                    replay      squall replay reports/latest\nshort\n";
+        let expected = "events      one-two 3,\n            three-four 5\n  at a: no order \
+                        allows\n    that\n\
                         replay      squall replay reports/latest\nshort\n";
         assert_eq!(fit(text, 24), expected);
     }

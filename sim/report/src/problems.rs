@@ -8,7 +8,8 @@ use crate::{CommandLine, Sweep, sweep::SEEDS_FOR_SOMETIMES};
 pub struct Problem {
     /// The affected scenario, or `None` if the problem concerns the whole sweep.
     pub scenario: Option<String>,
-    /// A stable identifier: `mute-canary`, `undecided-canary`, `not-run`, `coverage-gap` or `incomplete`.
+    /// A stable identifier: `mute-canary`, `undecided-canary`, `not-run`, `coverage-gap` or
+    /// `incomplete`.
     pub kind: &'static str,
     /// A description that does not repeat the scenario's name. It may contain untrusted text.
     pub message: String,
@@ -22,7 +23,8 @@ impl Sweep {
         self.failures().is_empty() && self.problems().is_empty()
     }
 
-    /// Returns every reason for a nonzero exit code except the failed runs. Coverage gaps count only in a strict sweep.
+    /// Returns every reason for a nonzero exit code except the failed runs. Coverage gaps count
+    /// only in a strict sweep.
     pub fn problems(&self) -> Vec<Problem> {
         let problem = |scenario: Option<&str>, kind, message| Problem {
             scenario: scenario.map(str::to_string),

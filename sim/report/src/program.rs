@@ -10,7 +10,8 @@ use std::{
 /// The first command-line argument of this process.
 static STARTED_AS: OnceLock<String> = OnceLock::new();
 
-/// Returns the path that a custom harness was started with, or `squall` for Squall itself wherever it is installed.
+/// Returns the path that a custom harness was started with, or `squall` for Squall itself wherever
+/// it is installed.
 ///
 /// Use it to identify the program. To print a command, use [`CommandLine`].
 pub fn program() -> &'static str {
@@ -20,14 +21,16 @@ pub fn program() -> &'static str {
         .map_or("squall", String::as_str)
 }
 
-/// Records how this program was started, such as `target/release/harness`. Only the first call has an effect.
+/// Records the path that this program was started with, such as `target/release/harness`. Only the
+/// first call has an effect.
 pub fn was_started_as(path: &str) {
     if !file_name(path).is_empty() {
         _ = STARTED_AS.set(path.to_string());
     }
 }
 
-/// Returns the program followed by `arguments`, which must already be quoted for a shell. Prefer [`CommandLine`].
+/// Returns the program followed by `arguments`, which must already be quoted for a shell. Prefer
+/// [`CommandLine`].
 pub fn command(arguments: &str) -> String {
     format!("{} {arguments}", CommandLine::quote(CommandLine::program()))
 }
@@ -36,7 +39,8 @@ fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Returns the file name of `started_as` if a search of `search_path` finds the same file, and otherwise `started_as` itself.
+/// Returns the file name of `started_as` if a search of `search_path` finds the same file, and
+/// otherwise `started_as` itself.
 fn shortest_name<'a>(started_as: &'a str, search_path: &OsStr) -> &'a str {
     let name = file_name(started_as);
     let found = std::env::split_paths(search_path)
@@ -102,7 +106,8 @@ impl CommandLine {
         self
     }
 
-    /// Appends a path. A leading dash gets the prefix `./`, so that the path is not taken for an option.
+    /// Appends a path. A leading dash gets the prefix `./`, so that the path is not taken for an
+    /// option.
     #[must_use]
     pub fn path(self, path: impl AsRef<Path>) -> CommandLine {
         let path = path.as_ref();
@@ -124,7 +129,8 @@ impl CommandLine {
         }
     }
 
-    /// Returns the unquoted word that starts this program from the current directory: its name if it is on `PATH`, otherwise its path.
+    /// Returns the unquoted word that starts this program from the current directory: its name if
+    /// it is on `PATH`, otherwise its path.
     pub fn program() -> &'static str {
         static NAME: OnceLock<&str> = OnceLock::new();
         let Some(path) = STARTED_AS.get() else {
@@ -135,8 +141,8 @@ impl CommandLine {
 
     /// Quotes one word for a POSIX shell, unless it needs no quotes.
     ///
-    /// `printf` produces what would not survive being displayed and copied: control characters, invisible characters, repeated spaces and
-    /// invalid UTF-8.
+    /// `printf` produces what would not survive being displayed and copied: control characters,
+    /// invisible characters, repeated spaces and invalid UTF-8.
     pub fn quote(word: impl AsRef<OsStr>) -> String {
         quote(word.as_ref().as_encoded_bytes())
     }
@@ -156,7 +162,8 @@ impl fmt::Display for CommandLine {
 
 /// Returns whether a terminal or a browser shows `c` as itself.
 fn is_visible(c: char) -> bool {
-    let is_formatting = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
+    let is_formatting = matches!(c, '\u{ad}' | '\u{feff}' | '\u{200b}'..='\u{200f}')
+        || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}');
     c == ' '
         || !(c.is_control()
             || c.is_whitespace()
@@ -172,7 +179,8 @@ fn quote(word: &[u8]) -> String {
             format!("'{}'", text.replace('\'', r"'\''"))
         }
         _ => {
-            // dash has no $'...'. Command substitution drops final newlines, so these come from IFS, which is space, tab, newline.
+            // dash has no $'...'. Command substitution drops final newlines, so these come from
+            // IFS, which is space, tab, newline.
             let newlines = word.iter().rev().take_while(|byte| **byte == b'\n').count();
             let mut format = String::new();
             for (i, byte) in word[..word.len() - newlines].iter().enumerate() {

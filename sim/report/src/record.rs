@@ -1,36 +1,38 @@
-//! One run in a few numbers: what a sweep keeps of each seed, and what `--json` prints.
+//! The summary of one run, which a sweep stores for each seed and `--json` prints.
 
 use crate::{RunReport, cause};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
 use squall_history::{Latency, OpCounts, Recovery};
 use squall_judge::{Judgement, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The version of the record's format. In 1, `met` was false of every run of a canary that was not caught.
+/// The version of the record format. In version 1, `met` was false for every canary run that found
+/// no violation.
 pub const FORMAT: u32 = 2;
 
-/// How a run ended, as far as a sweep can tell.
+/// The final status of a run: its verdict, or the reason why it has none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Ending {
-    /// It was judged: valid.
+    /// Every checker returned `valid`.
     Valid,
-    /// It was judged, and some checker could not decide.
+    /// At least one checker could not decide, and none found a violation.
     Unknown,
-    /// It was judged: a promise was broken.
+    /// A checker found a violation.
     Invalid,
-    /// Its process died without a verdict: a bug of the harness.
+    /// The process died without a verdict, which indicates a bug in the harness.
     Crashed,
-    /// It took longer than `--timeout`.
+    /// The run exceeded `--timeout`.
     TimedOut,
-    /// It took more memory than `--memory-limit`.
+    /// The run exceeded `--memory-limit`.
     OutOfMemory,
-    /// The same plan gave two different runs.
+    /// The same plan produced two different runs.
     NonDeterministic,
 }
 
 impl Ending {
-    /// How a judged run ended.
+    /// Returns the status of a run that has a verdict.
     pub fn of(r: &RunReport) -> Ending {
         match r.verdict() {
             Judgement::Valid => Ending::Valid,
@@ -39,7 +41,7 @@ impl Ending {
         }
     }
 
-    /// The word.
+    /// Returns the status as records and reports spell it, such as `timed-out`.
     pub fn word(self) -> &'static str {
         match self {
             Ending::Valid => "valid",
@@ -53,22 +55,23 @@ impl Ending {
     }
 }
 
-/// What a run means to whoever asked for it. The one place where that is decided.
+/// The result of a run as a test, given what its scenario expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Meaning {
-    /// It is as it should be. Of a canary: nothing is found yet, and another seed may.
+    /// The run passed. For a canary, this seed did not expose the planted bug, but another one may.
     Met,
-    /// The canary's checker has found it.
+    /// The canary's checker found the expected violation.
     Caught,
-    /// It is a failure.
+    /// The run failed.
     Failed,
 }
 
 impl Meaning {
-    /// `canary`: whether its scenario expects a violation, and if so, whether the checker that it names found one.
+    /// Classifies a run. `canary` is `None` for an ordinary scenario, and otherwise holds whether
+    /// the expected checker found a violation.
     pub fn of(ending: Ending, canary: Option<bool>) -> Meaning {
         match (ending, canary) {
-            // Without a verdict nobody was caught, and nothing was met.
+            // A run without a verdict always fails, even for a canary.
             (
                 Ending::Crashed | Ending::TimedOut | Ending::OutOfMemory | Ending::NonDeterministic,
                 _,
@@ -81,141 +84,108 @@ impl Meaning {
     }
 }
 
-/// One run.
+/// The summary of one run, stored as one line of JSON.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// [`FORMAT`].
+    /// The version of the record format. See [`FORMAT`].
     pub format: u32,
     /// The scenario's name.
     pub scenario: String,
-    /// The seed that it was planned with; of a plan, the one that it came from.
+    /// The seed that produced the plan.
     pub seed: String,
-    /// How it ended.
+    /// The final status.
     pub verdict: Ending,
-    /// Whether this run is no failure. A canary's run that finds nothing is none: what counts is that one of its seeds does.
+    /// Whether the run did not fail. A canary run that finds nothing does not fail, because only
+    /// one seed needs to find the bug.
     pub met: bool,
-    /// Of a canary: the checker that is to find it, and whether it did.
+    /// The expected checker and its result, if the scenario is a canary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<Canary>,
-    /// Each checker's word.
+    /// Each checker's verdict: `valid`, `invalid` or `unknown`.
     pub checkers: BTreeMap<String, String>,
-    /// Why, of each checker that did not say `valid`.
+    /// The reason for each verdict other than `valid`, by checker.
     #[serde(default)]
     pub reasons: BTreeMap<String, String>,
-    /// Groups failures that probably have one cause: `CHECKER/KIND`, followed by `/CAUSE` for a panic, a fatal error or a crash.
-    /// An undecided run has `unknown/CHECKER`.
+    /// Groups failures that probably have one cause: `CHECKER/KIND`, followed by `/CAUSE` for a
+    /// panic, a fatal error or a crash. An undecided run has `unknown/CHECKER`.
     #[serde(default)]
     pub fingerprint: Option<String>,
-    /// Every promise that was broken, by its kind of witness, and when that was certain, in virtual seconds.
+    /// The time of each violation in virtual seconds, by `CHECKER/KIND`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub broken: BTreeMap<String, f64>,
-    /// How often each event that the scenario names under `sometimes` happened.
+    /// The number of occurrences of each event that the scenario lists under `sometimes`.
     pub sometimes: BTreeMap<String, u64>,
-    /// How often each event happened.
+    /// The number of occurrences of each event.
     #[serde(default)]
     pub events: BTreeMap<String, u64>,
-    /// How many faults of each kind did something.
+    /// The number of faults that took effect, by kind.
     #[serde(default)]
     pub faults: BTreeMap<String, u64>,
-    /// How many of those that have an id of their own did something, by that.
+    /// The number of faults that took effect, by the id that the scenario gives them. Faults
+    /// without such an id are omitted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub named: BTreeMap<String, u64>,
-    /// The faults that fired and did nothing, by the id of their own or their kind.
+    /// The faults that fired but had no effect, each by its id in the scenario or else by its kind.
     #[serde(default)]
     pub missed: Vec<String>,
     /// The history's digest.
     pub digest: String,
-    /// How many nodes.
+    /// The number of nodes.
     #[serde(default)]
     pub nodes: u32,
-    /// Virtual seconds.
+    /// The length of the run in virtual seconds.
     pub sim_s: f64,
-    /// CPU-seconds, checkers included.
+    /// The CPU time in seconds, including the checkers.
     pub cpu_s: f64,
-    /// The process' peak memory, in MiB.
+    /// The peak memory use of the process, in MiB.
     pub rss_mb: f64,
-    /// How operations ended.
+    /// The outcomes of all operations.
     pub ops: OpCounts,
-    /// The same for each kind of operation, by its verb.
+    /// The outcomes of operations, by verb.
     #[serde(default)]
     pub kinds: BTreeMap<String, OpCounts>,
-    /// How many operations each node answered.
+    /// The number of successful operations that each node served.
     #[serde(default)]
     pub answered_by: BTreeMap<String, u64>,
-    /// How long they took.
+    /// The latency of successful operations.
     #[serde(default)]
     pub latency_ms: Latency,
-    /// Virtual seconds without a leader.
+    /// The virtual seconds without a leader.
     #[serde(default)]
     pub leaderless_s: f64,
-    /// How it recovered.
+    /// The recovery times.
     #[serde(default)]
     pub recovery: Recovery,
-    /// When, where and by which code it was made.
+    /// The time, machine and commit of the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub made: Option<Made>,
-    /// Where plan, history and verdict were kept, if they were.
+    /// The directory in which the plan, history and verdict were saved, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
 }
 
-/// When, where and by which code a run was made.
+/// The time, machine and commit of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Made {
-    /// When it began, in milliseconds since 1970 (UTC).
+    /// The start time, in milliseconds since the Unix epoch.
     pub at: u64,
-    /// How many seconds it took by the clock, both times where it was made twice.
+    /// The wall-clock duration in seconds, including any rerun.
     pub took_s: f64,
     /// The commit that the program was built from.
     pub commit: String,
     /// The machine's name.
     pub machine: String,
-    /// Whether it was made twice, and compared.
+    /// Whether the run was repeated to check determinism.
     #[serde(default)]
     pub twice: bool,
 }
 
-/// The part of a record that is counted where the run was as it should be.
-#[derive(Deserialize)]
-struct Counted {
-    format: u32,
-    scenario: String,
-    seed: String,
-    verdict: Ending,
-    met: bool,
-    canary: Option<Canary>,
-    #[serde(default)]
-    checkers: BTreeMap<String, String>,
-    #[serde(default)]
-    events: BTreeMap<String, u64>,
-    #[serde(default)]
-    faults: BTreeMap<String, u64>,
-    #[serde(default)]
-    named: BTreeMap<String, u64>,
-    #[serde(default)]
-    missed: Vec<String>,
-    digest: String,
-    sim_s: f64,
-    cpu_s: f64,
-    ops: OpCounts,
-    #[serde(default)]
-    kinds: BTreeMap<String, OpCounts>,
-    #[serde(default)]
-    latency_ms: Latency,
-    #[serde(default)]
-    leaderless_s: f64,
-    #[serde(default)]
-    recovery: Recovery,
-    made: Option<Made>,
-    kept: Option<String>,
-}
-
-/// What a canary's run was for.
+/// The result of one run of a canary.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Canary {
-    /// The checker that is to find a violation.
+    /// The checker that is expected to find a violation.
     pub checker: String,
-    /// Whether it did.
+    /// Whether that checker found one.
     pub caught: bool,
 }
 
@@ -223,8 +193,9 @@ fn rounded(x: f64) -> f64 {
     (x * 1000.0).round() / 1000.0
 }
 
-/// The most telling checker first: what breaks inside is nearer to the cause than what clients see of it.
-const TELLING: &[&str] = &[
+/// The checkers in order of preference for a fingerprint. Internal invariants come first, because
+/// they are closer to the cause than client-visible symptoms.
+const CHECKER_PRIORITY: &[&str] = &[
     "raft",
     "replicas-equal",
     "linearizable",
@@ -235,10 +206,16 @@ const TELLING: &[&str] = &[
     "prompt",
 ];
 
-/// Returns the checker and the kind of the main violation, such as `liveness/not-served`. [`Record::fingerprint`] may add a cause.
+/// Returns the checker and the kind of the main violation, such as `liveness/not-served`.
+/// [`Record::fingerprint`] may add a cause.
 pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
-    // What other services promise stands where what clients see does.
-    let rank = |name: &str| TELLING.iter().position(|t| *t == name).unwrap_or(3);
+    // Checkers that are not listed rank with the client-visible safety checkers.
+    let rank = |name: &str| {
+        CHECKER_PRIORITY
+            .iter()
+            .position(|t| *t == name)
+            .unwrap_or(3)
+    };
     let broken = verdicts.iter().filter_map(|(name, v)| {
         if let Verdict::Invalid(witness) = v {
             Some((*name, witness.kind))
@@ -251,8 +228,8 @@ pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
         .map(|(name, kind)| format!("{name}/{kind}"))
 }
 
-/// `liveness/not-served`, and when.
-fn broken(name: &str, verdict: &Verdict) -> Option<(String, f64)> {
+/// Returns `CHECKER/KIND` and the time in virtual seconds if `verdict` is a violation.
+fn violation_time(name: &str, verdict: &Verdict) -> Option<(String, f64)> {
     let Verdict::Invalid(witness) = verdict else {
         return None;
     };
@@ -263,7 +240,8 @@ fn broken(name: &str, verdict: &Verdict) -> Option<(String, f64)> {
 }
 
 impl Record {
-    /// The record of a judged run; `canary`: the checker that its scenario expects to fail.
+    /// Creates the record of a checked run. `canary` is the checker that the scenario expects to
+    /// fail, if any.
     pub fn of(r: &RunReport, canary: Option<&str>) -> Record {
         let reason = |v: &Verdict| match v {
             Verdict::Valid => None,
@@ -304,7 +282,7 @@ impl Record {
             broken: r
                 .verdicts
                 .iter()
-                .filter_map(|(name, v)| broken(name, v))
+                .filter_map(|(name, v)| violation_time(name, v))
                 .collect(),
             sometimes: r
                 .sometimes
@@ -356,84 +334,36 @@ impl Record {
         }
     }
 
-    /// Whether a fault of this name (an id of its own, or a kind) did something.
+    /// Returns whether a fault with this scenario id or kind took effect.
     pub fn did(&self, name: &str) -> bool {
         self.faults.contains_key(name) || self.named.contains_key(name)
     }
 
-    /// Reads a line for counting, in half the time: of a run that was as it should be, only what a [`Sweep`](crate::Sweep) counts is there.
+    /// Parses one line of a sweep's records.
+    ///
+    /// The record of a passing run may omit `checkers` and the fields that a
+    /// [`Sweep`](crate::Sweep) does not aggregate.
     ///
     /// # Errors
-    ///
-    /// The line is no record.
+    /// Fails if the line is not a record.
     pub fn to_count(line: &[u8]) -> Result<Record, serde_json::Error> {
-        let some: Counted = serde_json::from_slice(line)?;
-        // The others are told of in whole.
-        if !some.met || some.canary.is_some() || some.verdict != Ending::Valid {
-            return serde_json::from_slice(line);
-        }
-        let Counted {
-            format,
-            scenario,
-            seed,
-            verdict,
-            met,
-            canary,
-            checkers,
-            events,
-            faults,
-            named,
-            missed,
-            digest,
-            ..
-        } = some;
-        let Counted {
-            sim_s,
-            cpu_s,
-            ops,
-            kinds,
-            latency_ms,
-            leaderless_s,
-            recovery,
-            made,
-            kept,
-            ..
-        } = some;
-        let (reasons, sometimes, answered_by, fingerprint, broken, nodes, rss_mb) =
-            Default::default();
-        Ok(Record {
-            format,
-            scenario,
-            seed,
-            verdict,
-            met,
-            canary,
-            checkers,
-            reasons,
-            fingerprint,
-            broken,
-            sometimes,
-            events,
-            faults,
-            named,
-            missed,
-            digest,
-            nodes,
-            sim_s,
-            cpu_s,
-            rss_mb,
-            ops,
-            kinds,
-            answered_by,
-            latency_ms,
-            leaderless_s,
-            recovery,
-            made,
-            kept,
-        })
+        serde_json::from_slice(line).or_else(|error| Record::from_partial_line(line).ok_or(error))
     }
 
-    /// The record of a run that came to no verdict.
+    /// Parses the incomplete record of a passing run, ignoring the fields that are not aggregated.
+    fn from_partial_line(line: &[u8]) -> Option<Record> {
+        let mut fields: Map<String, Value> = serde_json::from_slice(line).ok()?;
+        for name in ["reasons", "fingerprint", "broken", "nodes", "answered_by"] {
+            fields.remove(name);
+        }
+        fields.insert("sometimes".into(), json!({}));
+        fields.insert("rss_mb".into(), json!(0.0));
+        fields.entry("checkers").or_insert(json!({}));
+        let record: Record = serde_json::from_value(fields.into()).ok()?;
+        (record.met && record.canary.is_none() && record.verdict == Ending::Valid).then_some(record)
+    }
+
+    /// Creates the record of a run that ended without a verdict, for the reason `why`.
     pub fn of_no_run(scenario: &str, seed: &str, verdict: Ending, why: String) -> Record {
         let cause = if verdict == Ending::Crashed {
             format!("/{}", cause::of_crash(&why))
@@ -477,12 +407,12 @@ impl Record {
         self.fingerprint.as_deref().unwrap_or(self.verdict.word())
     }
 
-    /// What it means to the sweep.
+    /// Returns whether the run passed, failed or caught a canary.
     pub fn meaning(&self) -> Meaning {
         Meaning::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
     }
 
-    /// Why, as the checker says that the fingerprint names.
+    /// Returns the reason from the checker that the fingerprint names, or else the first reason.
     pub fn main_reason(&self) -> &str {
         let reason = self
             .group()
@@ -493,8 +423,8 @@ impl Record {
         reason.map_or("", String::as_str)
     }
 
-    /// The record as one line of JSON.
+    /// Serializes the record as one line of JSON, without a trailing newline.
     pub fn to_line(&self) -> String {
-        serde_json::to_string(self).expect("a record always has a JSON form")
+        serde_json::to_string(self).expect("records serialize to JSON")
     }
 }

@@ -1,18 +1,19 @@
-//! How clusters recover, over many runs.
+//! Aggregates recovery times over many runs.
 
 use squall_history::Recovery;
 
-/// How long each kind of recovery took, in milliseconds, each time.
+/// All samples of each recovery time in [`KINDS`], in milliseconds.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Times([Vec<u32>; 3]);
+pub(crate) struct RecoveryTimes([Vec<u32>; 3]);
 
+/// The labels of the recovery times. They are also keys in the JSON report.
 const KINDS: [&str; 3] = [
     "without a leader",
     "from the heal to the first write",
     "a client's longest wait",
 ];
 
-impl Times {
+impl RecoveryTimes {
     pub(crate) fn add(&mut self, run: &Recovery) {
         let ms = |s: &f64| (s * 1e3).round() as u32;
         let [leaderless, first_write, longest_gaps] = &mut self.0;
@@ -22,8 +23,9 @@ impl Times {
     }
 }
 
-/// Over many runs: how many, the median, the 90th percentile, the longest; in seconds. `None`: it never happened.
-fn spread<'t>(all: impl Iterator<Item = &'t Times>, kind: usize) -> Option<[f64; 4]> {
+/// Returns the count, median, 90th percentile and maximum of one recovery time, or `None` without
+/// samples. Times are in seconds.
+fn spread<'t>(all: impl Iterator<Item = &'t RecoveryTimes>, kind: usize) -> Option<[f64; 4]> {
     let mut times: Vec<u32> = all
         .flat_map(|times| times.0[kind].iter().copied())
         .collect();
@@ -33,9 +35,9 @@ fn spread<'t>(all: impl Iterator<Item = &'t Times>, kind: usize) -> Option<[f64;
     (!times.is_empty()).then(|| [times.len() as f64, at(50), at(90), at(100)])
 }
 
-/// The distributions of all kinds, a line each.
+/// Returns the label and [`spread`] of each recovery time that has samples.
 pub(crate) fn distributions<'t>(
-    all: impl Iterator<Item = &'t Times> + Clone,
+    all: impl Iterator<Item = &'t RecoveryTimes> + Clone,
 ) -> Vec<(&'static str, [f64; 4])> {
     KINDS
         .into_iter()
@@ -44,8 +46,8 @@ pub(crate) fn distributions<'t>(
         .collect()
 }
 
-/// The 90th percentile of the time without a leader, in seconds.
-pub(crate) fn leaderless<'t>(all: impl Iterator<Item = &'t Times>) -> f64 {
+/// Returns the 90th percentile of the time without a leader, in seconds.
+pub(crate) fn leaderless<'t>(all: impl Iterator<Item = &'t RecoveryTimes>) -> f64 {
     spread(all, 0).map_or(0.0, |[_, _, p90, _]| p90)
 }
 
@@ -54,16 +56,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_never_happened_has_no_line() {
-        let mut times = Times::default();
+    fn omits_recovery_times_without_samples() {
+        let mut times = RecoveryTimes::default();
         times.add(&Recovery {
             leaderless: vec![4.0, 2.0],
             first_write: None,
             longest_gaps: vec![1.0, 6.0, 2.0],
         });
-        let told = distributions([&times].into_iter());
+        let lines = distributions([&times].into_iter());
         assert_eq!(
-            told,
+            lines,
             [
                 ("without a leader", [2.0, 4.0, 4.0, 4.0]),
                 ("a client's longest wait", [3.0, 2.0, 6.0, 6.0])

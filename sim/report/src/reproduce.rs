@@ -3,7 +3,8 @@
 use crate::{CommandLine, Ending, Record, Selected, Sweep};
 
 impl Sweep {
-    /// Returns the command that replays the saved run of `record`, or `None` if there is none or a replay would not fail.
+    /// Returns the command that replays the saved run of `record`, or `None` if there is none or a
+    /// replay would not fail.
     pub fn replay_command(&self, record: &Record) -> Option<CommandLine> {
         // A single replay cannot show that two runs differ.
         record
@@ -13,7 +14,8 @@ impl Sweep {
             .map(CommandLine::replay)
     }
 
-    /// Returns the command that reproduces `record` from its scenario file, or `None` if that file is unknown.
+    /// Returns the command that reproduces `record` from its scenario file, or `None` if that file
+    /// is unknown.
     pub fn rerun_command(&self, record: &Record) -> Option<CommandLine> {
         let (file, is_plan) = &self
             .selected

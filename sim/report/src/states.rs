@@ -1,19 +1,24 @@
-//! Nodes and clients over time: who led, who ran, who was down; who was answered.
+//! Draws the states of nodes and the outcomes of clients' operations as text lanes.
 
 use squall_collections::Lookup;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
 
-/// When each node became what: `L` leads, `C` stands for election, `·` runs, `x` is down; and in which term, where that says one.
+/// Returns each change of a node's state, with its term if known. The states are `L` (leader), `C`
+/// (candidate), `·` (running) and `x` (down).
 pub(crate) fn changes(
     history: &[Entry],
 ) -> impl Iterator<Item = (SimTime, NodeId, char, Option<u64>)> {
     history.iter().filter_map(|entry| {
-        let EntryKind::Node { node, saw } = &entry.what else {
+        let EntryKind::Node {
+            node,
+            saw: observation,
+        } = &entry.what
+        else {
             return None;
         };
-        let (state, term) = match saw {
+        let (state, term) = match observation {
             Observation::Booted { .. } => ('·', None),
             Observation::Role {
                 role: Role::Follower | Role::Learner,
@@ -37,17 +42,17 @@ pub(crate) fn changes(
     })
 }
 
-/// A node's lane while it is drawn.
-struct States {
+/// A partially drawn lane of a node.
+struct NodeLane {
     cells: Vec<char>,
-    /// From here on, nothing is drawn yet.
+    /// The first column that has not been drawn.
     from: usize,
-    /// What it is now.
+    /// The symbol of the node's current state.
     now: char,
 }
 
-/// The lane of each node that told something, from one moment to another: `L` leads, `·` runs, `x` is down; `candidate`: what
-/// stands for a candidate.
+/// Draws a lane from `first` to `last` for each observed node, using the symbols of [`changes`].
+/// `candidate` replaces the symbol `C`.
 pub(crate) fn node_lanes(
     history: &[Entry],
     (first, last): (SimTime, SimTime),
@@ -55,11 +60,11 @@ pub(crate) fn node_lanes(
     candidate: char,
 ) -> Vec<(NodeId, String)> {
     let scale = Lanes::new(0, columns);
-    let mut lanes: BTreeMap<NodeId, States> = BTreeMap::new();
+    let mut lanes: BTreeMap<NodeId, NodeLane> = BTreeMap::new();
     for (at, node, state, _) in changes(history).take_while(|(at, ..)| *at <= last) {
         let state = if state == 'C' { candidate } else { state };
         let column = scale.column(at.0, first.0, last.0);
-        let lane = lanes.entry(node).or_insert_with(|| States {
+        let lane = lanes.entry(node).or_insert_with(|| NodeLane {
             cells: vec![' '; columns],
             from: 0,
             now: ' ',
@@ -68,7 +73,7 @@ pub(crate) fn node_lanes(
             lane.cells[lane.from..column].fill(lane.now);
         }
         let within = at >= first;
-        // What lasted less than a column is seen all the same.
+        // Keep a leadership or candidacy visible even if it lasted less than one column.
         if !(within && matches!(lane.cells[column], 'L' | 'C')) {
             lane.cells[column] = state;
         }
@@ -76,19 +81,20 @@ pub(crate) fn node_lanes(
     }
     let whole = |(
         node,
-        States {
+        NodeLane {
             mut cells,
             from,
             now,
         },
-    ): (NodeId, States)| {
+    ): (NodeId, NodeLane)| {
         cells[from..].fill(now);
         (node, cells.into_iter().collect())
     };
     lanes.into_iter().map(whole).collect()
 }
 
-/// The lane of each client until this moment, so many columns wide: `█` answered, `?` of unknown outcome, `!` refused, `─` waits.
+/// Draws a lane up to `last` for each client. The symbols are `█` (ok), `?` (unknown), `!` (failed)
+/// and `─` (pending).
 pub(crate) fn client_lanes(
     history: &[Entry],
     last: SimTime,
@@ -118,7 +124,7 @@ pub(crate) fn client_lanes(
             .iter_mut()
             .filter(|c| **c == ' ')
             .for_each(|c| *c = '─');
-        // The worst that happened in a column is what it shows.
+        // Each column shows its worst outcome.
         let rank = |c: char| " ─█!?".chars().position(|r| r == c);
         if rank(mark) > rank(lane[to]) {
             lane[to] = mark;
@@ -135,12 +141,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_led_for_less_than_a_column_is_seen_and_so_is_what_was_before_the_window() {
-        let entry = |ms: u64, node, saw| Entry {
+    fn lanes_show_brief_leaders_and_state_from_before_the_window() {
+        let entry = |ms: u64, node, observation| Entry {
             t: SimTime(ms * 1_000_000),
             what: EntryKind::Node {
                 node: NodeId(node),
-                saw,
+                saw: observation,
             },
         };
         let role = |role| Observation::Role {

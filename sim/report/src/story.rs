@@ -5,64 +5,73 @@ use squall_collections::Lookup;
 use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
 use squall_wire::{To, Told};
 
-/// Of a text so much is told.
-const TEXT: usize = 90;
+/// The maximum number of characters in a description.
+const TEXT_MAX: usize = 90;
 
-/// What of an entry is told: who, and what.
-fn line(entry: &Entry, asked: &mut Lookup<OpId, String>) -> Option<(String, String)> {
+/// Returns the actor and the description of an entry, or `None` if the entry is not listed.
+fn line(entry: &Entry, clients: &mut Lookup<OpId, String>) -> Option<(String, String)> {
     let node = |node, what: &str| Some((format!("{node}"), what.to_string()));
     Some(match &entry.what {
         EntryKind::Invoke { client, op, ask } => {
-            asked.insert(*op, client.to_string());
+            clients.insert(*op, client.to_string());
             (client.to_string(), format!("invoke {ask}"))
         }
-        EntryKind::Ok { op, output, .. } => (asked.get(op)?.clone(), format!("ok {output}")),
-        EntryKind::Fail { op, why, .. } => (asked.get(op)?.clone(), format!("fail ({why})")),
-        EntryKind::Info { op, why } => (asked.get(op)?.clone(), format!("unknown ({why})")),
+        EntryKind::Ok { op, output, .. } => (clients.get(op)?.clone(), format!("ok {output}")),
+        EntryKind::Fail { op, why, .. } => (clients.get(op)?.clone(), format!("fail ({why})")),
+        EntryKind::Info { op, why } => (clients.get(op)?.clone(), format!("unknown ({why})")),
         EntryKind::Effect(effect) if effect.change != EffectChange::Nothing => {
             (effect.fault.id.clone(), effect.to_string())
         }
-        EntryKind::Node { node: who, saw } => match saw {
-            Observation::Stopped => return node(who, "is down"),
+        EntryKind::Node {
+            node: actor,
+            saw: observation,
+        } => match observation {
+            Observation::Stopped => return node(actor, "is down"),
             Observation::Booted { incarnation, .. } if *incarnation > 1 => {
-                return node(who, "restarts");
+                return node(actor, "restarts");
             }
-            Observation::Lost { .. } => return node(who, "loses unsynced data"),
+            Observation::Lost { .. } => return node(actor, "loses unsynced data"),
             Observation::Refused { why } => {
-                (who.to_string(), format!("exits with an error: {why}"))
+                (actor.to_string(), format!("exits with an error: {why}"))
             }
-            Observation::Panicked { message } => (who.to_string(), format!("panicked: {message}")),
+            Observation::Panicked { message } => {
+                (actor.to_string(), format!("panicked: {message}"))
+            }
             _ => return None,
         },
         _ => return None,
     })
 }
 
-/// Lists all client operations and messages, faults and restarts. [`FailureSummary::story`](crate::FailureSummary::story) is much shorter.
-pub fn story(history: &[Entry], told: &[Told]) -> String {
-    let mut asked = Lookup::default();
+/// Lists all client operations and messages, faults and restarts.
+/// [`FailureSummary::story`](crate::FailureSummary::story) is much shorter.
+pub fn story(history: &[Entry], events: &[Told]) -> String {
+    let mut clients = Lookup::default();
     let mut lines: Vec<(SimTime, String)> = vec![];
     for entry in history {
-        if let Some((who, what)) = line(entry, &mut asked) {
+        if let Some((actor, what)) = line(entry, &mut clients) {
             lines.push((
                 entry.t,
                 format!(
-                    "{:>12} {who:<10} {}\n",
+                    "{:>12} {actor:<10} {}\n",
                     entry.t.to_string(),
-                    one_line(&what, TEXT)
+                    one_line(&what, TEXT_MAX)
                 ),
             ));
         }
     }
     let is_client = |party: &Party| matches!(party, Party::Client(_));
-    let with_client =
-        |told: &&Told| matches!(&told.to, To::Host(to) if is_client(&told.from) || is_client(to));
+    let with_client = |event: &&Told| match &event.to {
+        To::Host(to) => is_client(&event.from) || is_client(to),
+        To::Disk | To::Clock | To::Log => false,
+    };
     lines.extend(
-        told.iter()
+        events
+            .iter()
             .filter(with_client)
-            .map(|told| (told.at, trace([told]))),
+            .map(|event| (event.at, trace([event]))),
     );
-    // Of one moment, what is asked comes before the message that asks.
+    // The sort is stable, so an invocation precedes the message that it sends at the same time.
     lines.sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(_, line)| line).collect()
 }
@@ -73,7 +82,7 @@ mod tests {
     use squall_history::{ClientId, NodeId, Untyped};
 
     #[test]
-    fn a_run_is_told_in_order_with_what_was_said_to_clients() {
+    fn lists_entries_and_client_messages_in_order() {
         let (client, node) = (ClientId(1), NodeId(2));
         let entry = |t, what| Entry {
             t: SimTime(t),
@@ -115,16 +124,16 @@ mod tests {
             because: None,
         };
         let (client, node) = (Party::Client(client), Party::Node(node));
-        let told = [
+        let events = [
             sent(1, client, To::Host(node)),
             sent(2, node, To::Disk),
             sent(5, client, To::Host(node)),
         ];
-        let said = story(&history, &told);
-        let words: Vec<&str> = said
+        let text = story(&history, &events);
+        let words: Vec<&str> = text
             .lines()
             .map(|line| line.split_whitespace().nth(2).unwrap())
             .collect();
-        assert_eq!(words, ["invoke", ">", "is", ">", "ok"], "{said}");
+        assert_eq!(words, ["invoke", ">", "is", ">", "ok"], "{text}");
     }
 }

@@ -1,4 +1,5 @@
-//! Ranks the faults before a violation by how close they are to it. The ranking is a heuristic: only shrinking shows which are needed.
+//! Ranks the faults before a violation by how close they are to it. The ranking is a heuristic:
+//! only shrinking shows which are needed.
 
 use crate::{
     impact::{Impact, ImpactKind},
@@ -16,14 +17,15 @@ pub(crate) struct Suspect {
     pub(crate) id: String,
     /// The fault's kind, as scenarios name it.
     pub(crate) kind: String,
-    /// What the fault did, and to which targets.
+    /// A description of the fault's effects and their targets.
     pub(crate) text: String,
     pub(crate) from_ns: u64,
     /// `None` if the fault was still active at the violation.
     pub(crate) to_ns: Option<u64>,
 }
 
-/// Returns the nodes that the violation's summary names, and the node that served the witness's last response.
+/// Returns the nodes that the violation's summary names, and the node that served the witness's
+/// last response.
 pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<NodeId> {
     let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
     let mut nodes = BTreeSet::new();
@@ -45,7 +47,8 @@ pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<N
     nodes
 }
 
-/// Returns whether the faults before the violation hit only clients without an operation in the witness.
+/// Returns whether the faults before the violation hit only clients without an operation in the
+/// witness.
 pub(crate) fn are_unrelated(history: &[Entry], witness: &Witness, impacts: &[Impact<'_>]) -> bool {
     let view = View::new(history);
     let clients: Vec<Party> = view
@@ -65,10 +68,11 @@ pub(crate) fn are_unrelated(history: &[Entry], witness: &Witness, impacts: &[Imp
             .all(is_unrelated)
 }
 
-/// Scores an effect: disruptive ones, recent ones and those on an involved node or the leader score higher.
+/// Scores an effect: disruptive ones, recent ones and those on an involved node or the leader score
+/// higher.
 fn score(impact: &Impact<'_>, at: SimTime, involved: &BTreeSet<NodeId>) -> f64 {
     let severity = match impact.kind {
-        // These are aimed at one delicate place, and their consequences may take long to appear.
+        // These faults hit a sensitive spot, and their consequences may take long to appear.
         _ if matches!(
             impact.effect.change,
             EffectChange::Failpoint { .. } | EffectChange::Damage { .. } | EffectChange::Wipe

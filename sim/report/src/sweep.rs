@@ -1,95 +1,97 @@
-//! Many runs: counted, and grouped by what is probably one bug.
+//! The report model for a sweep, which counts runs and groups failures by fingerprint.
 
 use crate::{Added, Ending, FailureSummary, Meaning, Promise, Record, RunReport, tally::Tally};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a sweep expects of one scenario.
+/// A scenario that was selected for a sweep, with its expectations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Selected {
     /// The scenario's name.
     pub scenario: String,
-    /// Its file, and whether that is a plan, which has no seeds.
+    /// The path of the file, and whether the file is a plan, which takes no seeds.
     #[serde(default)]
     pub file: (String, bool),
-    /// The checker that must find a violation, of a canary.
+    /// The checker that must find a violation, if the scenario is a canary.
     pub canary: Option<String>,
-    /// What must happen sometimes.
+    /// The events that the scenario lists under `sometimes`.
     pub sometimes: Vec<String>,
-    /// The checkers that it names.
+    /// The checkers that the scenario names.
     #[serde(default)]
     pub checkers: Vec<String>,
-    /// Its faults: their ids, or their kinds where they have none.
+    /// The scenario's faults, each by its id or else by its kind.
     pub faults: Vec<String>,
-    /// How many seeds it was given.
+    /// The number of seeds to run.
     pub seeds: u64,
 }
 
-/// A sweep, as far as it came.
+/// The results of a sweep, which may still be in progress.
 #[derive(Clone, Debug, Default)]
 pub struct Sweep {
-    /// Its scenarios, in order.
+    /// The selected scenarios, in order.
     pub selected: Vec<Selected>,
-    /// Its runs, by scenario.
+    /// The aggregated runs, by scenario name.
     tallies: BTreeMap<String, Tally>,
-    /// Why it ended before its end, if it did.
+    /// The reason why the sweep stopped early, if it did.
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
-    /// The summaries of saved failures, by directory. That of a shrunk run is under its own directory, `DIR/small`.
+    /// The summaries of saved failures, by directory. That of a shrunk run is under its own
+    /// directory, `DIR/small`.
     pub failure_summaries: BTreeMap<String, FailureSummary>,
-    /// How many runs were made twice.
+    /// The number of runs that were repeated to check determinism.
     pub rechecked: u64,
-    /// Of failures that were shrunk, by where they were kept: the smallest plan, and what happened in its run.
+    /// The shrunk runs, by the directory of the original saved failure.
     pub small: BTreeMap<String, Small>,
-    /// How wide the terminal is that shows it; `None`: it is no terminal.
+    /// The width of the terminal, or `None` if the output is not a terminal.
     pub columns: Option<usize>,
-    /// The options and circumstances that its records do not contain.
+    /// The options and circumstances that the records do not contain.
     pub context: crate::SweepContext,
 }
 
-/// The smallest run that fails in the same way.
+/// The result of shrinking a failure: the smallest plan found that fails in the same way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Small {
-    /// Its plan, in YAML.
+    /// The shrunk plan, in YAML.
     pub plan: String,
-    /// What happened in it: [`story`](crate::story).
+    /// The events of the shrunk run, as formatted by [`story`](crate::story).
     pub story: String,
 }
 
-/// Failures that are probably one bug.
+/// The failures that share a fingerprint, and are probably one bug.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Group<'s> {
-    /// `liveness/not-served`.
+    /// The fingerprint, such as `liveness/not-served`.
     pub fingerprint: String,
-    /// In which scenarios.
+    /// The scenarios in which the failure occurred.
     pub scenarios: BTreeSet<&'s str>,
-    /// How many runs.
+    /// The number of failed runs.
     pub count: u64,
-    /// The one that cost the least CPU time.
+    /// The failed run that used the least CPU time.
     pub cheapest: &'s Record,
 }
 
-/// A promise that was broken.
+/// The frequency of one kind of violation in a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Broken<'s> {
-    /// `liveness/not-served`.
+    /// The checker and the kind of witness, such as `liveness/not-served`.
     pub kind: &'s str,
-    /// In how many runs.
+    /// The number of runs with this violation.
     pub runs: usize,
-    /// After which other one it was broken most often, and in how many runs.
+    /// The other violation that most often preceded this one, and the number of runs in which it
+    /// did.
     pub after: Option<(&'s str, usize)>,
 }
 
-/// A sweep of fewer seeds says nothing about `sometimes`.
+/// The minimum number of runs from which `sometimes` and other coverage requirements are checked.
 pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
 
-/// From how many operations of a kind it tells something that none was answered.
-const ASKED_OFTEN: u64 = 20;
+/// The minimum number of operations of one verb from which a total lack of successes is reported.
+const UNSUCCESSFUL_OPS_MIN: u64 = 20;
 
 impl Sweep {
-    /// What is known of these runs, in whichever order they come.
+    /// Creates a sweep from records in any order.
     pub fn of(selected: Vec<Selected>, records: impl IntoIterator<Item = Record>) -> Sweep {
         let mut sweep = Sweep {
             selected,
@@ -99,7 +101,7 @@ impl Sweep {
         sweep
     }
 
-    /// One more run. Of a seed that is there already it is told whether it gave the same.
+    /// Adds a run. If its seed is already present, the result shows whether the two runs agree.
     pub fn add(&mut self, record: Record) -> Added {
         match self.tallies.get_mut(&record.scenario) {
             Some(tally) => tally.add(record),
@@ -111,7 +113,7 @@ impl Sweep {
         }
     }
 
-    /// One run, as a sweep of one seed.
+    /// Creates a sweep that consists of a single run.
     pub(crate) fn of_one(report: &RunReport) -> Sweep {
         let sometimes = report
             .sometimes
@@ -138,7 +140,7 @@ impl Sweep {
         )
     }
 
-    /// The runs of a scenario.
+    /// Returns the aggregated runs of a scenario.
     pub(crate) fn tally(&self, scenario: &str) -> &Tally {
         static NONE: std::sync::LazyLock<Tally> = std::sync::LazyLock::new(Tally::default);
         self.tallies.get(scenario).unwrap_or(&NONE)
@@ -148,47 +150,49 @@ impl Sweep {
         self.tallies.values()
     }
 
-    /// How many runs there are.
+    /// Returns the total number of runs.
     pub fn runs(&self) -> usize {
         self.tallies().map(Tally::len).sum()
     }
 
-    /// How many a scenario has.
+    /// Returns the number of runs of `scenario`.
     pub fn runs_of(&self, scenario: &str) -> usize {
         self.tally(scenario).len()
     }
 
-    /// Whether there is a run of this scenario and seed.
+    /// Returns whether the sweep has a run of this scenario and seed.
     pub fn has(&self, scenario: &str, seed: &str) -> bool {
         self.tally(scenario).has(seed)
     }
 
-    /// When its first run began, in milliseconds since 1970, and the commit of the program.
+    /// Returns the start of the first run in milliseconds since the Unix epoch, and the commit of
+    /// its program.
     pub fn made(&self) -> (u64, String) {
         self.tallies()
-            .filter_map(|tally| tally.made.clone())
+            .filter_map(|tally| tally.start_and_commit.clone())
             .min()
             .unwrap_or((0, "unknown".to_string()))
     }
 
-    /// Whether an event happened in some run.
+    /// Returns whether `event` occurred in any run.
     pub fn happened(&self, event: &str) -> bool {
         self.tallies().any(|tally| tally.events.contains_key(event))
     }
 
-    /// A hash over what every run was: the same for the same seeds and code, on whatever machines, in whichever order.
+    /// Returns a hash of every run's status and digest. It depends on the seeds and the code, but
+    /// not on the machines or the order of runs.
     pub fn records_digest(&self) -> String {
         let mut hash = Sha256::new();
         self.tallies
             .iter()
             .flat_map(|(scenario, tally)| tally.digests(scenario))
             .for_each(|line| hash.update(line));
-        hash.finalize().iter().map(|b| format!("{b:02x}")).collect()
+        hex::encode(hash.finalize())
     }
 
-    /// The runs that failed, scenario by scenario.
+    /// Returns the failed runs, grouped by scenario.
     pub fn failures(&self) -> Vec<&Record> {
-        // As they were selected; what nobody selected comes last.
+        // Use the order of selection, and put scenarios that were not selected last.
         let place = |name: &str| {
             self.selected
                 .iter()
@@ -198,26 +202,26 @@ impl Sweep {
         let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
         all.sort_by_key(|(name, _)| place(name));
         all.into_iter()
-            .flat_map(|(_, tally)| tally.telling())
+            .flat_map(|(_, tally)| tally.full_records())
             .filter(|r| r.meaning() == Meaning::Failed)
             .collect()
     }
 
-    /// The canaries that did not fail by their checker.
+    /// Returns the canaries that ran all their seeds without being caught.
     pub fn mute_canaries(&self) -> Vec<&Selected> {
-        self.silent_canaries()
+        self.uncaught_canaries()
             .filter(|s| self.runs_of(&s.scenario) as u64 >= s.seeds)
             .collect()
     }
 
-    /// The canaries that did not fail yet, and were not given all of their seeds.
+    /// Returns the canaries that have not been caught, but still have seeds to run.
     pub fn undecided_canaries(&self) -> Vec<&Selected> {
-        self.silent_canaries()
+        self.uncaught_canaries()
             .filter(|s| (self.runs_of(&s.scenario) as u64) < s.seeds)
             .collect()
     }
 
-    pub(crate) fn silent_canaries(&self) -> impl Iterator<Item = &Selected> {
+    pub(crate) fn uncaught_canaries(&self) -> impl Iterator<Item = &Selected> {
         self.selected
             .iter()
             .filter(|s| s.canary.is_some() && !self.is_caught(&s.scenario))
@@ -227,7 +231,7 @@ impl Sweep {
     pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
         let first = |scenario: &str| {
             self.tally(scenario)
-                .telling()
+                .full_records()
                 .find(|record| record.meaning() == Meaning::Caught)
         };
         self.selected
@@ -236,19 +240,20 @@ impl Sweep {
             .collect()
     }
 
-    /// Whether a canary's checker has found it.
+    /// Returns whether the expected checker found a violation in any run of the canary `scenario`.
     pub fn is_caught(&self, scenario: &str) -> bool {
         self.tally(scenario)
-            .telling()
+            .full_records()
             .any(|r| r.meaning() == Meaning::Caught)
     }
 
-    /// The events that never happened, although a scenario says that they do sometimes: (scenario, event).
+    /// Returns the `sometimes` events that never occurred despite enough runs, as (scenario,
+    /// event).
     pub fn vacuous(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs >= SEEDS_FOR_SOMETIMES)
     }
 
-    /// Those of scenarios whose runs are too few to judge by that.
+    /// Like [`Sweep::vacuous`], but for scenarios with too few runs to draw a conclusion.
     pub fn not_yet(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs > 0 && runs < SEEDS_FOR_SOMETIMES)
     }
@@ -269,8 +274,8 @@ impl Sweep {
         never
     }
 
-    /// The kinds of operations that were asked often and answered in no run, and how often: (scenario, verb, count). What is
-    /// never answered is never tested.
+    /// Returns the verbs that were invoked often but never succeeded, and so were not tested, as
+    /// (scenario, verb, number of operations).
     pub fn unanswered(&self) -> Vec<(&str, &str, u64)> {
         let mut all = Vec::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
@@ -278,7 +283,7 @@ impl Sweep {
                 .tally(&s.scenario)
                 .kinds
                 .iter()
-                .filter(|(_, ops)| ops.ok == 0 && ops.fail + ops.info >= ASKED_OFTEN);
+                .filter(|(_, ops)| ops.ok == 0 && ops.fail + ops.info >= UNSUCCESSFUL_OPS_MIN);
             all.extend(
                 unanswered
                     .map(|(verb, ops)| (s.scenario.as_str(), verb.as_str(), ops.fail + ops.info)),
@@ -287,7 +292,7 @@ impl Sweep {
         all
     }
 
-    /// The faults that fired in some run and did nothing in any: (scenario, fault).
+    /// Returns the faults that fired but never had an effect, as (scenario, fault).
     pub fn idle_faults(&self) -> BTreeSet<(&str, &str)> {
         let of = |(scenario, tally)| {
             let tally: &Tally = tally;
@@ -295,17 +300,19 @@ impl Sweep {
             tally
                 .missed
                 .iter()
-                .filter(|id| !tally.did(id))
+                .filter(|id| !tally.fault_took_effect(id))
                 .map(|id| (scenario.as_str(), id.as_str()))
         };
         self.tallies.iter().flat_map(of).collect()
     }
 
-    /// The faults that fired in no run, of scenarios that had enough: (scenario, fault).
+    /// Returns the faults that never fired despite enough runs, as (scenario, fault).
     pub fn unfired_faults(&self) -> Vec<(&str, &str)> {
         let enough =
             |s: &&Selected| s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES;
-        let fired = |tally: &Tally, fault: &str| tally.did(fault) || tally.missed.contains(fault);
+        let fired = |tally: &Tally, fault: &str| {
+            tally.fault_took_effect(fault) || tally.missed.contains(fault)
+        };
         let of = |s| -> Vec<(&str, &str)> {
             let s: &Selected = s;
             let tally = self.tally(&s.scenario);
@@ -318,16 +325,17 @@ impl Sweep {
         self.selected.iter().filter(enough).flat_map(of).collect()
     }
 
-    /// The promises that a scenario names and no run of it let anybody judge: (scenario, checker, runs).
+    /// Returns the checkers that a scenario names but that never reached `valid` or `invalid`, as
+    /// (scenario, checker, number of runs).
     pub fn unjudged(&self) -> Vec<(&str, &str, usize)> {
         let named = |s| -> Vec<(&str, &str, usize)> {
             let s: &Selected = s;
             let tally = self.tally(&s.scenario);
             let judged = |name: &String| {
                 tally
-                    .promises
+                    .verdict_counts
                     .get(name)
-                    .is_some_and(|promise| promise.held + promise.broken > 0)
+                    .is_some_and(|counts| counts.held + counts.broken > 0)
             };
             let never = s
                 .checkers
@@ -344,14 +352,14 @@ impl Sweep {
             .collect()
     }
 
-    /// How each promise fared, in all runs but those of canaries.
+    /// Returns each checker's verdict counts over all runs, excluding canaries.
     pub fn promises(&self) -> BTreeMap<&str, Promise> {
         let mut all: BTreeMap<&str, Promise> = BTreeMap::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
             s.checkers
                 .iter()
                 .for_each(|name| _ = all.entry(name).or_default());
-            for (name, more) in &self.tally(&s.scenario).promises {
+            for (name, more) in &self.tally(&s.scenario).verdict_counts {
                 let sum = all.entry(name).or_default();
                 (sum.held, sum.broken, sum.undecided) = (
                     sum.held + more.held,
@@ -363,7 +371,8 @@ impl Sweep {
         all
     }
 
-    /// Whether everything that its scenarios are about happened in some run.
+    /// Returns whether the sweep has no coverage gap: no missing event, unfired fault, verb without
+    /// a success or checker without a verdict.
     pub fn says_enough(&self) -> bool {
         let unjudged = self
             .unjudged()
@@ -375,7 +384,8 @@ impl Sweep {
             && !unjudged
     }
 
-    /// What happened over all runs, and in how many of them: faults that did something, and events.
+    /// Returns the number of runs in which each fault kind took effect and each event occurred,
+    /// labelled `faults` and `events`.
     pub fn coverage(&self) -> [(&'static str, BTreeMap<&str, usize>); 2] {
         let (mut faults, mut events): (BTreeMap<&str, usize>, BTreeMap<&str, usize>) =
             Default::default();
@@ -392,7 +402,7 @@ impl Sweep {
         [("faults", faults), ("events", events)]
     }
 
-    /// The failures, grouped; the most frequent first.
+    /// Returns the failures grouped by fingerprint, the most frequent first.
     pub fn groups(&self) -> Vec<Group<'_>> {
         let mut groups: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
         for record in self.failures() {
@@ -410,7 +420,7 @@ impl Sweep {
                 cheapest: records
                     .into_iter()
                     .min_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s))
-                    .expect("a group has a record"),
+                    .expect("groups are not empty"),
             })
             .collect();
         groups.sort_by(|a, b| {
@@ -421,7 +431,9 @@ impl Sweep {
         groups
     }
 
-    /// Which promises were broken in how many runs, and after which other one most often: what nearly always comes later is a consequence.
+    /// Returns the frequency of each kind of violation, the most frequent first.
+    ///
+    /// A violation that nearly always follows another one is probably its consequence.
     pub fn broken(&self) -> Vec<Broken<'_>> {
         let failures = self.failures();
         let mut kinds: BTreeMap<&str, (usize, BTreeMap<&str, usize>)> = BTreeMap::new();
@@ -449,15 +461,16 @@ impl Sweep {
         all
     }
 
-    /// The worst that happened.
+    /// Returns the worst status among the failures, or `None` if nothing failed. A missed canary
+    /// counts as invalid, and an undecided one as unknown.
     pub fn worst(&self) -> Option<Ending> {
-        let mute = (!self.mute_canaries().is_empty()).then_some(Ending::Invalid);
+        let missed = (!self.mute_canaries().is_empty()).then_some(Ending::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(Ending::Unknown);
         self.failures()
             .iter()
             .map(|r| r.verdict)
             .max()
-            .max(mute)
+            .max(missed)
             .max(undecided)
     }
 }

@@ -1,17 +1,17 @@
-//! Tables, groups, and strings that want to be markup.
+//! Tests for sweep reports: tables, grouping of failures, coverage and escaping.
 
 use super::*;
 use crate::{Canary, Format};
 use serde_json::Value;
 use squall_history::OpCounts;
 
-/// The sweep in a format of the registry.
-fn written(format: &str, sweep: &Sweep) -> String {
+/// Renders the sweep in the named format.
+fn render(format: &str, sweep: &Sweep) -> String {
     Format::named(format).unwrap().sweep(sweep).unwrap()
 }
 
 fn json(sweep: &Sweep) -> Value {
-    serde_json::from_str(&written("json", sweep)).unwrap()
+    serde_json::from_str(&render("json", sweep)).unwrap()
 }
 
 fn record(scenario: &str, seed: &str, verdict: Ending, why: &str) -> Record {
@@ -52,7 +52,7 @@ fn failures_are_grouped_and_the_cheapest_is_shown() {
     records.push(record("s", "9", Ending::TimedOut, "it took longer than 5s"));
     records.push(record("s", "8", Ending::Valid, ""));
     let sweep = sweep(records);
-    let text = written("text", &sweep);
+    let text = render("text", &sweep);
     assert!(
         text.contains("raft/election-safety: 3 runs, such as s seed 1"),
         "{text}"
@@ -78,7 +78,7 @@ fn failures_are_grouped_and_the_cheapest_is_shown() {
         "{text}"
     );
     assert!(
-        written("wide", &sweep)
+        render("wide", &sweep)
             .lines()
             .next()
             .unwrap()
@@ -87,7 +87,7 @@ fn failures_are_grouped_and_the_cheapest_is_shown() {
 }
 
 #[test]
-fn nothing_failed_gives_the_bound_and_says_what_never_happened() {
+fn passing_sweep_reports_rate_bound_and_missing_events() {
     let of = |runs: u32| {
         let mut quiet = sweep(
             (0..runs)
@@ -100,7 +100,7 @@ fn nothing_failed_gives_the_bound_and_says_what_never_happened() {
         quiet
     };
     let quiet = of(300);
-    let text = written("text", &quiet);
+    let text = render("text", &quiet);
     assert!(
         text.contains(
             "PASS  300 passed, 0 failed (0.0 CPU-s). Failure rate below 1.0 % at 95 % confidence."
@@ -113,24 +113,24 @@ fn nothing_failed_gives_the_bound_and_says_what_never_happened() {
     );
     assert_eq!(quiet.worst(), None);
     let quiet = of(19);
-    assert!(quiet.vacuous().is_empty(), "19 seeds say nothing");
+    assert!(quiet.vacuous().is_empty(), "19 runs are too few");
     assert!(
-        written("text", &quiet).contains(
+        render("text", &quiet).contains(
             "s: `leader-changed` did not happen in 19 runs (`sometimes` is checked from 20 runs on)"
         ),
-        "and that is told"
+        "the report explains that there are too few runs"
     );
     let mut quiet = of(0);
     quiet.selected = of(1).selected;
     assert!(
-        !written("wide", &quiet).contains("-0"),
+        !render("wide", &quiet).contains("-0"),
         "{}",
-        written("wide", &quiet)
+        render("wide", &quiet)
     );
 }
 
 #[test]
-fn a_promise_is_held_broken_or_never_reached() {
+fn counts_verdicts_and_reports_checkers_without_any() {
     let mut records: Vec<Record> = (0..20)
         .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
         .collect();
@@ -146,15 +146,15 @@ fn a_promise_is_held_broken_or_never_reached() {
         (vec![("s", "lease", 20)], false)
     );
     assert!(
-        written("text", &all).contains("s: `lease` had nothing to check in 20 runs"),
+        render("text", &all).contains("s: `lease` had nothing to check in 20 runs"),
         "{}",
-        written("text", &all)
+        render("text", &all)
     );
     assert_eq!(
         json(&all)["promises"]["raft"],
         serde_json::json!({ "held": 18, "broken": 1, "undecided": 1 })
     );
-    let page = written("html", &all);
+    let page = render("html", &all);
     assert!(
         page.contains("<td>lease<strong> had nothing to check</strong></td><td>0</td>"),
         "{page}"
@@ -162,7 +162,7 @@ fn a_promise_is_held_broken_or_never_reached() {
 }
 
 #[test]
-fn a_fault_that_never_found_anybody_is_named() {
+fn reports_faults_that_never_had_an_effect() {
     let mut records: Vec<Record> = (0..3)
         .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
         .collect();
@@ -173,19 +173,19 @@ fn a_fault_that_never_found_anybody_is_named() {
     assert_eq!(
         one.idle_faults(),
         BTreeSet::from([("s", "cut-off")]),
-        "another use of it, in another run, did something"
+        "`kill` took effect in another run"
     );
     assert!(
-        written("text", &one).contains("s: the fault `cut-off` never had an effect"),
+        render("text", &one).contains("s: the fault `cut-off` never had an effect"),
         "{}",
-        written("text", &one)
+        render("text", &one)
     );
     records[1].scenario = "other".into();
     records[1].missed = vec!["kill".into()];
     assert_eq!(
         sweep(records).idle_faults(),
         BTreeSet::from([("s", "cut-off"), ("other", "kill")]),
-        "each scenario by itself"
+        "scenarios are counted separately"
     );
 }
 
@@ -211,9 +211,9 @@ fn a_canary_must_fail_by_its_checker() {
     assert_eq!(
         (canary.mute_canaries().len(), canary.worst()),
         (0, Some(Ending::Unknown)),
-        "it was not given all its seeds"
+        "the canary has not run all its seeds"
     );
-    assert!(written("text", &canary).contains("only 2 of its 10 seeds ran"));
+    assert!(render("text", &canary).contains("only 2 of its 10 seeds ran"));
     let canary = of(&records, 2);
     assert_eq!(
         (
@@ -223,16 +223,16 @@ fn a_canary_must_fail_by_its_checker() {
         ),
         (0, 1, Some(Ending::Invalid))
     );
-    assert!(written("text", &canary).contains("FAIL  c: canary not caught: `raft`"));
+    assert!(render("text", &canary).contains("FAIL  c: canary not caught: `raft`"));
     records[1].canary = caught(true);
     let canary = of(&records, 2);
     assert_eq!((canary.mute_canaries().len(), canary.worst()), (0, None));
     assert!(
         canary.summary().ends_with("0 failed (0.0 CPU-s)."),
-        "no bound by canaries: {}",
+        "canary runs must not yield a failure rate: {}",
         canary.summary()
     );
-    assert!(written("text", &canary).contains("1 of 1 canaries caught"));
+    assert!(render("text", &canary).contains("1 of 1 canaries caught"));
     records.push(Record {
         canary: caught(false),
         ..record("c", "2", Ending::Crashed, "boom")
@@ -241,7 +241,7 @@ fn a_canary_must_fail_by_its_checker() {
     assert_eq!(
         (canary.failures().len(), canary.worst()),
         (1, Some(Ending::Crashed)),
-        "a crash finds nothing"
+        "a crash of a canary is a failure"
     );
     records[2] = record("s", "0", Ending::Valid, "");
     let canary = of(&records, 2);
@@ -249,7 +249,7 @@ fn a_canary_must_fail_by_its_checker() {
 }
 
 #[test]
-fn what_follows_from_something_else_is_told_from_it() {
+fn reports_which_violation_came_first() {
     let run = |seed: u32, broken: &[(&str, f64)]| Record {
         broken: broken
             .iter()
@@ -264,33 +264,33 @@ fn what_follows_from_something_else_is_told_from_it() {
         run(3, &[(read, 1.0)]),
         run(4, &[(log, 1.0)]),
     ]);
-    let told = |kind, after| Broken {
+    let expected = |kind, after| Broken {
         kind,
         runs: 3,
         after,
     };
     assert_eq!(
         sweep.broken(),
-        [told(read, Some((log, 2))), told(log, None)]
+        [expected(read, Some((log, 2))), expected(log, None)]
     );
-    let text = written("text", &sweep);
+    let text = render("text", &sweep);
     assert!(
         text.contains("also:   linearizable/stale-read (3 runs), raft/log-matching (3 runs)\n"),
         "{text}"
     );
     assert!(
         text.contains("squall run scenarios/s.yaml --seed 1\n"),
-        "it runs where nothing was kept: {text}"
+        "an unsaved failure is reproduced with `run`: {text}"
     );
     assert!(
-        written("github", &sweep).starts_with("::error file=scenarios/s.yaml,line=1,title=raft"),
+        render("github", &sweep).starts_with("::error file=scenarios/s.yaml,line=1,title=raft"),
         "{}",
-        written("github", &sweep)
+        render("github", &sweep)
     );
 }
 
 #[test]
-fn what_is_read_for_counting_counts_the_same() {
+fn parsed_record_gives_the_same_report() {
     let mut good = record("s", "1", Ending::Valid, "");
     good.events = [("leader-changed".to_string(), 2)].into();
     (good.faults, good.missed) = ([("kill".to_string(), 1)].into(), vec!["wipe".into()]);
@@ -325,14 +325,27 @@ fn what_is_read_for_counting_counts_the_same() {
         let counted = Record::to_count(whole.to_line().as_bytes()).unwrap();
         let [whole, counted] = [whole, counted].map(|record| sweep(vec![record]));
         assert_eq!(
-            (json(&whole), written("wide", &whole)),
-            (json(&counted), written("wide", &counted))
+            (json(&whole), render("wide", &whole)),
+            (json(&counted), render("wide", &counted))
         );
     }
 }
 
 #[test]
-fn a_seed_counts_once_however_often_it_comes() {
+fn only_a_passing_record_may_omit_unaggregated_fields() {
+    for (verdict, is_accepted) in [(Ending::Valid, true), (Ending::Invalid, false)] {
+        for field in ["checkers", "sometimes", "rss_mb"] {
+            let full = record("s", "1", verdict, "why");
+            let mut line = serde_json::to_value(&full).unwrap();
+            line.as_object_mut().unwrap().remove(field);
+            let parsed = Record::to_count(line.to_string().as_bytes()).ok();
+            assert_eq!(parsed, is_accepted.then_some(full), "{field}");
+        }
+    }
+}
+
+#[test]
+fn repeated_seed_counts_once() {
     let run = |seed: &str, digest: &str| Record {
         digest: digest.into(),
         ..record("s", seed, Ending::Valid, "")
@@ -344,9 +357,9 @@ fn a_seed_counts_once_however_often_it_comes() {
     assert_eq!(
         sweep(vec![run("9", "c"), run("10", "b"), run("1", "a")]).records_digest(),
         digest,
-        "in whichever order"
+        "the order of runs does not matter"
     );
-    // A run that came to no verdict is made good by one that did, and never the other way round.
+    // A run with a verdict replaces one without, but never the reverse.
     let died = record("s", "11", Ending::Crashed, "killed");
     let (mut first, last) = (
         sweep(vec![died.clone(), run("11", "d")]),
@@ -356,7 +369,7 @@ fn a_seed_counts_once_however_often_it_comes() {
         (first.failures().len(), first.records_digest()),
         (0, last.records_digest())
     );
-    // The same seed and another run: something is not as deterministic as it is to be.
+    // A different digest for the same seed is a determinism failure.
     assert_eq!(
         (first.add(run("11", "e")), last.worst()),
         (Added::Differs, None)
@@ -370,7 +383,7 @@ fn a_seed_counts_once_however_often_it_comes() {
 }
 
 #[test]
-fn what_a_run_means_is_decided_in_one_place() {
+fn classifies_every_status_with_and_without_canary() {
     use Meaning::{Caught, Failed, Met};
     for (ending, alone, uncaught, caught) in [
         (Ending::Valid, Met, Met, Caught),
@@ -386,7 +399,8 @@ fn what_a_run_means_is_decided_in_one_place() {
     }
 }
 
-const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
+const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n\
+                       ::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
 
 #[test]
 fn hostile_strings_stay_text_in_every_form() {
@@ -394,7 +408,7 @@ fn hostile_strings_stay_text_in_every_form() {
     (bad.fingerprint, bad.kept) = (Some(HOSTILE.to_string()), Some(HOSTILE.to_string()));
     let sweep = sweep(vec![bad]);
 
-    let text = written("wide", &sweep);
+    let text = render("wide", &sweep);
     assert!(!text.contains('\u{1b}') && !text.contains('\0'), "{text:?}");
     assert!(
         text.lines()
@@ -402,11 +416,11 @@ fn hostile_strings_stay_text_in_every_form() {
         "{text}"
     );
 
-    let annotations = written("github", &sweep);
+    let annotations = render("github", &sweep);
     assert_eq!(
         annotations.lines().count(),
         1,
-        "one command is one line: {annotations}"
+        "a workflow command must be one line: {annotations}"
     );
     assert!(annotations.starts_with("::error file=") && !annotations.contains('\u{1b}'));
     let (title, message) = annotations
@@ -417,11 +431,11 @@ fn hostile_strings_stay_text_in_every_form() {
         .unwrap();
     assert!(
         !title.contains(':') && !title.contains(','),
-        "a title ends where it must: {title}"
+        "delimiters in the title must be escaped: {title}"
     );
     assert!(message.contains("%0A"));
 
-    let summary = written("markdown", &sweep);
+    let summary = render("markdown", &sweep);
     for markup in ["<b>", "</script>", "<!--", "\u{1b}"] {
         assert!(!summary.contains(markup), "{markup}: {summary}");
     }
@@ -429,10 +443,10 @@ fn hostile_strings_stay_text_in_every_form() {
     assert_eq!(
         summary.lines().filter(|l| l.starts_with("| ")).count(),
         3,
-        "one row: {summary}"
+        "expected one data row: {summary}"
     );
 
-    let xml = written("junit", &sweep);
+    let xml = render("junit", &sweep);
     for markup in ["<b>", "</script>", "\u{1b}", "\0"] {
         assert!(!xml.contains(markup), "{markup}: {xml}");
     }
@@ -442,7 +456,7 @@ fn hostile_strings_stay_text_in_every_form() {
     );
     assert_eq!(xml.matches("<testcase").count(), 1);
 
-    let json = written("json", &sweep);
+    let json = render("json", &sweep);
     assert_eq!(json.lines().count(), 1);
     let back: Value = serde_json::from_str(&json).unwrap();
     assert_eq!(back["failures"][0]["reasons"]["harness"], HOSTILE);
@@ -455,7 +469,7 @@ fn a_summary_is_bounded() {
         r.fingerprint = Some(format!("raft/kind-{i}"));
         r
     });
-    let summary = written("markdown", &sweep(many.collect()));
+    let summary = render("markdown", &sweep(many.collect()));
     assert!(
         summary.len() < 300 << 10 && summary.contains("more"),
         "{}",
@@ -464,7 +478,7 @@ fn a_summary_is_bounded() {
 }
 
 #[test]
-fn what_fired_is_counted_and_what_never_did_is_named() {
+fn counts_fired_faults_and_reports_unfired_ones() {
     let mut records: Vec<Record> = (0..40)
         .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
         .collect();
@@ -487,8 +501,7 @@ fn what_fired_is_counted_and_what_never_did_is_named() {
     };
     let mut sweep = of(&records);
     assert!(
-        !written("text", &sweep).contains("kill")
-            && written("text", &sweep).contains("never fired"),
+        !render("text", &sweep).contains("kill") && render("text", &sweep).contains("never fired"),
         "only gaps are shown by default"
     );
     sweep.show_coverage = true;
@@ -500,7 +513,7 @@ fn what_fired_is_counted_and_what_never_did_is_named() {
             .collect::<Vec<_>>(),
         ["wipe", "torn"]
     );
-    let text = written("text", &sweep);
+    let text = render("text", &sweep);
     let kills = records.len().div_ceil(2);
     assert!(
         text.contains(&format!("faults (number of runs):\n  kill {kills}\n")),
@@ -514,12 +527,12 @@ fn what_fired_is_counted_and_what_never_did_is_named() {
         "{text}"
     );
     assert!(text.contains("the fault `wipe` never fired"), "{text}");
-    // Too few runs say nothing.
+    // With too few runs, unfired faults are not reported.
     assert!(of(&records[..10]).unfired_faults().is_empty());
 }
 
 #[test]
-fn what_was_asked_often_and_never_answered_is_named() {
+fn reports_frequent_verbs_that_never_succeeded() {
     let mut records: Vec<Record> = (0..4)
         .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
         .collect();
@@ -537,18 +550,18 @@ fn what_was_asked_often_and_never_answered_is_named() {
         (one.unanswered(), one.says_enough()),
         (vec![("s", "work", 24)], false)
     );
-    let text = written("text", &one);
+    let text = render("text", &one);
     assert!(
         text.contains("s: none of 24 `work` operations succeeded"),
         "{text}"
     );
     assert_eq!(json(&one)["unanswered"][0]["verb"], "work");
-    assert!(written("github", &one).contains("::warning title=s::none of 24 `work` operations"));
-    // A canary has other things to say.
+    assert!(render("github", &one).contains("::warning title=s::none of 24 `work` operations"));
+    // Canaries are exempt.
     let mut canary = sweep(records.clone());
     canary.selected[0].canary = Some("raft".into());
     assert!(canary.unanswered().is_empty());
-    // One answer is one, in whichever run.
+    // One success in any run is enough.
     records[3].kinds.insert("work".into(), ops(1, 0, 0));
     let one = sweep(records);
     assert!(one.unanswered().is_empty() && one.says_enough());
@@ -563,7 +576,7 @@ fn a_failure_has_its_full_reason_and_an_unbroken_command() {
         ..record("s", "1", Ending::Invalid, &reason)
     }]);
     for format in ["text", "markdown", "github", "html"] {
-        let text = written(format, &sweep);
+        let text = render(format, &sweep);
         assert!(
             text.contains(&reason) && text.contains(&format!("squall replay '{kept}'")),
             "{format}: {text}"
@@ -571,7 +584,7 @@ fn a_failure_has_its_full_reason_and_an_unbroken_command() {
         assert!(!text.contains("1 runs"), "{format}: {text}");
     }
     assert!(
-        crate::fit(&written("text", &sweep), 60).contains(&format!("\n  squall replay '{kept}'\n"))
+        crate::fit(&render("text", &sweep), 60).contains(&format!("\n  squall replay '{kept}'\n"))
     );
 }
 
@@ -614,7 +627,7 @@ fn a_fault_that_only_failing_runs_have_is_named() {
             .extend((seed < 5).then(|| ("wipe".to_string(), 1)));
         record
     };
-    let text = written("text", &sweep((0..12).map(run).collect()));
+    let text = render("text", &sweep((0..12).map(run).collect()));
     assert!(
         text.contains("`wipe` fired in 4 of 4 runs with this failure, and in 1 of 8 passing runs")
             && !text.contains("pause"),
@@ -632,7 +645,7 @@ fn a_warning_is_shown_although_the_sweep_passes() {
     for format in ["text", "markdown", "github", "html"] {
         assert!(
             sweep.passed()
-                && written(format, &sweep).contains("in 1 run, the nodes exchanged no messages"),
+                && render(format, &sweep).contains("in 1 run, the nodes exchanged no messages"),
             "{format}"
         );
     }

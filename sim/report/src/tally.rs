@@ -1,11 +1,12 @@
-//! The runs of one scenario, folded: a report on a hundred thousand of them needs little of each, and all of those that tell something.
+//! Aggregates the runs of one scenario. To scale to large sweeps, only failures and caught canaries
+//! keep their full records.
 
-use crate::{Ending, Meaning, Record, recovery::Times};
+use crate::{Ending, Meaning, Record, recovery::RecoveryTimes};
 use squall_history::OpCounts;
 use squall_judge::Judgement;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A seed, as runs are in order: by number, and then those that are none.
+/// A seed as a sort key: either a number, or else the original text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Seed(Option<u64>, Box<str>);
 
@@ -25,94 +26,96 @@ impl std::fmt::Display for Seed {
     }
 }
 
-/// What is kept of every run.
+/// The part of a record that is retained for every run.
 #[derive(Clone, Debug)]
-pub(crate) struct Brief {
+pub(crate) struct RunSummary {
     pub(crate) verdict: Ending,
-    pub(crate) meaning: Meaning,
+    pub(crate) test_result: Meaning,
     pub(crate) cpu_ms: u32,
     digest: Box<str>,
-    pub(crate) kept: Option<Box<str>>,
+    pub(crate) saved_dir: Option<Box<str>>,
 }
 
-/// Of something that runs count: in how many it was, and how often in all.
+/// The frequency of an event or a fault kind: the number of runs that had it, and its total
+/// occurrences.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct Frequency {
     pub(crate) runs: u64,
-    /// In how many of those that were judged valid or invalid.
-    judged: u64,
+    /// The number of those runs whose verdict is `valid` or `invalid`.
+    decided_runs: u64,
     pub(crate) total: u64,
 }
 
-/// How a promise fared: in how many runs it was kept, broken, or undecided.
+/// The number of runs in which a checker returned each verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Promise {
-    /// It was judged, and kept.
+    /// The number of `valid` verdicts.
     pub held: u64,
-    /// It was broken.
+    /// The number of `invalid` verdicts.
     pub broken: u64,
-    /// It could not be decided.
+    /// The number of `unknown` verdicts.
     pub undecided: u64,
 }
 
-/// What a run was to a tally.
+/// The result of adding a run to a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Added {
-    /// A new one.
+    /// The seed is new.
     New,
-    /// The same seed was there, and nothing new is known of it.
+    /// The seed was already present, and the run adds no information.
     Again,
-    /// It takes the place of one that came to no verdict.
+    /// The run replaces an earlier run of the seed that had no verdict.
     Instead,
-    /// The same seed was there, and gave another run.
+    /// The seed was already present with a different digest, which is a determinism failure.
     Differs,
 }
 
-/// The runs of one scenario.
+/// The aggregated runs of one scenario.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tally {
-    runs: BTreeMap<Seed, Brief>,
-    /// In whole: the failures, and the canaries' catches.
-    telling: BTreeMap<Seed, Record>,
-    /// How many runs were no canary's.
-    pub(crate) sound: u64,
+    runs: BTreeMap<Seed, RunSummary>,
+    /// The full records of failures and caught canaries.
+    full_records: BTreeMap<Seed, Record>,
+    /// The number of runs that are not canary runs.
+    pub(crate) non_canary_runs: u64,
     pub(crate) ok: u64,
-    /// Thousandths: a sum of them is the same in any order.
+    /// The sum of virtual time. This and the following sums are integers, so that they do not
+    /// depend on the order of runs.
     pub(crate) sim_ms: u64,
     pub(crate) p50_us: u64,
     pub(crate) p99_us: u64,
     pub(crate) leaderless_ms: u64,
-    pub(crate) events: BTreeMap<String, Seen>,
-    pub(crate) faults: BTreeMap<String, Seen>,
-    named: BTreeSet<String>,
+    pub(crate) events: BTreeMap<String, Frequency>,
+    pub(crate) faults: BTreeMap<String, Frequency>,
+    named_faults: BTreeSet<String>,
     pub(crate) missed: BTreeSet<String>,
     pub(crate) kinds: BTreeMap<String, OpCounts>,
-    /// By checker.
-    pub(crate) promises: BTreeMap<String, Promise>,
-    pub(crate) times: Times,
+    /// The verdict counts, by checker.
+    pub(crate) verdict_counts: BTreeMap<String, Promise>,
+    pub(crate) times: RecoveryTimes,
     /// When the first run began, and the commit of its program.
-    pub(crate) made: Option<(u64, String)>,
+    pub(crate) start_and_commit: Option<(u64, String)>,
 }
 
 fn thousandths(x: f64) -> u64 {
     (x * 1e3).round() as u64
 }
 
-/// Whether it was judged, so that it has a digest.
-fn is_judged(verdict: Ending) -> bool {
+/// Returns whether a run with this status was checked, and so has a digest.
+fn has_verdict(verdict: Ending) -> bool {
     matches!(verdict, Ending::Valid | Ending::Invalid | Ending::Unknown)
 }
 
-fn count(into: &mut BTreeMap<String, Seen>, from: &BTreeMap<String, u64>, judged: bool) {
+fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, is_decided: bool) {
     for (name, n) in from.iter().filter(|(_, n)| **n > 0) {
-        // Names are few, and runs many.
+        // Avoid cloning the name in the common case that it is already present.
         let seen = match into.get_mut(name) {
             Some(seen) => seen,
             None => into.entry(name.clone()).or_default(),
         };
-        (seen.runs, seen.judged, seen.total) = (
+        (seen.runs, seen.decided_runs, seen.total) = (
             seen.runs + 1,
-            seen.judged + u64::from(judged),
+            seen.decided_runs + u64::from(is_decided),
             seen.total + n,
         );
     }
@@ -122,27 +125,27 @@ impl Tally {
     pub(crate) fn add(&mut self, record: Record) -> Added {
         let seed = Seed::of(&record.seed);
         if let Some(known) = self.runs.get(&seed) {
-            if !is_judged(record.verdict) {
+            if !has_verdict(record.verdict) {
                 return Added::Again;
             }
-            if is_judged(known.verdict) {
+            if has_verdict(known.verdict) {
                 return if *known.digest == *record.digest {
                     Added::Again
                 } else {
-                    self.differs(seed, &record)
+                    self.mark_nondeterministic(seed, &record)
                 };
             }
-            // The first one came to no verdict, and counted for nothing but itself.
-            self.sound -= u64::from(record.canary.is_none());
-            self.telling.remove(&seed);
-            self.put(seed, record);
+            // The earlier run had no verdict, so it contributed only to the run count.
+            self.non_canary_runs -= u64::from(record.canary.is_none());
+            self.full_records.remove(&seed);
+            self.insert(seed, record);
             return Added::Instead;
         }
-        self.put(seed, record);
+        self.insert(seed, record);
         Added::New
     }
 
-    fn differs(&mut self, seed: Seed, other: &Record) -> Added {
+    fn mark_nondeterministic(&mut self, seed: Seed, other: &Record) -> Added {
         let why = format!(
             "the same seed produced two different runs, {} and {}",
             self.runs[&seed].digest, other.digest
@@ -151,24 +154,24 @@ impl Tally {
             canary: other.canary.clone(),
             ..Record::of_no_run(&other.scenario, &other.seed, Ending::NonDeterministic, why)
         };
-        if let Some(brief) = self.runs.get_mut(&seed) {
-            (brief.verdict, brief.meaning) = (record.verdict, record.meaning());
+        if let Some(summary) = self.runs.get_mut(&seed) {
+            (summary.verdict, summary.test_result) = (record.verdict, record.meaning());
         }
-        self.telling.insert(seed, record);
+        self.full_records.insert(seed, record);
         Added::Differs
     }
 
-    fn put(&mut self, seed: Seed, record: Record) {
-        let (verdict, meaning) = (record.verdict, record.meaning());
-        let judged = matches!(verdict, Ending::Valid | Ending::Invalid);
-        self.sound += u64::from(record.canary.is_none());
+    fn insert(&mut self, seed: Seed, record: Record) {
+        let (verdict, test_result) = (record.verdict, record.meaning());
+        let is_decided = matches!(verdict, Ending::Valid | Ending::Invalid);
+        self.non_canary_runs += u64::from(record.canary.is_none());
         self.ok += record.ops.ok;
         self.sim_ms += thousandths(record.sim_s);
         self.p50_us += thousandths(record.latency_ms.p50);
         self.p99_us += thousandths(record.latency_ms.p99);
         self.leaderless_ms += thousandths(record.leaderless_s);
-        count(&mut self.events, &record.events, judged);
-        count(&mut self.faults, &record.faults, judged);
+        count(&mut self.events, &record.events, is_decided);
+        count(&mut self.faults, &record.faults, is_decided);
         for (verb, ops) in &record.kinds {
             let sum = match self.kinds.get_mut(verb) {
                 Some(sum) => sum,
@@ -178,41 +181,41 @@ impl Tally {
                 (sum.ok + ops.ok, sum.fail + ops.fail, sum.info + ops.info);
         }
         for (checker, word) in &record.checkers {
-            let promise = match self.promises.get_mut(checker) {
-                Some(promise) => promise,
-                None => self.promises.entry(checker.clone()).or_default(),
+            let counts = match self.verdict_counts.get_mut(checker) {
+                Some(counts) => counts,
+                None => self.verdict_counts.entry(checker.clone()).or_default(),
             };
             let count = match Judgement::named(word) {
-                Some(Judgement::Valid) => &mut promise.held,
-                Some(Judgement::Invalid) => &mut promise.broken,
-                Some(Judgement::Unknown) | None => &mut promise.undecided,
+                Some(Judgement::Valid) => &mut counts.held,
+                Some(Judgement::Invalid) => &mut counts.broken,
+                Some(Judgement::Unknown) | None => &mut counts.undecided,
             };
             *count += 1;
         }
         self.times.add(&record.recovery);
-        if let Some(made) = record
-            .made
-            .as_ref()
-            .filter(|made| self.made.as_ref().is_none_or(|(at, _)| made.at < *at))
-        {
-            self.made = Some((made.at, made.commit.clone()));
+        if let Some(made) = record.made.as_ref().filter(|made| {
+            self.start_and_commit
+                .as_ref()
+                .is_none_or(|(at, _)| made.at < *at)
+        }) {
+            self.start_and_commit = Some((made.at, made.commit.clone()));
         }
-        let brief = Brief {
+        let summary = RunSummary {
             verdict,
-            meaning,
+            test_result,
             cpu_ms: thousandths(record.cpu_s) as u32,
             digest: record.digest.as_str().into(),
-            kept: record.kept.as_deref().map(Into::into),
+            saved_dir: record.kept.as_deref().map(Into::into),
         };
-        self.runs.insert(seed.clone(), brief);
+        self.runs.insert(seed.clone(), summary);
         for name in record
             .named
             .keys()
-            .filter(|name| !self.named.contains(*name))
+            .filter(|name| !self.named_faults.contains(*name))
             .cloned()
             .collect::<Vec<_>>()
         {
-            self.named.insert(name);
+            self.named_faults.insert(name);
         }
         for name in record
             .missed
@@ -223,36 +226,36 @@ impl Tally {
         {
             self.missed.insert(name);
         }
-        if meaning != Meaning::Met {
-            self.telling.insert(seed, record);
+        if test_result != Meaning::Met {
+            self.full_records.insert(seed, record);
         }
     }
 
-    /// Whether there is a run of this seed.
+    /// Returns whether there is a run of this seed.
     pub(crate) fn has(&self, seed: &str) -> bool {
         self.runs.contains_key(&Seed::of(seed))
     }
 
-    /// How many runs there are.
+    /// Returns the number of runs.
     pub(crate) fn len(&self) -> usize {
         self.runs.len()
     }
 
-    /// Every run with its seed, in order.
-    pub(crate) fn runs(&self) -> impl Iterator<Item = (String, &Brief)> {
+    /// Returns every run with its seed, ordered by seed.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (String, &RunSummary)> {
         self.runs
             .iter()
-            .map(|(seed, brief)| (seed.to_string(), brief))
+            .map(|(seed, summary)| (seed.to_string(), summary))
     }
 
-    /// Those that tell something: failures, and the canaries' catches.
-    pub(crate) fn telling(&self) -> impl Iterator<Item = &Record> {
-        self.telling.values()
+    /// Returns the full records of failures and caught canaries.
+    pub(crate) fn full_records(&self) -> impl Iterator<Item = &Record> {
+        self.full_records.values()
     }
 
-    /// The whole record of a run that tells something.
+    /// Returns the full record of a seed, if it failed or caught a canary.
     pub(crate) fn record(&self, seed: &str) -> Option<&Record> {
-        self.telling.get(&Seed::of(seed))
+        self.full_records.get(&Seed::of(seed))
     }
 
     pub(crate) fn count(&self, ending: Ending) -> usize {
@@ -270,17 +273,19 @@ impl Tally {
             / 1e3
     }
 
-    /// Whether an event happened in a run that was judged.
+    /// Returns whether `event` occurred in a run whose verdict is `valid` or `invalid`.
     pub(crate) fn happened(&self, event: &str) -> bool {
-        self.events.get(event).is_some_and(|seen| seen.judged > 0)
+        self.events
+            .get(event)
+            .is_some_and(|seen| seen.decided_runs > 0)
     }
 
-    /// Whether a fault of this name (an id of its own, or a kind) did something.
-    pub(crate) fn did(&self, fault: &str) -> bool {
-        self.faults.contains_key(fault) || self.named.contains(fault)
+    /// Returns whether a fault with this scenario id or kind took effect.
+    pub(crate) fn fault_took_effect(&self, fault: &str) -> bool {
+        self.faults.contains_key(fault) || self.named_faults.contains(fault)
     }
 
-    /// A line for each run: what of it is the run's, and not the machine's.
+    /// Returns one line for each run, with only its machine-independent results.
     pub(crate) fn digests(&self, scenario: &str) -> impl Iterator<Item = String> {
         self.runs.iter().map(move |(seed, run)| {
             format!(

@@ -16,12 +16,12 @@ pub(crate) fn node(id: u32) -> Party {
     Party::Node(NodeId(id))
 }
 
-pub(crate) fn observed(ms: u64, node: u32, saw: Observation) -> Entry {
+pub(crate) fn observed(ms: u64, node: u32, observation: Observation) -> Entry {
     entry(
         ms,
         EntryKind::Node {
             node: NodeId(node),
-            saw,
+            saw: observation,
         },
     )
 }
@@ -66,7 +66,7 @@ pub(crate) fn effect(
     )
 }
 
-/// An operation that takes one millisecond.
+/// Returns the entries of an operation that takes one millisecond.
 pub(crate) fn operation(ms: u64, id: u64, request: &str, response: &str) -> [Entry; 2] {
     let op = OpId(id);
     let invoke = EntryKind::Invoke {

@@ -1,27 +1,29 @@
-//! What was said, synced and logged in a part of a run, as text: each on a line of its own, so that lines can be searched and compared.
+//! Formats trace events as text, one per line, so that traces can be searched and compared.
 
 use crate::plain::flat;
 use squall_wire::{To, Told};
 use std::fmt::Write as _;
 
-/// Who says something, and to whom.
-fn whom(told: &Told) -> String {
-    match told.to {
-        To::Log | To::Clock => told.from.to_string(),
-        To::Host(_) | To::Disk => format!("{} > {}", told.from, told.to),
+/// Formats the source of an event and, for a message or a sync, its destination.
+fn endpoints(event: &Told) -> String {
+    match event.to {
+        To::Log | To::Clock => event.from.to_string(),
+        To::Host(_) | To::Disk => format!("{} > {}", event.from, event.to),
     }
 }
 
-/// What was said, without its time.
-pub(crate) fn in_short(told: &Told) -> String {
-    let lost = match told.to {
-        To::Host(_) if told.arrived.is_none() => "never arrives: ",
-        To::Disk if told.arrived.is_none() => "never done: ",
+/// Formats an event without its time.
+pub(crate) fn describe_event(event: &Told) -> String {
+    let lost = match event.to {
+        To::Host(_) if event.arrived.is_none() => "never arrives: ",
+        To::Disk if event.arrived.is_none() => "never completes: ",
         _ => "",
     };
-    flat(format!("{} {lost}{} {}", whom(told), told.about, told.text).trim_end())
+    flat(format!("{} {lost}{} {}", endpoints(event), event.about, event.text).trim_end())
 }
 
+/// Formats trace events as aligned lines of text.
+///
 /// ```text
 ///   2.104213s c1 > n2       2.3 ms KV/Put         key "a" value "3"
 ///   2.106520s n1 > n3        never KV/Copy        from 17 value "3"  (lost)
@@ -32,31 +34,32 @@ pub fn trace<'t>(all: impl IntoIterator<Item = &'t Told>) -> String {
     lines(&Vec::from_iter(all))
 }
 
-/// Not generic, so that it is compiled and optimised here (ADR 22).
+/// Implements [`trace`] without generics, so that the code is compiled and optimized in this crate
+/// (ADR 22).
 fn lines(all: &[&Told]) -> String {
     let width = all
         .iter()
-        .map(|told| told.about.chars().count())
+        .map(|event| event.about.chars().count())
         .max()
         .unwrap_or(0);
     let mut out = String::new();
-    for told in all {
-        let took = match (told.to, told.arrived) {
-            (To::Log | To::Clock, _) => told.to.to_string(),
+    for event in all {
+        let took = match (event.to, event.arrived) {
+            (To::Log | To::Clock, _) => event.to.to_string(),
             (_, None) => "never".to_string(),
-            (_, Some(arrived)) => format!("{:.1} ms", arrived.since(told.at).as_secs_f64() * 1e3),
+            (_, Some(arrived)) => format!("{:.1} ms", arrived.since(event.at).as_secs_f64() * 1e3),
         };
-        let again = match (told.held_up, told.arrived) {
+        let again = match (event.held_up, event.arrived) {
             (false, _) => "",
             (true, None) => "  (lost)",
             (true, Some(_)) => "  (retransmitted)",
         };
-        let (at, whom, text) = (told.at.to_string(), whom(told), flat(&told.text));
+        let (at, hosts, text) = (event.at.to_string(), endpoints(event), flat(&event.text));
         let line = format!(
-            "{at:>12} {whom:<10} {took:>9} {:<width$} {text}{again}",
-            flat(&told.about)
+            "{at:>12} {hosts:<10} {took:>9} {:<width$} {text}{again}",
+            flat(&event.about)
         );
-        writeln!(out, "{}", line.trim_end()).expect("a String takes whatever is written");
+        writeln!(out, "{}", line.trim_end()).expect("writing to a String cannot fail");
     }
     out
 }
@@ -69,7 +72,7 @@ mod tests {
     #[test]
     fn each_message_has_a_line() {
         let (client, node) = (Party::Client(ClientId(1)), Party::Node(NodeId(2)));
-        let asked = Told {
+        let request = Told {
             at: SimTime(2_104_213_000),
             from: client,
             to: To::Host(node),
@@ -85,7 +88,7 @@ mod tests {
             from: node,
             to: To::Host(client),
             text: "= late".to_string(),
-            ..asked.clone()
+            ..request.clone()
         };
         let log = Told {
             to: To::Log,
@@ -97,10 +100,10 @@ mod tests {
             to: To::Disk,
             about: "sync".to_string(),
             text: "wal/3".to_string(),
-            ..asked.clone()
+            ..request.clone()
         };
         let text = trace(&[
-            asked,
+            request,
             Told {
                 held_up: true,
                 ..lost

@@ -1,18 +1,19 @@
-//! What led to what.
+//! Links trace events to their causes.
 //!
-//! Between two things that reach it, a host of a simulation does nothing. So whatever it says was caused by the last thing that had reached it:
-//! a message, a finished sync, a timer.
+//! A simulated host is idle between inputs. Each of its outputs is therefore attributed to its
+//! latest input: a message, a completed sync or a timer.
 
 use crate::{To, Told};
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeMap, time::Duration};
 
-/// What a host does later than that after something reached it has another cause: it was started, or went on after a pause.
-const AT_ONCE: Duration = Duration::from_millis(1);
+/// The longest delay between an input and an output that it caused. A later output has another
+/// cause, such as a boot or the end of a pause.
+const CAUSE_DELAY_MAX: Duration = Duration::from_millis(1);
 
 impl Told {
-    /// The host that it reached once it arrived.
-    fn reaches(&self) -> Option<Party> {
+    /// Returns the host for which this event is an input.
+    fn receiver(&self) -> Option<Party> {
         match self.to {
             To::Host(party) => Some(party),
             To::Disk | To::Clock => Some(self.from),
@@ -21,75 +22,81 @@ impl Told {
     }
 }
 
-/// All of it in order, each with what led to it. Timers that led to nothing else are left out.
+/// Sorts trace events by time and links each to its cause. Timers that caused nothing are removed.
 pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
-    all.sort_by_key(|told| told.at);
+    all.sort_by_key(|event| event.at);
     let mut reached: BTreeMap<Party, Vec<(SimTime, usize)>> = BTreeMap::new();
-    for (i, told) in all.iter().enumerate() {
-        if let (Some(party), Some(at)) = (told.reaches(), told.arrived) {
+    for (i, event) in all.iter().enumerate() {
+        if let (Some(party), Some(at)) = (event.receiver(), event.arrived) {
             reached.entry(party).or_default().push((at, i));
         }
     }
     reached.values_mut().for_each(|list| list.sort());
-    let cause = |(i, told): (usize, &Told)| {
-        let list = reached.get(&told.from)?;
-        let before = &list[..list.partition_point(|(at, _)| *at <= told.at)];
+    let cause = |(i, event): (usize, &Told)| {
+        let list = reached.get(&event.from)?;
+        let before = &list[..list.partition_point(|(at, _)| *at <= event.at)];
         let mut earlier = before
             .iter()
             .rev()
             .filter(|(_, other)| *other < i)
             .peekable();
         let (at, last) = **earlier.peek()?;
-        if told.at.since(at) > AT_ONCE {
+        if event.at.since(at) > CAUSE_DELAY_MAX {
             return None;
         }
-        // Of several that came together, the one that it answers.
-        let is_asked = |other: &&(SimTime, usize)| {
-            all[other.1].about == told.about && told.to == To::Host(all[other.1].from)
+        // If several inputs arrived together, prefer the request that this event responds to.
+        let is_request = |other: &&(SimTime, usize)| {
+            all[other.1].about == event.about && event.to == To::Host(all[other.1].from)
         };
         Some(
             earlier
                 .take_while(|(other, _)| *other == at)
-                .find(is_asked)
+                .find(is_request)
                 .map_or(last, |(_, i)| *i),
         )
     };
-    // A timer is a beginning.
+    // A timer starts a chain, and has no cause.
     let causes: Vec<Option<usize>> = all
         .iter()
         .enumerate()
-        .map(|(i, told)| (told.to != To::Clock).then(|| cause((i, told)))?)
+        .map(|(i, event)| (event.to != To::Clock).then(|| cause((i, event)))?)
         .collect();
-    let mut kept: Vec<bool> = all.iter().map(|told| told.to != To::Clock).collect();
+    let mut kept: Vec<bool> = all.iter().map(|event| event.to != To::Clock).collect();
     causes
         .iter()
         .flatten()
         .for_each(|cause| kept[*cause] = true);
-    let places: Vec<usize> = kept
+    let new_indexes: Vec<usize> = kept
         .iter()
         .scan(0, |next, kept| {
             Some(std::mem::replace(next, *next + usize::from(*kept)))
         })
         .collect();
-    let told = all
+    let event = all
         .into_iter()
         .zip(causes)
         .zip(kept)
         .filter(|(_, kept)| *kept);
-    told.map(|((told, cause), _)| Told {
-        because: cause.map(|cause| places[cause]),
-        ..told
-    })
-    .collect()
+    event
+        .map(|((event, cause), _)| Told {
+            because: cause.map(|cause| new_indexes[cause]),
+            ..event
+        })
+        .collect()
 }
 
-/// The places of what led to the last thing that reached a host by this moment, the first cause first. `all` comes from [`linked`].
+/// Returns the causal chain of the last message that reached `host` by the given time, as indexes
+/// into `all` with the root cause first.
+///
+/// `all` must be the result of [`linked`].
 pub fn led_to(all: &[Told], host: Party, by: SimTime) -> Vec<usize> {
-    let arrived = |told: &Told| {
-        told.arrived
-            .filter(|at| *at <= by && told.to == To::Host(host))
+    let arrived = |event: &Told| {
+        event
+            .arrived
+            .filter(|at| *at <= by && event.to == To::Host(host))
     };
-    // The first of those that came together: what ends an answer says less than the answer.
+    // If several arrived together, take the first, because a response is more informative than the
+    // status that follows it.
     let last = (0..all.len())
         .rev()
         .filter_map(|i| Some((arrived(&all[i])?, i)))
@@ -105,7 +112,7 @@ mod tests {
     use super::*;
     use squall_history::{ClientId, NodeId};
 
-    fn told(from: Party, to: To, at: u64, arrived: Option<u64>, about: &str) -> Told {
+    fn trace_event(from: Party, to: To, at: u64, arrived: Option<u64>, about: &str) -> Told {
         let [at, arrived] = [Some(at), arrived].map(|ms| ms.map(|ms| SimTime(ms * 1_000_000)));
         Told {
             at: at.unwrap(),
@@ -120,25 +127,25 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_followed_back_to_what_was_asked() {
+    fn traces_response_back_to_its_request() {
         let (client, leader, follower) = (
             Party::Client(ClientId(1)),
             Party::Node(NodeId(1)),
             Party::Node(NodeId(2)),
         );
         let all = linked(vec![
-            told(client, To::Host(leader), 10, Some(12), "Put"),
-            // Rings every 5 ms, and leads to a heartbeat once.
-            told(leader, To::Clock, 10, Some(10), "timer"),
-            told(leader, To::Clock, 15, Some(15), "timer"),
-            told(leader, To::Host(follower), 15, Some(17), "Beat"),
-            told(leader, To::Disk, 12, Some(14), "sync"),
-            told(leader, To::Host(follower), 12, Some(16), "Append"),
-            told(follower, To::Disk, 16, Some(20), "sync"),
-            told(follower, To::Log, 19, None, "INFO"),
-            told(follower, To::Host(leader), 20, Some(22), "Append"),
-            told(leader, To::Host(client), 22, Some(25), "Put"),
-            told(leader, To::Host(client), 22, Some(25), "ends"),
+            trace_event(client, To::Host(leader), 10, Some(12), "Put"),
+            // This timer fires twice, but causes a heartbeat only once.
+            trace_event(leader, To::Clock, 10, Some(10), "timer"),
+            trace_event(leader, To::Clock, 15, Some(15), "timer"),
+            trace_event(leader, To::Host(follower), 15, Some(17), "Beat"),
+            trace_event(leader, To::Disk, 12, Some(14), "sync"),
+            trace_event(leader, To::Host(follower), 12, Some(16), "Append"),
+            trace_event(follower, To::Disk, 16, Some(20), "sync"),
+            trace_event(follower, To::Log, 19, None, "INFO"),
+            trace_event(follower, To::Host(leader), 20, Some(22), "Append"),
+            trace_event(leader, To::Host(client), 22, Some(25), "Put"),
+            trace_event(leader, To::Host(client), 22, Some(25), "ends"),
         ]);
         let about = |chain: Vec<usize>| {
             chain
@@ -160,17 +167,17 @@ mod tests {
         );
         assert!(
             led_to(&all, client, SimTime(24_000_000)).is_empty(),
-            "nothing had reached it by then"
+            "the client had received nothing yet"
         );
         assert_eq!(
-            all.iter().filter(|told| told.to == To::Clock).count(),
+            all.iter().filter(|event| event.to == To::Clock).count(),
             1,
-            "the others led to nothing"
+            "timers that caused nothing are removed"
         );
-        let log = all.iter().find(|told| told.to == To::Log).unwrap();
+        let log = all.iter().find(|event| event.to == To::Log).unwrap();
         assert_eq!(
             log.because, None,
-            "it was long after the last thing that had reached it"
+            "the log line came too long after the last input"
         );
     }
 }

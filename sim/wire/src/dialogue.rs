@@ -1,22 +1,22 @@
-//! Both sides of a connection, and when their bytes were written and arrived.
+//! Decodes both directions of a connection, and tracks when each message was sent and delivered.
 
 use crate::{
-    http2::{Calls, Said, Speaker},
+    http2::{Calls, Decoded, FrameDecoder},
     message::{End, Message, What},
 };
 use squall_history::SimTime;
 use std::collections::VecDeque;
 
-/// One direction: how far it is, and which messages are on their way.
+/// The byte counts and in-flight messages of one direction.
 #[derive(Default)]
-struct Way {
+struct Direction {
     written: u64,
     arrived: u64,
-    /// Where each message ends, and its place among all of them.
-    travelling: VecDeque<(u64, usize)>,
+    /// Each in-flight message, as (stream offset of its end, index in `messages`).
+    in_flight: VecDeque<(u64, usize)>,
 }
 
-fn message(sent: SimTime, by: End, Said { call, path, what }: Said) -> Message {
+fn message(sent: SimTime, by: End, Decoded { call, path, what }: Decoded) -> Message {
     Message {
         by,
         sent,
@@ -28,10 +28,10 @@ fn message(sent: SimTime, by: End, Said { call, path, what }: Said) -> Message {
     }
 }
 
-/// A connection that is listened to.
+/// A decoder that turns the traffic of one connection into [`Message`]s.
 pub struct Dialogue {
-    speakers: [Speaker; 2],
-    ways: [Way; 2],
+    decoders: [FrameDecoder; 2],
+    directions: [Direction; 2],
     calls: Calls,
     messages: Vec<Message>,
 }
@@ -39,8 +39,11 @@ pub struct Dialogue {
 impl Default for Dialogue {
     fn default() -> Self {
         Dialogue {
-            speakers: [Speaker::new(End::Client), Speaker::new(End::Server)],
-            ways: Default::default(),
+            decoders: [
+                FrameDecoder::new(End::Client),
+                FrameDecoder::new(End::Server),
+            ],
+            directions: Default::default(),
             calls: Calls::default(),
             messages: vec![],
         }
@@ -48,59 +51,66 @@ impl Default for Dialogue {
 }
 
 impl Dialogue {
-    /// These bytes were written.
+    /// Records that the end `by` wrote `bytes`, and decodes any messages that they complete.
     pub fn sent(&mut self, at: SimTime, by: End, bytes: &[u8]) {
         let side = by as usize;
-        self.ways[side].written += bytes.len() as u64;
-        let mut said = match self.is_foreign() {
+        self.directions[side].written += bytes.len() as u64;
+        let mut decoded = match self.is_other_protocol() {
             true => vec![],
-            false => self.speakers[side].hear(bytes, &mut self.calls),
+            false => self.decoders[side].feed(bytes, &mut self.calls),
         };
-        if self.is_foreign() {
-            said.push(Said {
+        if self.is_other_protocol() {
+            decoded.push(Decoded {
                 call: 0,
                 path: "".into(),
                 what: What::Bytes(bytes.to_vec()),
             });
         }
-        for said in said {
-            self.say(at, by, said);
+        for decoded in decoded {
+            self.push_message(at, by, decoded);
         }
     }
 
-    /// Whether the two speak something else.
-    fn is_foreign(&self) -> bool {
-        self.speakers.iter().any(|speaker| speaker.is_foreign)
+    /// Returns whether the connection uses a protocol other than HTTP/2.
+    fn is_other_protocol(&self) -> bool {
+        self.decoders
+            .iter()
+            .any(|decoder| decoder.is_other_protocol)
     }
 
-    fn say(&mut self, at: SimTime, by: End, said: Said) {
-        let way = &mut self.ways[by as usize];
-        way.travelling.push_back((way.written, self.messages.len()));
-        self.messages.push(message(at, by, said));
+    fn push_message(&mut self, at: SimTime, by: End, decoded: Decoded) {
+        let direction = &mut self.directions[by as usize];
+        direction
+            .in_flight
+            .push_back((direction.written, self.messages.len()));
+        self.messages.push(message(at, by, decoded));
     }
 
-    /// So many more bytes have reached the other host.
+    /// Records that a further `bytes` bytes written by the end `by` have reached its peer.
     pub fn arrived(&mut self, at: SimTime, by: End, bytes: usize) {
-        let way = &mut self.ways[by as usize];
-        way.arrived += bytes as u64;
-        while let Some((_, message)) = way.travelling.pop_front_if(|(end, _)| *end <= way.arrived) {
+        let direction = &mut self.directions[by as usize];
+        direction.arrived += bytes as u64;
+        while let Some((_, message)) = direction
+            .in_flight
+            .pop_front_if(|(end, _)| *end <= direction.arrived)
+        {
             self.messages[message].arrived = Some(at);
         }
     }
 
-    /// What is on its way did not get through, and has to be sent again.
+    /// Marks all in-flight messages from the end `by` as needing retransmission.
     pub fn held_up(&mut self, by: End) {
-        for (_, message) in &self.ways[by as usize].travelling {
+        for (_, message) in &self.directions[by as usize].in_flight {
             self.messages[*message].held_up = true;
         }
     }
 
-    /// The client begins to connect.
+    /// Records that the client started to connect.
     pub fn connects(&mut self, at: SimTime) {
-        self.say(
+        self.push_message(
             at,
             End::Client,
-            Said {
+            Decoded {
                 call: 0,
                 path: "".into(),
                 what: What::Connects,
@@ -108,20 +118,20 @@ impl Dialogue {
         );
     }
 
-    /// The connection stands.
+    /// Records that the connection was established.
     pub fn connected(&mut self, at: SimTime) {
         self.arrived(at, End::Client, 0);
     }
 
-    /// This end closes the connection, or gives it up for this reason.
+    /// Records that the end `by` closed the connection, or aborted it for the reason `why`.
     pub fn closed(&mut self, at: SimTime, by: End, why: Option<String>) {
-        // Nothing arrives any more; that this end stops is known at once, there.
+        // A close is a local event, so it counts as delivered at once.
         self.messages.push(Message {
             arrived: Some(at),
             ..message(
                 at,
                 by,
-                Said {
+                Decoded {
                     call: 0,
                     path: "".into(),
                     what: What::Closed(why),
@@ -130,7 +140,7 @@ impl Dialogue {
         });
     }
 
-    /// Everything that was said, as it was sent.
+    /// Returns the decoded messages in the order in which they were sent.
     pub fn messages(&self) -> &[Message] {
         &self.messages
     }
@@ -159,16 +169,16 @@ mod tests {
         )
     }
 
-    /// A call, its answer, and a second one that is refused.
+    /// Returns the client's and the server's bytes for one successful call and one rejected call.
     fn call() -> (Vec<u8>, Vec<u8>) {
-        let (mut ask, mut answer) = (Encoder::new(), Encoder::new());
-        let asks = [
+        let (mut client_encoder, mut server_encoder) = (Encoder::new(), Encoder::new());
+        let request_headers = [
             (":method", "POST"),
             (":path", "/kv.KV/Put"),
             ("content-type", "application/grpc"),
         ];
-        // The list of headers in two frames, the message in two frames as well, the first of them padded.
-        let list = headers(&mut ask, &asks);
+        // The headers and the message each span two frames, and the first DATA frame is padded.
+        let list = headers(&mut client_encoder, &request_headers);
         let message = grpc(b"hello");
         let padded = [&[3], &message[..4], &[0; 3]].concat();
         let client = [
@@ -178,8 +188,8 @@ mod tests {
             frame(9, 4, 1, &list[3..]),
             frame(0, 8, 1, &padded),
             frame(0, 1, 1, &message[4..]),
-            // By now the headers are known by their numbers.
-            frame(1, 4, 3, &headers(&mut ask, &asks)),
+            // The second call's headers refer to the HPACK dynamic table.
+            frame(1, 4, 3, &headers(&mut client_encoder, &request_headers)),
             frame(0, 1, 3, &grpc(b"")),
         ];
         let server = [
@@ -189,18 +199,23 @@ mod tests {
                 4,
                 1,
                 &headers(
-                    &mut answer,
+                    &mut server_encoder,
                     &[(":status", "200"), ("content-type", "application/grpc")],
                 ),
             ),
             frame(0, 0, 1, &grpc(b"well")),
-            frame(1, 5, 1, &headers(&mut answer, &[("grpc-status", "0")])),
+            frame(
+                1,
+                5,
+                1,
+                &headers(&mut server_encoder, &[("grpc-status", "0")]),
+            ),
             frame(
                 1,
                 5,
                 3,
                 &headers(
-                    &mut answer,
+                    &mut server_encoder,
                     &[
                         (":status", "200"),
                         ("grpc-status", "14"),
@@ -212,8 +227,8 @@ mod tests {
         (client.concat(), server.concat())
     }
 
-    fn told(dialogue: &Dialogue) -> Vec<(End, u32, What)> {
-        dialogue
+    fn decoded_messages(connection: &Dialogue) -> Vec<(End, u32, What)> {
+        connection
             .messages()
             .iter()
             .map(|m| (m.by, m.call, m.what.clone()))
@@ -221,25 +236,29 @@ mod tests {
     }
 
     #[test]
-    fn calls_are_read_off_the_bytes_however_they_are_cut() {
+    fn decodes_calls_for_any_chunk_size() {
         let (client, server) = call();
         for size in [1, 7, 4096] {
-            let mut dialogue = Dialogue::default();
+            let mut connection = Dialogue::default();
             client
                 .chunks(size)
-                .for_each(|part| dialogue.sent(SimTime(1), End::Client, part));
+                .for_each(|part| connection.sent(SimTime(1), End::Client, part));
             server
                 .chunks(size)
-                .for_each(|part| dialogue.sent(SimTime(2), End::Server, part));
+                .for_each(|part| connection.sent(SimTime(2), End::Server, part));
             let expected = vec![
                 (End::Client, 1, What::Message(b"hello".into())),
                 (End::Client, 3, What::Message(vec![])),
                 (End::Server, 1, What::Message(b"well".into())),
                 (End::Server, 3, What::Status(14, "no leader".to_string())),
             ];
-            assert_eq!(told(&dialogue), expected, "{size} bytes at a time");
+            assert_eq!(
+                decoded_messages(&connection),
+                expected,
+                "{size} bytes at a time"
+            );
             assert!(
-                dialogue
+                connection
                     .messages()
                     .iter()
                     .all(|m| &*m.path == "/kv.KV/Put" && m.arrived.is_none())
@@ -250,46 +269,46 @@ mod tests {
     #[test]
     fn a_message_arrives_with_its_last_byte() {
         let (client, _) = call();
-        let mut dialogue = Dialogue::default();
-        dialogue.sent(SimTime(10), End::Client, &client);
-        dialogue.arrived(SimTime(20), End::Client, client.len() - 1);
-        assert!(dialogue.messages()[1].arrived.is_none());
-        dialogue.held_up(End::Client);
-        dialogue.arrived(SimTime(30), End::Client, 1);
+        let mut connection = Dialogue::default();
+        connection.sent(SimTime(10), End::Client, &client);
+        connection.arrived(SimTime(20), End::Client, client.len() - 1);
+        assert!(connection.messages()[1].arrived.is_none());
+        connection.held_up(End::Client);
+        connection.arrived(SimTime(30), End::Client, 1);
         assert_eq!(
             (
-                dialogue.messages()[1].arrived,
-                dialogue.messages()[1].held_up
+                connection.messages()[1].arrived,
+                connection.messages()[1].held_up
             ),
             (Some(SimTime(30)), true)
         );
     }
 
     #[test]
-    fn another_protocol_is_told_as_it_is() {
-        let mut dialogue = Dialogue::default();
-        dialogue.sent(SimTime(1), End::Client, b"PING\r\n");
-        dialogue.sent(SimTime(2), End::Server, b"+PONG\r\n");
-        dialogue.closed(SimTime(3), End::Client, None);
+    fn reports_other_protocols_as_raw_bytes() {
+        let mut connection = Dialogue::default();
+        connection.sent(SimTime(1), End::Client, b"PING\r\n");
+        connection.sent(SimTime(2), End::Server, b"+PONG\r\n");
+        connection.closed(SimTime(3), End::Client, None);
         let expected = vec![
             (End::Client, 0, What::Bytes(b"PING\r\n".into())),
             (End::Server, 0, What::Bytes(b"+PONG\r\n".into())),
             (End::Client, 0, What::Closed(None)),
         ];
-        assert_eq!(told(&dialogue), expected);
+        assert_eq!(decoded_messages(&connection), expected);
     }
 
     /// Flips, overwrites, inserts, removes or repeats bytes, one to four times.
-    fn mutated(bytes: &[u8], draws: &mut squall_history::SeededStream) -> Vec<u8> {
+    fn mutated(bytes: &[u8], rng: &mut squall_history::SeededStream) -> Vec<u8> {
         let mut bytes = bytes.to_vec();
-        for _ in 0..draws.in_range(1..=4) {
-            let at = draws.below(bytes.len() as u64) as usize;
-            let end = bytes.len().min(at + draws.in_range(1..=12) as usize);
-            match draws.below(6) {
-                0 => bytes[at] ^= 1 << draws.below(8),
-                1 => bytes[at] = draws.bits() as u8,
-                2 => bytes[at..end].fill(*draws.pick(&[0, 0x7f, 0x80, 0xff])),
-                3 => bytes.insert(at, draws.bits() as u8),
+        for _ in 0..rng.in_range(1..=4) {
+            let at = rng.below(bytes.len() as u64) as usize;
+            let end = bytes.len().min(at + rng.in_range(1..=12) as usize);
+            match rng.below(6) {
+                0 => bytes[at] ^= 1 << rng.below(8),
+                1 => bytes[at] = rng.bits() as u8,
+                2 => bytes[at..end].fill(*rng.pick(&[0, 0x7f, 0x80, 0xff])),
+                3 => bytes.insert(at, rng.bits() as u8),
                 4 => _ = bytes.drain(at + 1..end),
                 _ => bytes.extend_from_within(at..end),
             }
@@ -299,30 +318,30 @@ mod tests {
 
     #[test]
     fn mutated_connections_are_decoded_without_panic_however_they_are_split() {
-        let mut draws = squall_history::stream(7, "mutations");
+        let mut rng = squall_history::stream(7, "mutations");
         let (client, server) = call();
         let mut with_messages = 0;
         for _ in 0..3_000 {
             let sides = [
-                (End::Client, mutated(&client, &mut draws)),
-                (End::Server, mutated(&server, &mut draws)),
+                (End::Client, mutated(&client, &mut rng)),
+                (End::Server, mutated(&server, &mut rng)),
             ];
-            let (mut dialogue, size) = (Dialogue::default(), *draws.pick(&[3, 17, 4096]));
+            let (mut connection, size) = (Dialogue::default(), *rng.pick(&[3, 17, 4096]));
             for (by, bytes) in &sides {
                 bytes
                     .chunks(size)
-                    .for_each(|part| dialogue.sent(SimTime(1), *by, part));
-                dialogue.arrived(SimTime(2), *by, bytes.len());
+                    .for_each(|part| connection.sent(SimTime(1), *by, part));
+                connection.arrived(SimTime(2), *by, bytes.len());
             }
             assert!(
-                dialogue
+                connection
                     .messages()
                     .iter()
                     .all(|message| message.arrived == Some(SimTime(2))),
                 "{sides:?}"
             );
             with_messages += usize::from(
-                dialogue
+                connection
                     .messages()
                     .iter()
                     .any(|message| matches!(message.what, What::Message(_))),
@@ -336,8 +355,9 @@ mod tests {
 
     #[test]
     fn mutated_header_lists_and_messages_are_decoded_without_panic() {
-        let mut draws = squall_history::stream(8, "mutations");
-        // The Huffman-coded request of RFC 7541, C.4.1, and a message with every wire type and two levels of nesting.
+        let mut rng = squall_history::stream(8, "mutations");
+        // The Huffman-coded request of RFC 7541, C.4.1, and a message with every wire type and two
+        // levels of nesting.
         let list = [
             0x82, 0x86, 0x84, 0x41, 0x8c, 0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab,
             0x90, 0xf4, 0xff,
@@ -349,13 +369,13 @@ mod tests {
         let (mut lists, mut messages) = (0, 0);
         for _ in 0..3_000 {
             lists += usize::from(
-                crate::hpack::Lists::default()
-                    .read(mutated(&list, &mut draws))
+                crate::hpack::HeaderDecoder::default()
+                    .decode(mutated(&list, &mut rng))
                     .get(":authority")
                     .is_some(),
             );
             messages +=
-                usize::from(crate::protobuf::protobuf(&mutated(&message, &mut draws)).is_some());
+                usize::from(crate::protobuf::protobuf(&mutated(&message, &mut rng)).is_some());
         }
         assert!(
             (100..2_900).contains(&lists) && (100..2_900).contains(&messages),

@@ -2,10 +2,11 @@
 
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
-/// The most headers of a message that is recognized.
+/// The maximum number of headers in a recognized message.
 const HEADERS_MAX: usize = 100;
 
-/// Returns `METHOD TARGET` or `STATUS REASON`, and the part of the body that is in `bytes`. Returns `None` without a complete head.
+/// Returns `METHOD TARGET` or `STATUS REASON`, and the part of the body that is in `bytes`. Returns
+/// `None` without a complete head.
 pub(crate) fn parse(bytes: &[u8]) -> Option<(String, Vec<u8>)> {
     let mut headers = [EMPTY_HEADER; HEADERS_MAX];
     if bytes.starts_with(b"HTTP/1") {
@@ -71,7 +72,8 @@ mod tests {
             ),
             ("HTTP/1.1 204\r\n\r\n", "204", ""),
             (
-                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n",
+                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\
+                 \r\n",
                 "200 OK",
                 "abc",
             ),
@@ -89,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn other_protocols_and_partial_heads_are_not() {
+    fn rejects_other_protocols_and_partial_heads() {
         for bytes in [
             "",
             "GET a\r\n",

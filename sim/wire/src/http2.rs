@@ -1,49 +1,50 @@
-//! HTTP/2 as one side of a connection speaks it (RFC 9113): frames, and what calls become of them.
+//! Decodes one direction of an HTTP/2 connection (RFC 9113) into frames and then into call
+//! messages.
 
 use crate::{
-    hpack::{Headers, Lists},
+    hpack::{HeaderDecoder, Headers},
     message::{End, What},
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// What a client begins with.
+/// The connection preface that every client sends first.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// The longest part of a frame that is kept: longer ones are no frames.
+/// The maximum length of a frame's payload.
 const FRAME_MAX: usize = 1 << 24;
 
-const HEAD: usize = 9;
+const FRAME_HEADER_LEN: usize = 9;
 
-/// A call, and what has come of a message so far from each end.
+/// The state of one HTTP/2 stream, including each end's partially received message.
 #[derive(Default)]
 struct Call {
     path: Arc<str>,
     is_grpc: bool,
     bodies: [Vec<u8>; 2],
-    answered: bool,
+    has_response: bool,
 }
 
-/// The calls of a connection.
+/// The open calls of a connection, by stream id.
 #[derive(Default)]
 pub(crate) struct Calls(BTreeMap<u32, Call>);
 
-/// Something that was said: in which call, and what.
-pub(crate) struct Said {
+/// A decoded message and the call that it belongs to.
+pub(crate) struct Decoded {
     pub(crate) call: u32,
     pub(crate) path: Arc<str>,
     pub(crate) what: What,
 }
 
-/// What one end says.
-pub(crate) struct Speaker {
+/// A decoder for the bytes that one end of a connection sends.
+pub(crate) struct FrameDecoder {
     by: End,
-    rest: Vec<u8>,
-    lists: Lists,
-    /// The beginning of a list of headers that goes on in the next frame: the call, its flags, and the bytes.
-    begun: Option<(u32, u8, Vec<u8>)>,
-    greeted: bool,
-    /// Whether this is another protocol.
-    pub(crate) is_foreign: bool,
+    buffer: Vec<u8>,
+    headers: HeaderDecoder,
+    /// A header block that continues in the next frame, as (stream id, flags, bytes so far).
+    partial_headers: Option<(u32, u8, Vec<u8>)>,
+    has_preface: bool,
+    /// Whether the bytes have turned out not to be HTTP/2.
+    pub(crate) is_other_protocol: bool,
 }
 
 struct Frame {
@@ -53,62 +54,63 @@ struct Frame {
     body: Vec<u8>,
 }
 
-impl Speaker {
-    pub(crate) fn new(by: End) -> Speaker {
-        Speaker {
+impl FrameDecoder {
+    pub(crate) fn new(by: End) -> FrameDecoder {
+        FrameDecoder {
             by,
-            rest: vec![],
-            lists: Lists::default(),
-            begun: None,
-            greeted: false,
-            is_foreign: false,
+            buffer: vec![],
+            headers: HeaderDecoder::default(),
+            partial_headers: None,
+            has_preface: false,
+            is_other_protocol: false,
         }
     }
 
-    /// Takes in what was said next; answers what is complete with it.
-    pub(crate) fn hear(&mut self, bytes: &[u8], calls: &mut Calls) -> Vec<Said> {
-        self.rest.extend_from_slice(bytes);
-        if !self.greeted && !self.greets() {
+    /// Consumes more bytes, and returns the messages that they complete.
+    pub(crate) fn feed(&mut self, bytes: &[u8], calls: &mut Calls) -> Vec<Decoded> {
+        self.buffer.extend_from_slice(bytes);
+        if !self.has_preface && !self.read_preface() {
             return vec![];
         }
-        let mut said = vec![];
+        let mut decoded = vec![];
         while let Some(frame) = self.next_frame() {
-            self.understand(frame, calls, &mut said);
+            self.on_frame(frame, calls, &mut decoded);
         }
-        said
+        decoded
     }
 
-    /// Whether it has said enough to know that it speaks HTTP/2.
-    fn greets(&mut self) -> bool {
+    /// Checks the connection preface, and returns whether it is complete and valid.
+    fn read_preface(&mut self) -> bool {
         match self.by {
             End::Client => {
-                let known = self.rest.len().min(PREFACE.len());
-                self.is_foreign = self.rest[..known] != PREFACE[..known];
-                self.greeted = !self.is_foreign && known == PREFACE.len();
-                if self.greeted {
-                    self.rest.drain(..PREFACE.len());
+                let state = self.buffer.len().min(PREFACE.len());
+                self.is_other_protocol = self.buffer[..state] != PREFACE[..state];
+                self.has_preface = !self.is_other_protocol && state == PREFACE.len();
+                if self.has_preface {
+                    self.buffer.drain(..PREFACE.len());
                 }
             }
-            // It begins with its settings: a frame of kind 4, of no call.
-            End::Server if self.rest.len() >= HEAD => {
-                self.is_foreign = self.rest[3] != 4 || self.rest[5..HEAD] != [0; 4];
-                self.greeted = !self.is_foreign;
+            // A server starts with a SETTINGS frame (type 4) on stream 0.
+            End::Server if self.buffer.len() >= FRAME_HEADER_LEN => {
+                self.is_other_protocol =
+                    self.buffer[3] != 4 || self.buffer[5..FRAME_HEADER_LEN] != [0; 4];
+                self.has_preface = !self.is_other_protocol;
             }
             End::Server => {}
         }
-        self.greeted
+        self.has_preface
     }
 
     fn next_frame(&mut self) -> Option<Frame> {
-        let head = self.rest.get(..HEAD)?;
+        let head = self.buffer.get(..FRAME_HEADER_LEN)?;
         let length = u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize;
         let call = u32::from_be_bytes([head[5], head[6], head[7], head[8]]) & 0x7fff_ffff;
         let (kind, flags) = (head[3], head[4]);
-        if length > FRAME_MAX || self.rest.len() < HEAD + length {
+        if length > FRAME_MAX || self.buffer.len() < FRAME_HEADER_LEN + length {
             return None;
         }
-        let body = self.rest[HEAD..HEAD + length].to_vec();
-        self.rest.drain(..HEAD + length);
+        let body = self.buffer[FRAME_HEADER_LEN..FRAME_HEADER_LEN + length].to_vec();
+        self.buffer.drain(..FRAME_HEADER_LEN + length);
         Some(Frame {
             kind,
             flags,
@@ -117,7 +119,7 @@ impl Speaker {
         })
     }
 
-    fn understand(
+    fn on_frame(
         &mut self,
         Frame {
             kind,
@@ -126,60 +128,60 @@ impl Speaker {
             body,
         }: Frame,
         calls: &mut Calls,
-        said: &mut Vec<Said>,
+        decoded: &mut Vec<Decoded>,
     ) {
         const END_HEADERS: u8 = 4;
-        let mut say = |path: Arc<str>, what| said.push(Said { call, path, what });
+        let mut emit = |path: Arc<str>, what| decoded.push(Decoded { call, path, what });
         match kind {
             0 => {
-                let Some(known) = calls.0.get_mut(&call) else {
+                let Some(state) = calls.0.get_mut(&call) else {
                     return;
                 };
                 let side = usize::from(self.by == End::Server);
-                known.bodies[side].extend_from_slice(unpadded(flags, &body));
-                while let Some(what) = known.message(side) {
-                    known.answered |= self.by == End::Server;
-                    say(known.path.clone(), what);
+                state.bodies[side].extend_from_slice(unpadded(flags, &body));
+                while let Some(what) = state.take_message(side) {
+                    state.has_response |= self.by == End::Server;
+                    emit(state.path.clone(), what);
                 }
             }
             1 => {
                 let mut rest = unpadded(flags, &body);
                 if flags & 0x20 != 0 {
-                    // The priority that it had in older versions.
+                    // Skip the deprecated priority fields.
                     rest = rest.get(5..).unwrap_or_default();
                 }
-                self.begun = Some((call, flags, rest.to_vec()));
+                self.partial_headers = Some((call, flags, rest.to_vec()));
             }
             9 => {
-                if let Some((_, all, begun)) = &mut self.begun {
+                if let Some((_, all, begun)) = &mut self.partial_headers {
                     *all |= flags & END_HEADERS;
                     begun.extend_from_slice(&body);
                 }
             }
             3 => {
                 let why = body.first_chunk().map_or(0, |why| u32::from_be_bytes(*why));
-                // What is answered already may be closed so, which says nothing.
-                if let Some(known) = calls.0.remove(&call).filter(|_| why != 0) {
-                    say(known.path, What::GivenUp(why));
+                // A reset with NO_ERROR only closes a finished call, so it is not reported.
+                if let Some(state) = calls.0.remove(&call).filter(|_| why != 0) {
+                    emit(state.path, What::GivenUp(why));
                 }
             }
             _ => {}
         }
         if let Some((call, _, list)) = self
-            .begun
+            .partial_headers
             .take_if(|(_, flags, _)| *flags & END_HEADERS != 0)
         {
             let by = self.by;
-            if let Some((path, what)) = calls.heads(by, call, &self.lists.read(list)) {
-                said.push(Said { call, path, what });
+            if let Some((path, what)) = calls.on_headers(by, call, &self.headers.decode(list)) {
+                decoded.push(Decoded { call, path, what });
             }
         }
     }
 }
 
 impl Calls {
-    /// A list of headers: the beginning of a request, of an answer, or the end of one.
-    fn heads(&mut self, by: End, number: u32, headers: &Headers) -> Option<(Arc<str>, What)> {
+    /// Handles a header block, which starts a request, starts a response or ends a response.
+    fn on_headers(&mut self, by: End, number: u32, headers: &Headers) -> Option<(Arc<str>, What)> {
         let header = |name: &str| headers.get(name).map(String::as_str);
         if by == End::Client {
             let path: Arc<str> = header(":path").unwrap_or_default().into();
@@ -203,24 +205,24 @@ impl Calls {
         let call = self.0.get_mut(&number)?;
         let path = call.path.clone();
         let status = header("grpc-status").and_then(|status| status.parse().ok());
-        let said = match status {
+        let decoded = match status {
             Some(status) => {
-                let answered = call.answered;
+                let has_response = call.has_response;
                 self.0.remove(&number);
-                // That all is well is news only where nothing else was said.
+                // Report an OK status only if the call had no response message.
                 let text = percent_decoded(header("grpc-message").unwrap_or_default());
-                (status != 0 || !answered).then_some(What::Status(status, text))
+                (status != 0 || !has_response).then_some(What::Status(status, text))
             }
             None if call.is_grpc => None,
             None => header(":status").map(|status| What::Http(status.to_string())),
         };
-        said.map(|what| (path, what))
+        decoded.map(|what| (path, what))
     }
 }
 
 impl Call {
-    /// The next whole message of one side.
-    fn message(&mut self, side: usize) -> Option<What> {
+    /// Removes and returns the next complete message of one side.
+    fn take_message(&mut self, side: usize) -> Option<What> {
         let body = &mut self.bodies[side];
         if !self.is_grpc {
             return (!body.is_empty()).then(|| What::Message(std::mem::take(body)));
@@ -239,7 +241,7 @@ impl Call {
     }
 }
 
-/// A frame's content, without what only makes it longer.
+/// Returns a frame's payload without its padding.
 fn unpadded(flags: u8, body: &[u8]) -> &[u8] {
     match body.split_first() {
         Some((padding, rest)) if flags & 8 != 0 => rest
@@ -249,7 +251,7 @@ fn unpadded(flags: u8, body: &[u8]) -> &[u8] {
     }
 }
 
-/// As gRPC writes its texts into headers: `%20` is a space.
+/// Decodes the percent-encoding of a `grpc-message` header, in which `%20` is a space.
 fn percent_decoded(text: &str) -> String {
     let mut bytes = vec![];
     let mut rest = text.as_bytes();

@@ -1,13 +1,29 @@
-//! What was said over a connection, read off its bytes.
+//! Decodes the bytes of network connections into messages, for traces and packet captures.
 //!
-//! ```text
-//!   bytes written, bytes arrived ──► Dialogue ──► messages: which call, what, when it was sent and when it arrived
+//! HTTP/2 and gRPC are decoded without any support from the service. Other protocols are reported
+//! as raw bytes. This crate depends on no simulator or service, and does not panic on any input.
+//!
+//! * [`Dialogue`] decodes one connection into [`Message`]s.
+//! * [`Told`] is a trace event for display. A [`Schema`] gives it field names, and [`linked`] finds
+//!   its cause.
+//! * [`Packets`] writes a pcapng capture.
+//!
+//! # Example
+//!
 //! ```
+//! use squall_history::{ClientId, NodeId, Party, SimTime};
+//! use squall_wire::{Dialogue, End, Told};
 //!
-//! It knows HTTP/2 and gRPC, so any service of these can be listened to: nothing in the service has to be written for it. Other protocols are
-//! told as the bytes that they are.
+//! let request = b"GET /kv/a HTTP/1.1\r\n\r\n";
+//! let mut connection = Dialogue::default();
+//! connection.sent(SimTime(1_000), End::Client, request);
+//! connection.arrived(SimTime(3_000), End::Client, request.len());
 //!
-//! **Architecture Invariant:** pure. It knows no machine and no service, and whatever bytes come, it does not panic.
+//! let hosts = [Party::Client(ClientId(1)), Party::Node(NodeId(2))];
+//! let event = Told::message(&connection.messages()[0], hosts, None);
+//! assert_eq!(event.text, "GET /kv/a");
+//! assert_eq!(event.arrived, Some(SimTime(3_000)));
+//! ```
 
 mod cause;
 mod dialogue;

@@ -1,4 +1,4 @@
-//! A message, as it was on the wire.
+//! Messages decoded from a connection.
 
 use squall_history::SimTime;
 use std::sync::Arc;
@@ -6,14 +6,14 @@ use std::sync::Arc;
 /// An end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// The one that connected, and asks.
+    /// The end that opened the connection and sends requests.
     Client,
-    /// The one that accepted, and answers.
+    /// The end that accepted the connection and sends responses.
     Server,
 }
 
 impl End {
-    /// The other one.
+    /// Returns the opposite end.
     pub fn other(self) -> End {
         match self {
             End::Client => End::Server,
@@ -22,42 +22,42 @@ impl End {
     }
 }
 
-/// What a message is.
+/// The content of a [`Message`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
-    /// A request, or one of a stream of them; or its answer. Without the frame that gRPC puts around it.
+    /// The payload of a request or response, without gRPC's length prefix.
     Message(Vec<u8>),
-    /// The same, compressed: so many bytes.
+    /// A compressed gRPC message of this many bytes.
     Compressed(usize),
-    /// A call ends with this status: gRPC's number, and the text beside it.
+    /// The gRPC status code and message that end a call.
     Status(u32, String),
-    /// A request or an answer of HTTP that is no gRPC: its method, or its status.
+    /// The method of a plain HTTP request, or the status of a plain HTTP response.
     Http(String),
-    /// A call is given up, with HTTP/2's number of the reason: 8 where nobody waits for the answer any more.
+    /// A stream reset with this HTTP/2 error code. Code 8 means that the call was cancelled.
     GivenUp(u32),
     /// Bytes of another protocol.
     Bytes(Vec<u8>),
-    /// The connection begins here; it stands once this has arrived.
+    /// A connection attempt. The connection is established when this message arrives.
     Connects,
-    /// The connection ends here, or never began: in good order, or for this reason.
+    /// The connection was closed normally (`None`), or failed for the given reason.
     Closed(Option<String>),
 }
 
-/// A message, as it was on the wire.
+/// A message decoded from a connection, with its timing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Who sent it.
+    /// The end that sent the message.
     pub by: End,
-    /// When it was given to the network.
+    /// The time at which the message was written to the network.
     pub sent: SimTime,
-    /// When the last of its bytes reached the other host; `None` where it never did.
+    /// The time at which the last byte reached the peer, or `None` if it never did.
     pub arrived: Option<SimTime>,
-    /// Whether any of its bytes had to be sent again, since nothing got through.
+    /// Whether any of the bytes had to be retransmitted.
     pub held_up: bool,
-    /// The number of its call on this connection; 0 where it belongs to none.
+    /// The HTTP/2 stream id of the call, or 0 if the message is not part of a call.
     pub call: u32,
-    /// What the call is to: `/package.Service/Method`.
+    /// The path of the call, such as `/package.Service/Method`.
     pub path: Arc<str>,
-    /// What it is.
+    /// The content.
     pub what: What,
 }

@@ -1,5 +1,7 @@
-//! What went over the wires as a capture of packets (pcapng), for Wireshark and what else reads one. The simulated network carries streams
-//! of bytes: the segments and their headers are made up, the bytes in them are real.
+//! Writes simulated traffic as a pcapng capture for tools such as Wireshark.
+//!
+//! The simulated network carries byte streams, so the TCP segments and their headers are
+//! synthesized. The payloads are real.
 
 use crate::message::End;
 use etherparse::PacketBuilder;
@@ -20,18 +22,18 @@ use squall_collections::Lookup;
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeSet, io, net::Ipv4Addr, time::Duration};
 
-/// Where every server listens, as far as the capture knows: readers look for HTTP there.
+/// The port of every server in the capture. Capture tools decode this port as HTTP.
 const SERVER_PORT: u16 = 8080;
 
-/// The clients' ports: as the kernel gives them.
+/// The range of client ports, which follows Linux's ephemeral port range.
 const CLIENT_PORTS: std::ops::Range<u64> = 32768..60999;
 
-/// The most bytes that a packet of IPv4 has behind its headers.
+/// The maximum payload of an IPv4 packet, after the IP and TCP headers.
 const SEGMENT_MAX: usize = 65_535 - 40;
 
-/// What a segment is for.
+/// The kind of a TCP segment.
 #[derive(Clone, Copy, PartialEq)]
-enum Sign {
+enum SegmentKind {
     Syn,
     SynAck,
     Data,
@@ -40,16 +42,16 @@ enum Sign {
 }
 
 struct Connection {
-    /// Client, server.
+    /// The client, then the server.
     ends: [Party; 2],
     port: u16,
-    /// How many bytes each end has sent, its SYN and FIN with them.
+    /// The number of bytes that each end has sent. A SYN or a FIN counts as one byte.
     sent: [u32; 2],
-    /// How many of them have reached the other one.
+    /// The number of those bytes that have reached the peer.
     arrived: [u32; 2],
 }
 
-/// A capture that grows.
+/// A packet capture that is built up from connection events.
 #[derive(Default)]
 pub struct Packets {
     connections: Lookup<u64, Connection>,
@@ -66,7 +68,7 @@ fn addr(party: Party) -> Ipv4Addr {
 }
 
 impl Packets {
-    /// A client begins to connect.
+    /// Records that `client` started to open the connection `conn` to `server`.
     pub fn connects(&mut self, at: SimTime, conn: u64, client: Party, server: Party) {
         self.hosts.extend([client, server]);
         let port = (CLIENT_PORTS.start + conn % (CLIENT_PORTS.end - CLIENT_PORTS.start)) as u16;
@@ -79,25 +81,25 @@ impl Packets {
                 arrived: [0; 2],
             },
         );
-        self.segment(at, conn, End::Client, Sign::Syn, &[]);
+        self.segment(at, conn, End::Client, SegmentKind::Syn, &[]);
     }
 
-    /// The connection stands.
+    /// Records that the handshake of the connection `conn` completed.
     pub fn connected(&mut self, at: SimTime, conn: u64) {
         self.arrived(conn, End::Client, 1);
-        self.segment(at, conn, End::Server, Sign::SynAck, &[]);
+        self.segment(at, conn, End::Server, SegmentKind::SynAck, &[]);
         self.arrived(conn, End::Server, 1);
-        self.segment(at, conn, End::Client, Sign::Data, &[]);
+        self.segment(at, conn, End::Client, SegmentKind::Data, &[]);
     }
 
-    /// These bytes were written.
+    /// Records that the end `by` wrote `bytes`.
     pub fn sent(&mut self, at: SimTime, conn: u64, by: End, bytes: &[u8]) {
         bytes
             .chunks(SEGMENT_MAX)
-            .for_each(|part| self.segment(at, conn, by, Sign::Data, part));
+            .for_each(|part| self.segment(at, conn, by, SegmentKind::Data, part));
     }
 
-    /// So many more of the bytes that this end wrote have reached the other one.
+    /// Records that a further `bytes` bytes written by the end `by` have reached its peer.
     pub fn arrived(&mut self, conn: u64, by: End, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.arrived[by as usize] =
@@ -105,18 +107,23 @@ impl Packets {
         }
     }
 
-    /// This end closes the connection in good order, or gives it up.
+    /// Records that the end `by` closed the connection, with a FIN if `in_order` is true and
+    /// otherwise with a reset.
     pub fn closed(&mut self, at: SimTime, conn: u64, by: End, in_order: bool) {
         self.segment(
             at,
             conn,
             by,
-            if in_order { Sign::Fin } else { Sign::Reset },
+            if in_order {
+                SegmentKind::Fin
+            } else {
+                SegmentKind::Reset
+            },
             &[],
         );
     }
 
-    fn segment(&mut self, at: SimTime, conn: u64, by: End, sign: Sign, bytes: &[u8]) {
+    fn segment(&mut self, at: SimTime, conn: u64, by: End, kind: SegmentKind, bytes: &[u8]) {
         let Some(Connection {
             ends,
             port,
@@ -134,27 +141,31 @@ impl Packets {
         };
         let ip = PacketBuilder::ipv4(addr(ends[mine]).octets(), addr(ends[theirs]).octets(), 64);
         let tcp = ip.tcp(ports.0, ports.1, sent[mine], u16::MAX);
-        let tcp = match sign {
-            Sign::Syn => tcp.syn(),
-            Sign::SynAck => tcp.syn().ack(arrived[theirs]),
-            Sign::Data if bytes.is_empty() => tcp.ack(arrived[theirs]),
-            Sign::Data => tcp.psh().ack(arrived[theirs]),
-            Sign::Fin => tcp.fin().ack(arrived[theirs]),
-            Sign::Reset => tcp.rst().ack(arrived[theirs]),
+        let tcp = match kind {
+            SegmentKind::Syn => tcp.syn(),
+            SegmentKind::SynAck => tcp.syn().ack(arrived[theirs]),
+            SegmentKind::Data if bytes.is_empty() => tcp.ack(arrived[theirs]),
+            SegmentKind::Data => tcp.psh().ack(arrived[theirs]),
+            SegmentKind::Fin => tcp.fin().ack(arrived[theirs]),
+            SegmentKind::Reset => tcp.rst().ack(arrived[theirs]),
         };
         let mut packet = Vec::with_capacity(tcp.size(bytes.len()));
         tcp.write(&mut packet, bytes)
-            .expect("a Vec has room, and the segment is short enough");
-        let counts =
-            bytes.len() as u32 + u32::from(matches!(sign, Sign::Syn | Sign::SynAck | Sign::Fin));
+            .expect("the segment fits in one IPv4 packet");
+        let counts = bytes.len() as u32
+            + u32::from(matches!(
+                kind,
+                SegmentKind::Syn | SegmentKind::SynAck | SegmentKind::Fin
+            ));
         sent[mine] = sent[mine].wrapping_add(counts);
         self.packets.push((at, packet));
     }
 
-    /// Writes the file, whose clock begins with the run, and gives `out` back.
+    /// Writes the capture to `out`, and returns `out`. Timestamps are relative to the start of the
+    /// run.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Returns any error from `out`.
     pub fn write<W: io::Write>(&self, out: W) -> io::Result<W> {
         let mut writer = PcapNgWriter::new(out).map_err(io::Error::other)?;
         let interface = InterfaceDescriptionBlock {
@@ -200,7 +211,7 @@ mod tests {
     use squall_history::{ClientId, NodeId};
 
     #[test]
-    fn a_reader_of_packets_finds_both_streams_whole_and_who_said_what_when() {
+    fn capture_preserves_streams_hosts_and_times() {
         let (client, server) = (Party::Client(ClientId(300)), Party::Node(NodeId(2)));
         let long: Vec<u8> = (0..150_000u32).map(|i| (i % 251) as u8).collect();
         let mut packets = Packets::default();
@@ -211,7 +222,7 @@ mod tests {
         packets.sent(SimTime(3_000), 7, End::Server, b"well");
         packets.closed(SimTime(4_000), 7, End::Client, true);
         packets.closed(SimTime(5_000), 7, End::Server, false);
-        // Nobody heard it begin.
+        // Traffic on an unknown connection is ignored.
         packets.sent(SimTime(6_000), 8, End::Client, b"?");
         let file = packets.write(Vec::new()).unwrap();
 
@@ -244,7 +255,7 @@ mod tests {
                             .unwrap(),
                         tcp.checksum()
                     );
-                    // The SYN is the first byte that is counted.
+                    // The SYN takes up the first sequence number.
                     let counted = if tcp.syn() {
                         0
                     } else {

@@ -1,15 +1,17 @@
-//! Any message of Protocol Buffers as text, without its schema.
+//! Formats Protocol Buffers messages without a schema.
 
 use std::fmt::Write as _;
 
-/// How deep messages in messages are shown.
-const DEEP: usize = 8;
+/// The maximum nesting depth that is decoded.
+const DEPTH_MAX: usize = 8;
 
-/// A message as `1:3 2:"abc" 4:{1:7}`: each field's number and value. `None`: these bytes are none.
+/// Formats a Protocol Buffers message by field number, as in `1:3 2:"abc" 4:{1:7}`. Returns `None`
+/// if `bytes` is not a valid message.
 ///
-/// Without a schema, a text cannot be told from a message that looks like one: what can be read is taken for text.
+/// Without a schema, strings and nested messages are ambiguous. Any printable field is shown as a
+/// string.
 pub fn protobuf(bytes: &[u8]) -> Option<String> {
-    fields(bytes, DEEP)
+    fields(bytes, DEPTH_MAX)
 }
 
 fn varint(bytes: &mut &[u8]) -> Option<u64> {
@@ -31,7 +33,7 @@ fn take<'b>(bytes: &mut &'b [u8], length: usize) -> Option<&'b [u8]> {
     Some(taken)
 }
 
-fn fields(mut bytes: &[u8], deep: usize) -> Option<String> {
+fn fields(mut bytes: &[u8], depth: usize) -> Option<String> {
     let mut all = String::new();
     while !bytes.is_empty() {
         let key = varint(&mut bytes)?;
@@ -44,7 +46,7 @@ fn fields(mut bytes: &[u8], deep: usize) -> Option<String> {
             1 => u64::from_le_bytes(*take(&mut bytes, 8)?.first_chunk()?).to_string(),
             2 => {
                 let length = usize::try_from(varint(&mut bytes)?).ok()?;
-                content(take(&mut bytes, length)?, deep)
+                content(take(&mut bytes, length)?, depth)
             }
             5 => u32::from_le_bytes(*take(&mut bytes, 4)?.first_chunk()?).to_string(),
             _ => return None,
@@ -55,13 +57,13 @@ fn fields(mut bytes: &[u8], deep: usize) -> Option<String> {
     Some(all)
 }
 
-fn content(bytes: &[u8], deep: usize) -> String {
+fn content(bytes: &[u8], depth: usize) -> String {
     let readable = std::str::from_utf8(bytes)
         .ok()
         .filter(|text| !text.chars().any(char::is_control));
     match readable {
         Some(text) => format!("{text:?}"),
-        None => match deep.checked_sub(1).and_then(|deep| fields(bytes, deep)) {
+        None => match depth.checked_sub(1).and_then(|depth| fields(bytes, depth)) {
             Some(inner) => format!("{{{inner}}}"),
             None => format!("<{} bytes>", bytes.len()),
         },
@@ -74,7 +76,7 @@ mod tests {
 
     #[test]
     fn fields_are_shown_with_their_numbers() {
-        // A number, a text, a message in it, a double, bytes.
+        // The fields are a varint, a string, a nested message, a 64-bit value and raw bytes.
         let message = [
             &[8, 150, 1],
             &[18, 2][..],
@@ -100,13 +102,13 @@ mod tests {
             .rev()
             .flat_map(|below| [10].into_iter().chain(length(4 * below)))
             .collect();
-        let hidden = message.len() - 4 * (DEEP + 1);
+        let hidden = message.len() - 4 * (DEPTH_MAX + 1);
         assert_eq!(
             protobuf(&message),
             Some(format!(
                 "{}1:<{hidden} bytes>{}",
-                "1:{".repeat(DEEP),
-                "}".repeat(DEEP)
+                "1:{".repeat(DEPTH_MAX),
+                "}".repeat(DEPTH_MAX)
             ))
         );
     }

@@ -1,4 +1,4 @@
-//! Messages of gRPC with the names that their fields have.
+//! Formats gRPC messages with their field names, using the service's descriptors.
 
 use crate::message::End;
 use prost_reflect::{
@@ -10,28 +10,28 @@ use std::{
     sync::{Mutex, MutexGuard},
 };
 
-/// The services of a system, and what their messages consist of.
+/// The Protocol Buffers descriptors of a system's gRPC services.
 pub struct Schema {
     pool: DescriptorPool,
-    within: &'static [(&'static str, &'static str)],
-    /// What was decoded, by its type and its bytes: the same is mostly said to several peers, and by several.
-    known: Mutex<Known>,
+    embedded_types: &'static [(&'static str, &'static str)],
+    /// Formatted messages by type and bytes. The same message is often sent to or by several peers.
+    cache: Mutex<Cache>,
 }
 
-type Known = Lookup<(String, Vec<u8>), String>;
+type Cache = Lookup<(String, Vec<u8>), String>;
 
-/// A clone is for another trace, and has decoded nothing yet.
+/// A clone is meant for another trace, so it starts with an empty cache.
 impl Clone for Schema {
     fn clone(&self) -> Schema {
         Schema {
             pool: self.pool.clone(),
-            within: self.within,
-            known: Mutex::default(),
+            embedded_types: self.embedded_types,
+            cache: Mutex::default(),
         }
     }
 }
 
-/// What is said, in one line: `key "a" value "3" count 7`.
+/// Formats a message on one line, as in `key "a" value "3" count 7`.
 fn show(schema: &Schema, message: &DynamicMessage) -> String {
     let fields: Vec<String> = message
         .fields()
@@ -41,11 +41,14 @@ fn show(schema: &Schema, message: &DynamicMessage) -> String {
 }
 
 impl Schema {
-    /// Of an encoded `FileDescriptorSet`, as protoc, protox and tonic-build write it. `within` says of fields that hold another message as
-    /// bytes which one it is: `("my.Entry.command", "my.Command")`.
+    /// Creates a schema from an encoded `FileDescriptorSet`, as written by protoc, protox or
+    /// tonic-build.
+    ///
+    /// `within` lists the `bytes` fields that contain an encoded message, each with that message's
+    /// type, as in `("my.Entry.command", "my.Command")`.
     ///
     /// # Errors
-    /// Where these bytes are none, or lack what they refer to.
+    /// Fails if `descriptors` is malformed, or refers to a type or file that it does not contain.
     pub fn new(
         descriptors: &[u8],
         within: &'static [(&'static str, &'static str)],
@@ -53,12 +56,15 @@ impl Schema {
         let pool = DescriptorPool::decode(descriptors).map_err(|e| e.to_string())?;
         Ok(Schema {
             pool,
-            within,
-            known: Mutex::default(),
+            embedded_types: within,
+            cache: Mutex::default(),
         })
     }
 
-    /// What an end says in a call to `/package.Service/Method`. `None` of a method that is not known, and of bytes that are no such message.
+    /// Formats a message that the end `by` sent in a call to `path`, which has the form
+    /// `/package.Service/Method`.
+    ///
+    /// Returns `None` if the method is unknown or the bytes do not decode as its message type.
     pub fn text(&self, path: &str, by: End, message: &[u8]) -> Option<String> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
         let method = self
@@ -74,17 +80,17 @@ impl Schema {
         self.decoded(kind, message)
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().expect("no panic under this lock")
+    fn cache(&self) -> MutexGuard<'_, Cache> {
+        self.cache.lock().expect("this mutex is never poisoned")
     }
 
     fn decoded(&self, kind: MessageDescriptor, message: &[u8]) -> Option<String> {
         let key = (kind.full_name().to_string(), message.to_vec());
-        if let Some(text) = self.known().get(&key) {
+        if let Some(text) = self.cache().get(&key) {
             return Some(text.clone());
         }
         let text = show(self, &DynamicMessage::decode(kind, message).ok()?);
-        self.known().insert(key, text.clone());
+        self.cache().insert(key, text.clone());
         Some(text)
     }
 
@@ -126,7 +132,7 @@ impl Schema {
 
     fn bytes(&self, field: &FieldDescriptor, bytes: &[u8]) -> String {
         let held = self
-            .within
+            .embedded_types
             .iter()
             .find(|(holder, _)| *holder == field.full_name());
         let inner =
@@ -139,7 +145,8 @@ impl Schema {
     }
 }
 
-/// A number that was drawn to name something is told as people are shown it elsewhere.
+/// Formats an integer. Values large enough to be random ids, such as lease ids, are shown in
+/// hexadecimal as they are elsewhere.
 fn number(n: impl fmt::Display, bits: u64) -> String {
     let is_name = (1 << 40..1 << 63).contains(&bits);
     if is_name {

@@ -1,19 +1,19 @@
-//! What is told of a message or a line of a log, for people.
+//! Trace events: messages, disk syncs, timers and log lines in readable form.
 
 use crate::{End, Message, Schema, What, http1, protobuf};
 use squall_history::{Party, SimTime};
 use std::fmt;
 
-/// Whom something is for.
+/// The destination of a trace event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum To {
-    /// Another host: a message.
+    /// The event is a message to this host.
     Host(Party),
-    /// Its own disk, which makes something durable.
+    /// The event is a sync of the host's own disk.
     Disk,
-    /// Itself: a timer that it had set rings.
+    /// The event is a timer that fired on the host.
     Clock,
-    /// Whoever reads its log.
+    /// The event is a line in the host's log.
     Log,
 }
 
@@ -28,35 +28,36 @@ impl fmt::Display for To {
     }
 }
 
-/// What a host said: a message to another one, a request of its own disk, or a line of its log; or that a timer of its rang.
+/// An event in a trace: a message, a disk sync, a timer or a log line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Told {
-    /// When it was sent, or written.
+    /// The time at which the host produced the event.
     pub at: SimTime,
-    /// Whose it is.
+    /// The host that produced the event.
     pub from: Party,
-    /// Whom it was for.
+    /// The destination, which also determines the kind of the event.
     pub to: To,
-    /// When it arrived, or was done, if ever.
+    /// The time at which the message arrived or the sync completed, if it did.
     pub arrived: Option<SimTime>,
-    /// Whether it had to be sent again, since nothing got through.
+    /// Whether the message had to be retransmitted.
     pub held_up: bool,
-    /// In which service and method, or at which level: `KV/Put`, `WARN`; `sync`, `timer`.
+    /// A short label: a method such as `KV/Put`, a log level such as `WARN`, or else `sync` or
+    /// `timer`.
     pub about: String,
-    /// What it says.
+    /// The content in readable form.
     pub text: String,
-    /// The place of what led to it, among all that was told: see [`linked`](crate::linked).
+    /// The index of the event that caused this one, as set by [`linked`](crate::linked).
     pub because: Option<usize>,
 }
 
-/// How many bytes of a protocol that is not known are shown.
+/// The number of bytes shown of a payload in an unknown protocol.
 const BYTES_SHOWN: usize = 64;
 
 /// The number of characters shown of a payload that looks like JSON.
 const TEXT_SHOWN: usize = 300;
 
 impl Told {
-    /// A message between these two: the one that connected, and the one that accepted.
+    /// Creates the trace event for a message on a connection between `client` and `server`.
     pub fn message(
         message: &Message,
         [client, server]: [Party; 2],
@@ -67,36 +68,36 @@ impl Told {
         } else {
             (server, client)
         };
-        // The package says little.
+        // Omit the package name for brevity.
         let method = message
             .path
             .rsplit('.')
             .next()
             .unwrap_or_default()
             .trim_start_matches('/');
-        let answers = if message.by == End::Server { "= " } else { "" };
+        let prefix = if message.by == End::Server { "= " } else { "" };
         let (about, text) = match &message.what {
             What::Message(bytes) => {
                 let known = schema.and_then(|schema| schema.text(&message.path, message.by, bytes));
                 let text = known
                     .or_else(|| protobuf(bytes))
                     .unwrap_or_else(|| printable(bytes));
-                (method, format!("{answers}{text}"))
+                (method, format!("{prefix}{text}"))
             }
-            What::Compressed(length) => (method, format!("{answers}<{length} bytes, compressed>")),
-            What::Status(0, _) => (method, "= ends".to_string()),
+            What::Compressed(length) => (method, format!("{prefix}<{length} bytes, compressed>")),
+            What::Status(0, _) => (method, "= OK".to_string()),
             What::Status(status, text) => (method, format!("= {}: {text}", status_name(*status))),
-            What::Http(line) => (method, format!("{answers}{line}")),
-            What::GivenUp(8) => (method, "is given up".to_string()),
-            What::GivenUp(code) => (method, format!("is given up: HTTP/2's error {code}")),
+            What::Http(line) => (method, format!("{prefix}{line}")),
+            What::GivenUp(8) => (method, "cancelled".to_string()),
+            What::GivenUp(code) => (method, format!("reset with HTTP/2 error {code}")),
             What::Bytes(bytes) => match http1::parse(bytes) {
-                Some((line, body)) if body.is_empty() => ("HTTP/1", format!("{answers}{line}")),
-                Some((line, body)) => ("HTTP/1", format!("{answers}{line} {}", printable(&body))),
+                Some((line, body)) if body.is_empty() => ("HTTP/1", format!("{prefix}{line}")),
+                Some((line, body)) => ("HTTP/1", format!("{prefix}{line} {}", printable(&body))),
                 None => ("", printable(bytes)),
             },
             What::Connects => ("", "connects".to_string()),
             What::Closed(None) => ("", "closes the connection".to_string()),
-            What::Closed(Some(why)) => ("", format!("has no connection: {why}")),
+            What::Closed(Some(why)) => ("", format!("connection failed: {why}")),
         };
         let Message {
             sent,
@@ -117,7 +118,8 @@ impl Told {
     }
 }
 
-/// The beginning of bytes, as far as they are letters.
+/// Formats the start of a payload: as text if it looks like JSON, and otherwise as an escaped
+/// string.
 fn printable(bytes: &[u8]) -> String {
     let is_text = |text: &&str| !text.is_empty() && !text.trim_end().contains(char::is_control);
     if let Some(text) = std::str::from_utf8(bytes)
@@ -148,7 +150,7 @@ fn printable(bytes: &[u8]) -> String {
     )
 }
 
-/// As gRPC calls it.
+/// Returns the name of a gRPC status code.
 fn status_name(code: u32) -> String {
     const NAMES: [&str; 17] = [
         "OK",
@@ -180,7 +182,7 @@ mod tests {
     use squall_history::{ClientId, NodeId};
 
     #[test]
-    fn a_message_without_a_schema_is_still_told() {
+    fn formats_messages_without_a_schema() {
         let ends = [Party::Client(ClientId(1)), Party::Node(NodeId(2))];
         let message = |by, what| Message {
             by,
@@ -191,22 +193,22 @@ mod tests {
             path: "/a.b.KV/Put".into(),
             what,
         };
-        let told = |by, what| Told::message(&message(by, what), ends, None);
-        let asked = told(End::Client, What::Message(vec![10, 1, b'k']));
+        let event = |by, what| Told::message(&message(by, what), ends, None);
+        let request = event(End::Client, What::Message(vec![10, 1, b'k']));
         assert_eq!(
-            (asked.from, asked.about.as_str(), asked.text.as_str()),
+            (request.from, request.about.as_str(), request.text.as_str()),
             (ends[0], "KV/Put", r#"1:"k""#)
         );
-        let refused = told(End::Server, What::Status(14, "no leader".to_string()));
+        let rejected = event(End::Server, What::Status(14, "no leader".to_string()));
         assert_eq!(
-            (refused.from, refused.text.as_str()),
+            (rejected.from, rejected.text.as_str()),
             (ends[1], "= UNAVAILABLE: no leader")
         );
         assert_eq!(
-            told(End::Client, What::Bytes(b"PING\r\n".into())).text,
+            event(End::Client, What::Bytes(b"PING\r\n".into())).text,
             r#""PING\r\n""#
         );
-        let response = told(
+        let response = event(
             End::Server,
             What::Bytes(b"HTTP/1.1 409 Conflict\r\ncontent-length: 7\r\n\r\n{\"a\":1}".into()),
         );

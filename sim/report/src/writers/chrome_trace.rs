@@ -1,5 +1,6 @@
-//! `chrome-trace`: the run as a trace, for Perfetto (ui.perfetto.dev) and what else reads Chrome's trace events: a track for each node,
-//! client and fault; and one for each link, if somebody listened.
+//! The `chrome-trace` format: Chrome trace events for viewers such as Perfetto (ui.perfetto.dev).
+//!
+//! Each node, client and fault has a track. A traced run also has a track for each link.
 
 use super::Format;
 use crate::{RunReport, chart::chart};
@@ -16,39 +17,62 @@ pub(super) const FORMAT: Format = Format {
     )
 };
 
-/// The processes that tracks are shown under.
+// The process ids under which viewers group the tracks.
 const NODES: u8 = 1;
 const CLIENTS: u8 = 2;
 const FAULTS: u8 = 3;
 const MESSAGES: u8 = 4;
 
-/// Something that lasts, on a track; what takes no time is a moment, since readers take a span without length for a mistake.
-fn lasts(process: u8, track: u64, name: &str, (from, took): (u64, u64), args: Value) -> Value {
+/// Returns a span on a track. A zero duration gives an instant event, because viewers treat empty
+/// spans as errors.
+fn span(process: u8, track: u64, name: &str, (from, took): (u64, u64), args: Value) -> Value {
     if took == 0 {
-        return json!({ "ph": "i", "s": "t", "pid": process, "tid": track, "name": name, "ts": from, "args": args });
+        return json!({
+            "ph": "i",
+            "s": "t",
+            "pid": process,
+            "tid": track,
+            "name": name,
+            "ts": from,
+            "args": args,
+        });
     }
-    json!({ "ph": "X", "pid": process, "tid": track, "name": name, "ts": from, "dur": took, "args": args })
+    json!({
+        "ph": "X",
+        "pid": process,
+        "tid": track,
+        "name": name,
+        "ts": from,
+        "dur": took,
+        "args": args,
+    })
 }
 
-fn named(process: u8, track: Option<u64>, name: &str) -> Value {
+fn name_event(process: u8, track: Option<u64>, name: &str) -> Value {
     let what = if track.is_some() {
         "thread_name"
     } else {
         "process_name"
     };
-    json!({ "ph": "M", "pid": process, "tid": track.unwrap_or(0), "name": what, "args": { "name": name } })
+    json!({
+        "ph": "M",
+        "pid": process,
+        "tid": track.unwrap_or(0),
+        "name": what,
+        "args": { "name": name },
+    })
 }
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
     let chart = chart(report, history);
     let mut events = vec![
-        named(NODES, None, "nodes"),
-        named(CLIENTS, None, "clients"),
-        named(FAULTS, None, "faults"),
+        name_event(NODES, None, "nodes"),
+        name_event(CLIENTS, None, "clients"),
+        name_event(FAULTS, None, "faults"),
     ];
     for (node, changes) in &chart.nodes {
         let track = u64::from(node.0);
-        events.push(named(NODES, Some(track), &node.to_string()));
+        events.push(name_event(NODES, Some(track), &node.to_string()));
         for (at, (from, state, term)) in changes.iter().enumerate() {
             let to = changes.get(at + 1).map_or(chart.last, |(next, ..)| *next);
             let what = match state {
@@ -58,22 +82,22 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
                 _ => "running",
             };
             let name = term.map_or(what.to_string(), |term| format!("{what}, term {term}"));
-            events.push(lasts(NODES, track, &name, (*from, to - from), json!({})));
+            events.push(span(NODES, track, &name, (*from, to - from), json!({})));
         }
     }
     let mut known = std::collections::BTreeSet::new();
-    for (client, ask, from, took, how, answer, node) in &chart.ops {
+    for (client, request, from, took, how, response, node) in &chart.ops {
         let track = u64::from(*client);
         if known.insert(track) {
-            events.push(named(CLIENTS, Some(track), &format!("c{client}")));
+            events.push(name_event(CLIENTS, Some(track), &format!("c{client}")));
         }
         let outcome = ["answered", "refused", "unknown"][usize::from(*how)];
-        let args = json!({ "node": node, "answer": answer, "outcome": outcome });
-        events.push(lasts(CLIENTS, track, ask, (*from, *took), args));
+        let args = json!({ "node": node, "answer": response, "outcome": outcome });
+        events.push(span(CLIENTS, track, request, (*from, *took), args));
     }
     for (track, (name, what, from, to)) in (1..).zip(&chart.faults) {
-        events.push(named(FAULTS, Some(track), name));
-        events.push(lasts(
+        events.push(name_event(FAULTS, Some(track), name));
+        events.push(span(
             FAULTS,
             track,
             name,
@@ -96,15 +120,23 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
             } else {
                 format!("{from} > {to}")
             };
-            events.push(named(MESSAGES, Some(track), &name));
+            events.push(name_event(MESSAGES, Some(track), &name));
         }
-        // They overlap, so each has a number of its own.
+        // Messages overlap, so each is an async event with its own id.
         for (phase, at) in [("b", *at), ("e", arrived.unwrap_or(chart.last).max(*at))] {
-            events.push(json!({ "ph": phase, "cat": "message", "id": id, "pid": MESSAGES, "tid": track, "name": what, "ts": at }));
+            events.push(json!({
+                "ph": phase,
+                "cat": "message",
+                "id": id,
+                "pid": MESSAGES,
+                "tid": track,
+                "name": what,
+                "ts": at,
+            }));
         }
     }
     if !links.is_empty() {
-        events.push(named(MESSAGES, None, "messages"));
+        events.push(name_event(MESSAGES, None, "messages"));
     }
     for (at, _) in &chart.broken {
         events.push(
@@ -119,9 +151,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_span_is_without_length() {
-        assert_eq!(lasts(1, 2, "a", (5, 1), json!({}))["dur"], 1);
-        let moment = lasts(1, 2, "a", (5, 0), json!({}));
+    fn zero_duration_becomes_an_instant_event() {
+        assert_eq!(span(1, 2, "a", (5, 1), json!({}))["dur"], 1);
+        let moment = span(1, 2, "a", (5, 0), json!({}));
         assert_eq!(
             (&moment["ph"], &moment["ts"], moment.get("dur")),
             (&"i".into(), &5.into(), None)

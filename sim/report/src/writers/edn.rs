@@ -1,4 +1,5 @@
-//! `edn`: the clients' operations as a Jepsen history, for Elle, Knossos and `squall check`.
+//! The `edn` format: the clients' operations as a Jepsen history, for Elle, Knossos and `squall
+//! check`.
 
 use super::Format;
 use crate::RunReport;

@@ -1,6 +1,6 @@
-//! `github`: annotations, as GitHub's runners read them on standard output.
+//! The `github` format: annotations that a GitHub Actions runner reads from standard output.
 
-use super::{Format, Runs, WritesCheck};
+use super::{CheckWriter, Format, Runs};
 use crate::{
     CheckReport, JudgedBy, Sweep,
     plain::{count, one_line, printable},
@@ -11,7 +11,7 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
     runs: Some(Runs::Together(sweep)),
     sweep: Some(sweep),
-    check: Some(WritesCheck {
+    check: Some(CheckWriter {
         head: None,
         rest: check,
         shows_calls: false,
@@ -22,13 +22,13 @@ pub(super) const FORMAT: Format = Format {
     )
 };
 
-/// GitHub shows ten annotations of a kind a step.
+/// GitHub shows at most ten annotations of each level per step.
 const ANNOTATIONS_MAX: usize = 10;
 
-/// The most characters of a reason.
+/// The maximum number of characters in a reason.
 const REASON_MAX: usize = 2_000;
 
-/// The data of a workflow command: nothing in it may end the line.
+/// Escapes the message of a workflow command, so that it stays on one line.
 fn data(text: &str) -> String {
     printable(text)
         .replace('%', "%25")
@@ -36,12 +36,13 @@ fn data(text: &str) -> String {
         .replace('\n', "%0A")
 }
 
-/// A property of a workflow command: nor may it end the property.
+/// Escapes a property value of a workflow command, including the delimiters `:` and `,`.
 fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
-/// Returns an error for each group of failures and each other problem, and a warning for each coverage gap.
+/// Returns an error for each group of failures and each other problem, and a warning for each
+/// coverage gap.
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;
@@ -106,10 +107,10 @@ fn sweep(sweep: &Sweep) -> String {
         .collect()
 }
 
-/// One annotation for each judge that has found something, or could not decide.
+/// Returns an annotation for each verdict other than `valid`, followed by the notes.
 fn check(check: &CheckReport<'_>) -> String {
-    let told = check.findings().into_iter().filter_map(|finding| {
-        let command = match finding.judgement {
+    let annotations = check.findings().into_iter().filter_map(|finding| {
+        let command = match finding.verdict {
             Judgement::Valid => return None,
             Judgement::Unknown => "warning",
             Judgement::Invalid => "error",
@@ -132,7 +133,8 @@ fn check(check: &CheckReport<'_>) -> String {
             data(&one_line(&remark.to_string(), 400))
         )
     });
-    told.take(ANNOTATIONS_MAX)
+    annotations
+        .take(ANNOTATIONS_MAX)
         .chain(notes.take(ANNOTATIONS_MAX))
         .collect()
 }

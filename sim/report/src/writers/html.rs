@@ -1,6 +1,7 @@
-//! `html`: a run or a sweep as one self-contained page.
+//! The `html` format: a run or a sweep as one self-contained page.
 //!
-//! A page embeds its style and script. Its content security policy lists their hashes and allows nothing else.
+//! A page embeds its style and script. Its content security policy lists their hashes and allows
+//! nothing else.
 
 mod failure;
 mod nights;
@@ -11,7 +12,7 @@ mod sweep;
 pub use nights::nights;
 pub use run::run_page;
 
-use super::{Format, Kept, Runs, svg};
+use super::{Format, Runs, SavedFiles, svg};
 use crate::FailureSummary;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -27,7 +28,7 @@ pub(super) const FORMAT: Format = Format {
     }),
     runs: Some(Runs::Together(sweep::write)),
     sweep: Some(sweep::write),
-    kept: Kept::As(
+    saved_files: SavedFiles::As(
         "report.html",
         "the run's page, which opens at the violation",
     ),
@@ -47,11 +48,11 @@ fn hash(text: &str) -> String {
 }
 
 /// Formats a time given in milliseconds since 1970.
-fn day(at: u64) -> String {
-    let told = i64::try_from(at)
+fn format_date(at: u64) -> String {
+    let time = i64::try_from(at)
         .ok()
         .and_then(chrono::DateTime::from_timestamp_millis);
-    told.map_or("an unknown date".to_string(), |at| {
+    time.map_or("an unknown date".to_string(), |at| {
         at.format("%Y-%m-%d %H:%M UTC").to_string()
     })
 }
@@ -59,7 +60,8 @@ fn day(at: u64) -> String {
 /// Wraps `body` in a document that may run only `scripts`.
 fn page(title: &str, scripts: &str, body: &Markup) -> String {
     let policy = format!(
-        "default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src {scripts}",
+        "default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src \
+         {scripts}",
         hash(STYLE)
     );
     let page = html! {

@@ -1,20 +1,21 @@
-//! `json`: one object on one line, versioned.
+//! The `json` format: one versioned object per line.
 
-use super::{Format, Runs, WritesCheck};
+use super::{CheckWriter, Format, Runs};
 use crate::{
-    ByModel, CheckReport, JudgedBy, Record, RunReport, Sweep, recovery::distributions, tally::Seen,
+    ByModel, CheckReport, JudgedBy, Record, RunReport, Selected, Sweep, recovery::distributions,
+    tally::Frequency,
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
 use squall_judge::Verdict;
-use squall_linear::{Anomaly, Counterexample, Found, Remark, Surviving};
+use squall_linear::{Anomaly, CallId, Counterexample, Found, Remark, Surviving};
 use std::{collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(run),
     runs: Some(Runs::Each(line)),
     sweep: Some(sweep),
-    check: Some(WritesCheck {
+    check: Some(CheckWriter {
         head: None,
         rest: check,
         shows_calls: false,
@@ -22,30 +23,35 @@ pub(super) const FORMAT: Format = Format {
     ..Format::new("json", "one JSON object on one line, for programs")
 };
 
-/// A checker's verdict, wherever one is written as JSON: `verdict`; of an unknown one `why`; of a violation `kind`, `summary`, `details`,
-/// `at_ns` (virtual nanoseconds since the start) and `ops` (the numbers of the operations that show it);
-/// `surviving`, where their order was looked for: each `order` that explains all answers but the last one, and what it `leaves`.
+/// Converts a verdict to the JSON object that all formats use.
+///
+/// * Every object has `verdict`.
+/// * An unknown verdict adds `why`.
+/// * A violation adds `kind`, `summary`, `details`, `at_ns` (virtual nanoseconds) and `ops` (the
+///   ids of the witness's operations).
+/// * A linearizability violation may add `surviving`. Each element has an `order` that explains
+///   every response except the last, and the state that it `leaves`.
 pub(super) fn verdict_json(verdict: &Verdict) -> Value {
-    let mut told = json!({ "verdict": verdict.word() });
+    let mut object = json!({ "verdict": verdict.word() });
     match verdict {
         Verdict::Valid => {}
-        Verdict::Unknown(why) => told["why"] = why.as_str().into(),
+        Verdict::Unknown(why) => object["why"] = why.as_str().into(),
         Verdict::Invalid(witness) => {
-            told["kind"] = witness.kind.into();
-            told["summary"] = witness.summary.as_str().into();
-            told["details"] = witness.details.clone().into();
-            told["at_ns"] = witness.at.0.into();
-            told["ops"] = witness.ops.iter().map(|op| op.0).collect::<Vec<_>>().into();
+            object["kind"] = witness.kind.into();
+            object["summary"] = witness.summary.as_str().into();
+            object["details"] = witness.details.clone().into();
+            object["at_ns"] = witness.at.0.into();
+            object["ops"] = witness.ops.iter().map(|op| op.0).collect::<Vec<_>>().into();
             if !witness.surviving.is_empty() {
-                told["surviving"] = witness.surviving.iter().map(surviving).collect();
+                object["surviving"] = witness.surviving.iter().map(surviving).collect();
             }
         }
     }
-    told
+    object
 }
 
-fn surviving(left: &Surviving) -> Value {
-    json!({ "order": left.order.iter().map(|id| id.0).collect::<Vec<_>>(), "leaves": left.leaves })
+fn surviving(partial: &Surviving) -> Value {
+    json!({ "order": ids(&partial.order), "leaves": partial.leaves })
 }
 
 fn run(report: &RunReport, _: &[Entry]) -> String {
@@ -56,42 +62,73 @@ fn line(record: &Record) -> String {
     format!("{}\n", record.to_line())
 }
 
+fn scenario(sweep: &Sweep, selected: &Selected) -> Value {
+    let tally = sweep.tally(&selected.scenario);
+    let mut verdicts: BTreeMap<&str, u64> = BTreeMap::new();
+    for (_, run) in tally.runs() {
+        *verdicts.entry(run.verdict.word()).or_default() += 1;
+    }
+    let totals = |of: &BTreeMap<String, Frequency>| -> Map<String, Value> {
+        of.iter()
+            .map(|(name, frequency)| (name.clone(), frequency.total.into()))
+            .collect()
+    };
+    let recovery: Map<String, Value> = distributions([&tally.times].into_iter())
+        .into_iter()
+        .map(|(name, [n, p50, p90, max])| {
+            let times = json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max });
+            (name.to_string(), times)
+        })
+        .collect();
+    json!({
+        "scenario": selected.scenario,
+        "canary": selected.canary,
+        "seeds": selected.seeds,
+        "runs": tally.len(),
+        "verdicts": verdicts,
+        "events": totals(&tally.events),
+        "faults": totals(&tally.faults),
+        "ops": tally.ok,
+        "recovery": recovery,
+        "sim_s": tally.sim_ms as f64 / 1e3,
+        "cpu_s": tally.cpu_s(),
+    })
+}
+
 fn sweep(sweep: &Sweep) -> String {
-    let scenarios: Vec<Value> = sweep
+    let scenarios = sweep
         .selected
         .iter()
-        .map(|s| {
-            let tally = sweep.tally(&s.scenario);
-            let mut verdicts: BTreeMap<&str, u64> = BTreeMap::new();
-            tally.runs().for_each(|(_, run)| *verdicts.entry(run.verdict.word()).or_default() += 1);
-            let totals =
-                |of: &BTreeMap<String, Seen>| of.iter().map(|(name, seen)| (name.clone(), seen.total.into())).collect::<Map<_, _>>();
-            json!({
-                "scenario": s.scenario, "canary": s.canary, "seeds": s.seeds, "runs": tally.len(), "verdicts": verdicts,
-                "events": totals(&tally.events), "faults": totals(&tally.faults),
-                "ops": tally.ok,
-                "recovery": distributions([&tally.times].into_iter()).into_iter().map(|(name, [n, p50, p90, max])| {
-                    (name.to_string(), json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max }))
-                }).collect::<Map<String, Value>>(),
-                "sim_s": tally.sim_ms as f64 / 1e3,
-                "cpu_s": tally.cpu_s(),
-            })
+        .map(|selected| scenario(sweep, selected));
+    let groups = sweep.groups().into_iter().map(|group| {
+        json!({
+            "fingerprint": group.fingerprint,
+            "count": group.count,
+            "scenario": group.cheapest.scenario,
+            "seed": group.cheapest.seed,
+            "commands": strings(&sweep.commands(group.cheapest)),
         })
-        .collect();
-    let groups: Vec<Value> = sweep
-        .groups()
-        .iter()
-        .map(|g| {
-            let commands: Vec<String> = sweep.commands(g.cheapest).iter().map(ToString::to_string).collect();
-            let (scenario, seed) = (&g.cheapest.scenario, &g.cheapest.seed);
-            json!({ "fingerprint": g.fingerprint, "count": g.count, "scenario": scenario, "seed": seed, "commands": commands })
-        })
-        .collect();
-    let vacuous: Vec<Value> = sweep
+    });
+    let violations = sweep
+        .broken()
+        .into_iter()
+        .map(|count| json!({ "kind": count.kind, "runs": count.runs, "after": count.after }));
+    let missing_events = sweep
         .vacuous()
         .into_iter()
-        .map(|(s, e)| json!({ "scenario": s, "event": e }))
-        .collect();
+        .map(|(scenario, event)| json!({ "scenario": scenario, "event": event }));
+    let idle_checkers = sweep
+        .unjudged()
+        .into_iter()
+        .map(|(name, checker, runs)| json!({ "scenario": name, "checker": checker, "runs": runs }));
+    let failing_verbs = sweep
+        .unanswered()
+        .into_iter()
+        .map(|(scenario, verb, n)| json!({ "scenario": scenario, "verb": verb, "asked": n }));
+    let unfired_faults = sweep
+        .unfired_faults()
+        .into_iter()
+        .map(|(scenario, fault)| json!({ "scenario": scenario, "fault": fault }));
     let all = json!({
         "format": 1,
         "passed": sweep.passed(),
@@ -99,19 +136,27 @@ fn sweep(sweep: &Sweep) -> String {
         "records_digest": sweep.records_digest(),
         "rechecked": sweep.rechecked,
         "cut_short": sweep.cut_short,
-        "scenarios": scenarios,
-        "fingerprints": groups,
-        "broken": sweep.broken().into_iter().map(|b| json!({ "kind": b.kind, "runs": b.runs, "after": b.after })).collect::<Vec<_>>(),
+        "scenarios": Value::from_iter(scenarios),
+        "fingerprints": Value::from_iter(groups),
+        "broken": Value::from_iter(violations),
         "mute_canaries": sweep.mute_canaries().iter().map(|s| &s.scenario).collect::<Vec<_>>(),
-        "vacuous": vacuous,
+        "vacuous": Value::from_iter(missing_events),
         "promises": sweep.promises(),
-        "unjudged": sweep.unjudged().into_iter().map(|(s, checker, runs)| json!({ "scenario": s, "checker": checker, "runs": runs })).collect::<Vec<_>>(),
-        "unanswered": sweep.unanswered().into_iter().map(|(s, verb, n)| json!({ "scenario": s, "verb": verb, "asked": n })).collect::<Vec<_>>(),
-        "unfired": sweep.unfired_faults().into_iter().map(|(s, f)| json!({ "scenario": s, "fault": f })).collect::<Vec<_>>(),
+        "unjudged": Value::from_iter(idle_checkers),
+        "unanswered": Value::from_iter(failing_verbs),
+        "unfired": Value::from_iter(unfired_faults),
         "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
         "failures": sweep.failures(),
     });
     format!("{all}\n")
+}
+
+fn ids(calls: &[CallId]) -> Value {
+    calls.iter().map(|id| id.0).collect()
+}
+
+fn strings(values: &[impl ToString]) -> Value {
+    values.iter().map(ToString::to_string).collect()
 }
 
 fn ms(time: Duration) -> f64 {
@@ -155,7 +200,7 @@ fn by_model(by: &ByModel<'_>, object: &mut Value) {
     object["read_cpu_ms"] = ms(by.took.0).into();
     object["check_cpu_ms"] = ms(by.took.1).into();
     object["peak_mb"] = by.peak_mb.round().into();
-    // It may be ended before they are counted.
+    // The check may have been stopped before the calls were counted.
     if judged.keys > 0 {
         object["calls"] = judged.calls.into();
         object["keys"] = judged.keys.into();
@@ -167,7 +212,7 @@ fn by_model(by: &ByModel<'_>, object: &mut Value) {
     match &judged.verdict {
         Found::Linearizable(orders) if by.witness => {
             let orders = orders.iter().map(|(key, order)| {
-                json!({ "key": key.as_ref().map(ToString::to_string), "order": order.iter().map(|id| id.0).collect::<Vec<_>>() })
+                json!({ "key": key.as_ref().map(ToString::to_string), "order": ids(order) })
             });
             object["orders"] = orders.collect();
         }
@@ -180,14 +225,22 @@ fn by_model(by: &ByModel<'_>, object: &mut Value) {
 
 fn counterexample(why: &Counterexample) -> Value {
     json!({
-        "key": why.key.as_ref().map(ToString::to_string), "call": why.call.0, "states": why.states, "states_in_all": why.states_in_all,
-        "open": why.open.iter().map(|id| id.0).collect::<Vec<_>>(), "why": why.why,
-        "minimal": why.minimal.iter().map(|id| id.0).collect::<Vec<_>>(), "one_minimal": why.one_minimal, "whatever_became_of": why.relaxed,
-        "looked_at": why.looked_at.iter().map(ToString::to_string).collect::<Vec<_>>(), "surviving": why.surviving.iter().map(surviving).collect::<Vec<_>>(),
-        "about": why.about.iter().map(ToString::to_string).collect::<Vec<_>>(), "from": why.from,
+        "key": why.key.as_ref().map(ToString::to_string),
+        "call": why.call.0,
+        "states": why.states,
+        "states_in_all": why.states_in_all,
+        "open": ids(&why.open),
+        "why": why.why,
+        "minimal": ids(&why.minimal),
+        "one_minimal": why.one_minimal,
+        "whatever_became_of": why.relaxed,
+        "looked_at": strings(&why.looked_at),
+        "surviving": why.surviving.iter().map(surviving).collect::<Vec<_>>(),
+        "about": strings(&why.about),
+        "from": why.from,
     })
 }
 
 fn anomaly(found: &Anomaly) -> Value {
-    json!({ "kind": found.kind, "steps": found.steps, "calls": found.calls.iter().map(|id| id.0).collect::<Vec<_>>() })
+    json!({ "kind": found.kind, "steps": found.steps, "calls": ids(&found.calls) })
 }

@@ -1,6 +1,7 @@
-//! Writes JUnit XML for CI servers, with a suite for each scenario and a case for each seed.
+//! The `junit` format: JUnit XML for CI servers, with a suite for each scenario and a case for each
+//! seed.
 
-use super::{Format, Runs, WritesCheck};
+use super::{CheckWriter, Format, Runs};
 use crate::{
     CheckReport, CommandLine, Ending, Meaning, Problem, Record, Sweep,
     plain::{one_line, xml},
@@ -13,7 +14,7 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
     runs: Some(Runs::Together(sweep)),
     sweep: Some(sweep),
-    check: Some(WritesCheck {
+    check: Some(CheckWriter {
         head: None,
         rest: check,
         shows_calls: false,
@@ -24,19 +25,21 @@ pub(super) const FORMAT: Format = Format {
     )
 };
 
-/// No message is longer: some servers refuse large files.
+/// The maximum number of characters in a message. Some servers reject large files.
 const MESSAGE_MAX: usize = 4_000;
 
 fn cut(text: &str) -> String {
     text.chars().take(MESSAGE_MAX).collect()
 }
 
-/// A reason. No line of it begins as it likes: on a runner's standard output that might be a command.
+/// Formats a reason. Continuation lines get a prefix, so that a CI runner cannot take them for
+/// commands.
 fn reason(name: &str, why: &str) -> String {
     format!("{name}: {}\n", why.replace(['\r', '\n'], "\n  | "))
 }
 
-/// Above this many runs, each scenario's passing seeds share one case. GitLab rejects a report of more than 30 MB.
+/// Above this many runs, each scenario's passing seeds share one case. GitLab rejects a report of
+/// more than 30 MB.
 const LISTED_RUNS_MAX: usize = 10_000;
 
 /// Failures beyond this number share one case per scenario.
@@ -134,7 +137,7 @@ fn sweep(sweep: &Sweep) -> String {
             let time = Duration::from_millis(run.cpu_ms.into());
             let mut listed = match tally
                 .record(&seed)
-                .filter(|_| run.meaning == Meaning::Failed)
+                .filter(|_| run.test_result == Meaning::Failed)
             {
                 Some(_) if failures_left == 0 => {
                     unlisted += 1;
@@ -146,7 +149,7 @@ fn sweep(sweep: &Sweep) -> String {
                 }
                 None if lists_passes => {
                     let mut listed = case(name, format!("seed {seed}"), TestCaseStatus::success());
-                    if let Some(kept) = &run.kept {
+                    if let Some(kept) = &run.saved_dir {
                         listed.set_system_out(CommandLine::replay(kept.to_string()).to_string());
                     }
                     listed
@@ -188,24 +191,24 @@ fn sweep(sweep: &Sweep) -> String {
     text(&report)
 }
 
-/// A check as JUnit XML: a suite for the file, a case for each judge.
+/// Writes a check as JUnit XML, with a suite for the file and a case for each checker.
 fn check(check: &CheckReport<'_>) -> String {
     let file = one_line(&check.file, MESSAGE_MAX);
     let mut suite = TestSuite::new(file.clone());
     for finding in check.findings() {
-        let mut status = match finding.judgement {
+        let mut status = match finding.verdict {
             Judgement::Valid => TestCaseStatus::success(),
             Judgement::Unknown => TestCaseStatus::non_success(NonSuccessKind::Error),
             Judgement::Invalid => TestCaseStatus::non_success(NonSuccessKind::Failure),
         };
-        if finding.judgement != Judgement::Valid {
+        if finding.verdict != Judgement::Valid {
             let kind = finding.fingerprint();
             status
                 .set_type(kind.clone())
                 .set_message(kind)
-                .set_description(cut(&reason(&finding.judge, &finding.why)));
+                .set_description(cut(&reason(&finding.checker, &finding.why)));
         }
-        let mut case = TestCase::new(finding.judge, status);
+        let mut case = TestCase::new(finding.checker, status);
         case.set_classname(file.clone());
         if let crate::JudgedBy::Model(by) = &check.by
             && !by.judged.remarks.is_empty()
@@ -228,7 +231,7 @@ fn check(check: &CheckReport<'_>) -> String {
 fn text(report: &Report) -> String {
     let mut text = xml(&report
         .to_string()
-        .expect("a report in memory can be written"));
+        .expect("writing XML to memory cannot fail"));
     if !text.ends_with('\n') {
         text.push('\n');
     }

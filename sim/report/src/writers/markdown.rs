@@ -1,6 +1,6 @@
-//! `markdown`: a table of what failed, as a job's summary on GitHub has it.
+//! The `markdown` format: a table of failures for a GitHub Actions job summary.
 
-use super::{Format, Runs, WritesCheck};
+use super::{CheckWriter, Format, Runs};
 use crate::{
     CheckReport, JudgedBy, Sweep,
     plain::{one_line, printable},
@@ -10,18 +10,18 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
     runs: Some(Runs::Together(sweep)),
     sweep: Some(sweep),
-    check: Some(WritesCheck {
+    check: Some(CheckWriter {
         head: None,
         rest: check,
         shows_calls: false,
     }),
-    ..Format::new("markdown", "a table of what failed, for a job's summary")
+    ..Format::new("markdown", "a table of failures, for a CI job summary")
 };
 
-/// A job's summary may have 1 MiB.
+/// The maximum size of the summary in bytes, well below GitHub's limit of 1 MiB.
 const SUMMARY_MAX: usize = 256 << 10;
 
-/// The most characters of a reason.
+/// The maximum number of characters in a reason.
 const REASON_MAX: usize = 2_000;
 
 /// Shortens and escapes text for a cell of a table.
@@ -112,7 +112,7 @@ fn check(check: &CheckReport<'_>) -> String {
         check.judgement()
     );
     for finding in check.findings() {
-        let cells = [&finding.judge, finding.judgement.word(), &finding.why].map(cell);
+        let cells = [&finding.checker, finding.verdict.word(), &finding.why].map(cell);
         out.push_str(&format!("| {} |\n", cells.join(" | ")));
     }
     if let JudgedBy::Model(by) = &check.by {

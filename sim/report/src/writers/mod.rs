@@ -1,4 +1,5 @@
-//! The report formats: a file each, and a line of [`REGISTRY`]. `--format NAME` chooses from it, and what is kept of a run is written by it.
+//! The report formats. Each has its own module and an entry in [`REGISTRY`], which determines the
+//! values of `--format` and the files of a saved run.
 
 mod chrome_trace;
 mod edn;
@@ -24,7 +25,7 @@ use crate::{CheckReport, FailureSummary, Record, RunReport, Sweep};
 use squall_history::{Entry, NodeId};
 use std::{collections::BTreeSet, fmt};
 
-/// Every format. The first one is what is written when nobody asks for another.
+/// All report formats. The first one is the default.
 pub const REGISTRY: &[Format] = &[
     text::FORMAT,
     wide::FORMAT,
@@ -42,7 +43,7 @@ pub const REGISTRY: &[Format] = &[
     edn::FORMAT,
 ];
 
-/// What a report is about.
+/// The subject of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// One run.
@@ -51,12 +52,12 @@ pub enum Kind {
     Runs,
     /// A sweep.
     Sweep,
-    /// The check of a history that somebody recorded.
+    /// The check of a recorded history.
     Check,
 }
 
 impl Kind {
-    /// All of them.
+    /// All kinds of report.
     pub const ALL: &[Kind] = &[Kind::Run, Kind::Runs, Kind::Sweep, Kind::Check];
 }
 
@@ -71,58 +72,60 @@ impl fmt::Display for Kind {
     }
 }
 
-/// A report format: what it is called, and how it writes what it can write. All that it writes ends with the end of a line.
+/// A report format, with a writer for each kind of report that it supports. All output ends with a
+/// newline.
 #[derive(Clone, Copy)]
 pub struct Format {
-    /// Its name.
+    /// The name that `--format` accepts.
     pub name: &'static str,
-    /// What it is, in a few words.
+    /// A short description for help texts.
     pub about: &'static str,
-    /// Whether it is for people: sentences that stand beside it on standard output spoil nothing.
+    /// Whether the output is meant for human readers, so that other messages may share standard
+    /// output with it.
     pub for_people: bool,
-    /// Whether it shows the messages of a run that somebody listened to.
+    /// Whether the format shows the messages of a traced run.
     pub shows_messages: bool,
-    /// Whether it shows nothing else.
+    /// Whether the format shows only traced messages, and so requires tracing.
     pub needs_messages: bool,
     run: Option<fn(&RunReport, &[Entry]) -> String>,
     runs: Option<Runs>,
     sweep: Option<fn(&Sweep) -> String>,
-    check: Option<WritesCheck>,
-    kept: Kept,
+    check: Option<CheckWriter>,
+    saved_files: SavedFiles,
 }
 
-/// How many runs are written.
+/// A format's writer for many runs of one scenario.
 #[derive(Clone, Copy)]
 pub enum Runs {
-    /// Each by itself, when it has ended.
+    /// Writes each run as soon as it completes.
     Each(fn(&Record) -> String),
-    /// All of them, when the last one has ended.
+    /// Writes all runs after the last one completes.
     Together(fn(&Sweep) -> String),
 }
 
-/// How a check is written.
+/// A format's writers for the check of a recorded history.
 #[derive(Clone, Copy)]
-struct WritesCheck {
-    /// What can be told as soon as there is a verdict, before it is explained.
+struct CheckWriter {
+    /// Writes the part that is available as soon as there is a verdict, before it is explained.
     head: Option<fn(&CheckReport<'_>) -> String>,
-    /// What comes after that.
+    /// Writes the remainder.
     rest: fn(&CheckReport<'_>) -> String,
-    /// Whether it says what the calls of an order are; else their numbers are enough.
+    /// Whether the output describes the calls of a linearization, rather than only numbering them.
     shows_calls: bool,
 }
 
-/// Where a report stands in the directory of a run that is kept.
+/// The files that a format contributes to a saved run's directory.
 #[derive(Clone, Copy)]
-enum Kept {
-    /// Nowhere: it is written when it is asked for.
+enum SavedFiles {
+    /// None. The format is written only on request.
     No,
-    /// In a file of this name; what is in it.
+    /// One file, given as (name, description).
     As(&'static str, &'static str),
-    /// In a file for each node; what is in it.
+    /// One file for each node, given as (writer, description).
     EachNode(fn(&[Entry], NodeId) -> String, &'static str),
 }
 
-/// A format that cannot write what it is asked to.
+/// The error returned when a format does not support a kind of report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CannotWrite {
     name: &'static str,
@@ -144,26 +147,26 @@ impl fmt::Display for CannotWrite {
     }
 }
 
-/// Those that have an option of their own.
+/// The formats that have a dedicated command-line option.
 impl Format {
-    /// For people.
+    /// Text for a terminal.
     pub const TEXT: &'static Format = &text::FORMAT;
-    /// The same, with more columns.
+    /// Like [`Format::TEXT`], with more columns in a sweep's table.
     pub const WIDE: &'static Format = &wide::FORMAT;
-    /// For programs.
+    /// One JSON object per line.
     pub const JSON: &'static Format = &json::FORMAT;
-    /// For CI servers.
+    /// JUnit XML for CI servers.
     pub const JUNIT: &'static Format = &junit::FORMAT;
-    /// Annotations.
+    /// GitHub Actions annotations.
     pub const GITHUB: &'static Format = &github::FORMAT;
-    /// For a browser.
+    /// A self-contained HTML page.
     pub const HTML: &'static Format = &html::FORMAT;
-    /// For a job's summary.
+    /// Markdown for a CI job summary.
     pub const MARKDOWN: &'static Format = &markdown::FORMAT;
 }
 
 impl Format {
-    /// One that can write nothing yet.
+    /// Creates a format without any writers.
     const fn new(name: &'static str, about: &'static str) -> Format {
         let (for_people, shows_messages, needs_messages) = (false, false, false);
         Format {
@@ -176,23 +179,23 @@ impl Format {
             runs: None,
             sweep: None,
             check: None,
-            kept: Kept::No,
+            saved_files: SavedFiles::No,
         }
     }
 
-    /// The format of this name.
+    /// Looks up a format by name.
     pub fn named(name: &str) -> Option<&'static Format> {
         REGISTRY.iter().find(|format| format.name == name)
     }
 
-    /// Those that can write this.
+    /// Returns the formats that support `kind`.
     pub fn all_for(kind: Kind) -> impl Iterator<Item = &'static Format> {
         REGISTRY
             .iter()
             .filter(move |format| format.can_write(kind).is_ok())
     }
 
-    /// Whether it can write this; else, which formats can.
+    /// Checks that this format supports `kind`. The error lists the formats that do.
     pub fn can_write(&self, kind: Kind) -> Result<(), CannotWrite> {
         let can = match kind {
             Kind::Run => self.run.is_some(),
@@ -214,49 +217,52 @@ impl Format {
         }
     }
 
-    /// One run, and the history that was judged.
+    /// Renders one run, given its report and its history.
     pub fn run(&self, report: &RunReport, history: &[Entry]) -> Result<String, CannotWrite> {
         self.run
             .map(|write| write(report, history))
             .ok_or(self.cannot_write(Kind::Run))
     }
 
-    /// How it writes many runs.
+    /// Returns the writer for many runs of one scenario.
     pub fn runs(&self) -> Result<Runs, CannotWrite> {
         self.runs.ok_or(self.cannot_write(Kind::Runs))
     }
 
-    /// A sweep.
+    /// Renders a sweep.
     pub fn sweep(&self, sweep: &Sweep) -> Result<String, CannotWrite> {
         self.sweep
             .map(|write| write(sweep))
             .ok_or(self.cannot_write(Kind::Sweep))
     }
 
-    /// Of a check, what can be told before it is explained: it may be empty.
+    /// Renders the part of a check that is available before the verdict is explained. It may be
+    /// empty.
     pub fn check_head(&self, check: &CheckReport<'_>) -> Result<String, CannotWrite> {
         let writes = self.check.ok_or(self.cannot_write(Kind::Check))?;
         Ok(writes.head.map_or(String::new(), |head| head(check)))
     }
 
-    /// Of a check, what comes after the head.
+    /// Renders the part of a check that follows [`Format::check_head`].
     pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, CannotWrite> {
         self.check
             .map(|writes| (writes.rest)(check))
             .ok_or(self.cannot_write(Kind::Check))
     }
 
-    /// Whether it says, of a check, what the calls of an order are.
+    /// Returns whether this format describes the calls of a linearization, rather than only
+    /// numbering them.
     pub fn shows_calls(&self) -> bool {
         self.check.is_some_and(|writes| writes.shows_calls)
     }
 
-    /// Its file in the directory of a run that is kept, if it stands there, and what is in that.
+    /// Returns the name and description of this format's file in a saved run's directory, if it has
+    /// one.
     pub fn kept_as(&self) -> Option<(&'static str, &'static str)> {
-        match self.kept {
-            Kept::No => None,
-            Kept::As(file, what) => Some((file, what)),
-            Kept::EachNode(_, what) => Some(("nodes/n1.log", what)),
+        match self.saved_files {
+            SavedFiles::No => None,
+            SavedFiles::As(file, what) => Some((file, what)),
+            SavedFiles::EachNode(_, what) => Some(("nodes/n1.log", what)),
         }
     }
 }
@@ -278,36 +284,36 @@ pub fn kept_files_with(
 ) -> Vec<(String, String)> {
     let mut files = Vec::new();
     for format in REGISTRY {
-        match (format.kept, format.run) {
-            (Kept::As(file, _), _) if format.name == Format::HTML.name => {
+        match (format.saved_files, format.run) {
+            (SavedFiles::As(file, _), _) if format.name == Format::HTML.name => {
                 files.push((file.to_string(), run_page(report, history, summary)))
             }
-            (Kept::As(file, _), Some(write)) => {
+            (SavedFiles::As(file, _), Some(write)) => {
                 files.push((file.to_string(), write(report, history)))
             }
-            (Kept::EachNode(write, _), _) => {
+            (SavedFiles::EachNode(write, _), _) => {
                 files.extend(
                     nodes_of(report, history)
                         .into_iter()
                         .map(|id| (format!("nodes/{id}.log"), write(history, id))),
                 );
             }
-            (Kept::As(..), None) | (Kept::No, _) => {}
+            (SavedFiles::As(..), None) | (SavedFiles::No, _) => {}
         }
     }
     files
 }
 
-/// The nodes of a run: those that joined are nodes like any other.
+/// Returns the ids of all nodes of a run, including those that joined later.
 fn nodes_of(report: &RunReport, history: &[Entry]) -> BTreeSet<NodeId> {
-    let told = history.iter().filter_map(|e| {
+    let observed = history.iter().filter_map(|e| {
         if let squall_history::EntryKind::Node { node, .. } = e.what {
             Some(node.0)
         } else {
             None
         }
     });
-    (1..=told.max().unwrap_or(0).max(report.nodes))
+    (1..=observed.max().unwrap_or(0).max(report.nodes))
         .map(NodeId)
         .collect()
 }

@@ -1,13 +1,13 @@
-//! `nodes`: what each node did, line by line.
+//! The `nodes` format: a log of each node's observations and faults.
 
-use super::{Format, Kept, nodes_of};
+use super::{Format, SavedFiles, nodes_of};
 use crate::{RunReport, node_log::node_log};
 use squall_history::Entry;
 
 pub(super) const FORMAT: Format = Format {
     for_people: true,
     run: Some(write),
-    kept: Kept::EachNode(node_log, "one node's events and the faults that hit it"),
+    saved_files: SavedFiles::EachNode(node_log, "one node's events and the faults that hit it"),
     ..Format::new("nodes", "each node's events and the faults that hit it")
 };
 

@@ -1,8 +1,10 @@
-//! `shiviz`: what was said, with vector clocks, for ShiViz (bestchai.bitbucket.io/shiviz) and what else reads such logs: two lines for each
-//! event, which its own pattern `(?<event>.*)\n(?<host>\S*) (?<clock>{.*})` takes.
+//! The `shiviz` format: trace events with vector clocks, for ShiViz (bestchai.bitbucket.io/shiviz).
+//!
+//! Each event takes two lines, matching ShiViz's pattern `(?<event>.*)\n(?<host>\S*)
+//! (?<clock>{.*})`.
 
 use super::Format;
-use crate::{RunReport, plain::one_line, trace::in_short};
+use crate::{RunReport, plain::one_line, trace::describe_event};
 use squall_history::{Entry, SimTime};
 use squall_wire::To;
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
@@ -14,16 +16,16 @@ pub(super) const FORMAT: Format = Format {
     ..Format::new("shiviz", "messages and logs with vector clocks, for ShiViz")
 };
 
-/// How many events of each host led to one.
+/// A vector clock: the number of each host's events that happened before an event.
 type Clock = BTreeMap<String, u64>;
 
 fn write(report: &RunReport, _: &[Entry]) -> String {
-    // What is sent, and what arrives, in order. Nothing arrives when it is sent.
+    // Sends and receives, as (time, is a send, index). A receive is placed strictly after its send.
     let mut events: Vec<(SimTime, bool, usize)> = vec![];
-    for (i, told) in report.told.iter().enumerate() {
-        events.push((told.at, true, i));
-        if let (To::Host(_), Some(arrived)) = (told.to, told.arrived) {
-            events.push((arrived.max(told.at + Duration::from_nanos(1)), false, i));
+    for (i, event) in report.told.iter().enumerate() {
+        events.push((event.at, true, i));
+        if let (To::Host(_), Some(arrived)) = (event.to, event.arrived) {
+            events.push((arrived.max(event.at + Duration::from_nanos(1)), false, i));
         }
     }
     events.sort();
@@ -31,13 +33,16 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
         Default::default();
     let mut out = String::new();
     for (at, sends, i) in events {
-        let told = &report.told[i];
-        let (host, what) = match told.to {
+        let event = &report.told[i];
+        let (host, what) = match event.to {
             To::Host(to) if !sends => (
                 to.to_string(),
-                format!("receives {} {} from {}", told.about, told.text, told.from),
+                format!(
+                    "receives {} {} from {}",
+                    event.about, event.text, event.from
+                ),
             ),
-            _ => (told.from.to_string(), in_short(told)),
+            _ => (event.from.to_string(), describe_event(event)),
         };
         let clock = clocks.entry(host.clone()).or_default();
         if !sends {
@@ -47,12 +52,12 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
             }
         }
         *clock.entry(host.clone()).or_default() += 1;
-        if sends && told.arrived.is_some() {
+        if sends && event.arrived.is_some() {
             sent.insert(i, clock.clone());
         }
-        let json = serde_json::to_string(clock).expect("numbers by names");
+        let json = serde_json::to_string(clock).expect("vector clocks serialize to JSON");
         writeln!(out, "{at} {}\n{host} {json}", one_line(&what, 200))
-            .expect("a String takes whatever is written");
+            .expect("writing to a String cannot fail");
     }
     out
 }
@@ -66,9 +71,9 @@ mod tests {
     use squall_wire::Told;
 
     #[test]
-    fn whoever_has_an_answer_knows_what_led_to_it() {
+    fn receiver_merges_the_senders_clock() {
         let (client, node) = (Party::Client(ClientId(1)), Party::Node(NodeId(2)));
-        let told = |(from, to, at, arrived): (Party, To, u64, Option<u64>)| Told {
+        let event = |(from, to, at, arrived): (Party, To, u64, Option<u64>)| Told {
             at: SimTime(at),
             from,
             to,
@@ -87,7 +92,7 @@ mod tests {
         ];
         let text = write(
             &RunReport {
-                told: all.into_iter().map(told).collect(),
+                told: all.into_iter().map(event).collect(),
                 ..report(Verdict::Valid)
             },
             &[],

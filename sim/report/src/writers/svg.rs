@@ -1,4 +1,4 @@
-//! `svg`: the whole run as one picture, to be put into a pull request or a page.
+//! The `svg` format: the whole run as one image, for a pull request or a web page.
 
 use super::Format;
 use crate::{
@@ -20,19 +20,23 @@ pub(super) const FORMAT: Format = Format {
     )
 };
 
-/// How wide the names are, and a column of time; how high a lane is, and what stands above the first one. In the picture's own units.
+/// The width of the lane labels. All sizes are in SVG units.
 const NAMES: usize = 170;
+/// The width of one time column.
 const COLUMN: usize = 2;
+/// The height of one lane.
 const LANE: usize = 16;
+/// The height of the header above the first lane.
 const TOP: usize = 44;
 
-/// How many columns time has.
+/// The number of time columns.
 const COLUMNS: usize = 400;
 
 const FAULTS_MAX: usize = 40;
 
-/// What a lane's signs look like: colour, height, and what they mean. They differ in height, too, for those who see no colours.
-const SIGNS: [(char, &str, usize, &str); 9] = [
+/// The style of each lane symbol, as (symbol, colour, height, legend). The heights differ so that
+/// colour is not the only cue.
+const SYMBOLS: [(char, &str, usize, &str); 9] = [
     ('L', "#009e73", 12, "leader"),
     ('C', "#e6c200", 8, "candidate"),
     ('·', "#b8c4ce", 4, "running"),
@@ -48,20 +52,20 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
     xml(&picture(report, history).into_string()) + "\n"
 }
 
-/// What stands in a lane: from which column on, how many, which sign.
+/// Splits a lane into runs of equal symbols, as (first column, length, symbol). Blanks are omitted.
 fn marks(lane: &str) -> Vec<(usize, usize, char)> {
     let mut marks: Vec<(usize, usize, char)> = Vec::new();
-    for (column, sign) in lane.chars().enumerate() {
+    for (column, symbol) in lane.chars().enumerate() {
         match marks.last_mut() {
-            Some((_, many, same)) if *same == sign => *many += 1,
-            _ => marks.push((column, 1, sign)),
+            Some((_, many, same)) if *same == symbol => *many += 1,
+            _ => marks.push((column, 1, symbol)),
         }
     }
-    marks.retain(|(_, _, sign)| *sign != ' ');
+    marks.retain(|(_, _, symbol)| *symbol != ' ');
     marks
 }
 
-/// The picture, as an element of a page.
+/// Renders the run as an SVG element that a page can embed.
 pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
     let (first, last) = (
         SimTime(0),
@@ -87,13 +91,13 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
     let clients = client_lanes(history, last, COLUMNS)
         .into_iter()
         .map(|(client, lane)| (client.to_string(), lane));
-    let in_force = faults
+    let active = faults
         .iter()
         .take(FAULTS_MAX)
         .map(|(fault, _, from, to)| (one_line(fault, 26), band(*from, *to)));
-    let lanes: Vec<(String, String)> = nodes.chain(clients).chain(in_force).collect();
+    let lanes: Vec<(String, String)> = nodes.chain(clients).chain(active).collect();
     let more = faults.len().saturating_sub(FAULTS_MAX);
-    let broken: Vec<(usize, &Witness)> = report
+    let violations: Vec<(usize, &Witness)> = report
         .verdicts
         .iter()
         .filter_map(|(_, verdict)| {
@@ -114,11 +118,12 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
     let title = format!(
         "{}{}: {}",
         one_line(&report.scenario, 60),
-        one_line(&report.comma_seed(), 37),
+        one_line(&report.seed_suffix(), 37),
         report.verdict().word()
     );
     html! {
-        svg xmlns="http://www.w3.org/2000/svg" viewBox=(format!("0 0 {width} {}", lowest + 46)) role="img" aria-label=(title)
+        svg xmlns="http://www.w3.org/2000/svg" viewBox=(format!("0 0 {width} {}", lowest + 46))
+            role="img" aria-label=(title)
             font-family="system-ui, sans-serif" font-size="11" {
             rect width="100%" height="100%" fill="#ffffff" {}
             text x="6" y="16" font-size="13" font-weight="bold" fill="#111111" { (title) }
@@ -126,24 +131,33 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
             text x=(width - 10) y=(TOP - 10) fill="#444444" text-anchor="end" { (last) }
             @for (at, (name, lane)) in lanes.iter().enumerate() {
                 text x="6" y=(TOP + at * LANE + 12) fill="#111111" { (name) }
-                @for (column, many, sign) in marks(lane) {
-                    @if let Some((_, colour, height, _)) = SIGNS.iter().find(|(known, ..)| *known == sign) {
-                        rect x=(NAMES + column * COLUMN) y=(TOP + at * LANE + (LANE - height) / 2) width=(many * COLUMN) height=(height)
+                @for (column, many, symbol) in marks(lane) {
+                    @let style = SYMBOLS.iter().find(|(known, ..)| *known == symbol);
+                    @if let Some((_, colour, height, _)) = style {
+                        rect x=(NAMES + column * COLUMN) y=(TOP + at * LANE + (LANE - height) / 2)
+                            width=(many * COLUMN) height=(height)
                             fill=(colour) {}
                     }
                 }
             }
-            @for (x, witness) in &broken {
+            @for (x, witness) in &violations {
                 line x1=(x) x2=(x) y1=(TOP - 6) y2=(lowest) stroke="#c4420a" stroke-width="1.5" {
                     title { (one_line(&witness.summary, 300)) }
                 }
             }
-            @for (at, (_, colour, height, what)) in SIGNS.iter().enumerate() {
-                rect x=(6 + at * 105) y=(lowest + 12 + (LANE - height) / 2) width="10" height=(height) fill=(colour) {}
+            @for (at, (_, colour, height, what)) in SYMBOLS.iter().enumerate() {
+                rect x=(6 + at * 105) y=(lowest + 12 + (LANE - height) / 2) width="10"
+                    height=(height) fill=(colour) {}
                 text x=(20 + at * 105) y=(lowest + 24) fill="#444444" { (what) }
             }
-            @if !broken.is_empty() { text x="6" y=(lowest + 40) fill="#c4420a" { "A red line marks a violation." } }
-            @if more > 0 { text x=(width - 10) y=(lowest + 40) fill="#444444" text-anchor="end" { "and " (more) " more faults" } }
+            @if !violations.is_empty() {
+                text x="6" y=(lowest + 40) fill="#c4420a" { "A red line marks a violation." }
+            }
+            @if more > 0 {
+                text x=(width - 10) y=(lowest + 40) fill="#444444" text-anchor="end" {
+                    "and " (more) " more faults"
+                }
+            }
         }
     }
 }
@@ -153,13 +167,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_the_same_next_to_each_other_is_one_mark() {
+    fn adjacent_equal_symbols_form_one_mark() {
         assert_eq!(marks("··LLL x"), [(0, 2, '·'), (2, 3, 'L'), (6, 1, 'x')]);
         assert_eq!(marks("  "), []);
-        let known = |sign: char| SIGNS.iter().any(|(known, ..)| *known == sign);
+        let known = |symbol: char| SYMBOLS.iter().any(|(known, ..)| *known == symbol);
         assert!(
             "LC·x█?!─▓".chars().all(known),
-            "every sign of a lane has a look"
+            "every lane symbol has a style"
         );
     }
 }

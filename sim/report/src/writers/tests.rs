@@ -1,4 +1,4 @@
-//! Every format, whatever it writes.
+//! Tests that cover all report formats.
 
 use super::*;
 use crate::{ByModel, Ending, JudgedBy, Judging, Selected};
@@ -10,10 +10,11 @@ use squall_linear::{Found, Options, RawHistory, formats};
 use squall_wire::Told;
 use std::time::Duration;
 
-const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
+const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n\
+                       ::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
 
 pub(super) fn report(verdict: Verdict) -> RunReport {
-    let judging = Judging {
+    let plan = Judging {
         scenario: "s",
         seed: "7",
         nodes: 2,
@@ -39,7 +40,7 @@ pub(super) fn report(verdict: Verdict) -> RunReport {
     };
     RunReport {
         told: vec![log],
-        ..RunReport::of(&judging, judged, "d1")
+        ..RunReport::of(&plan, judged, "d1")
     }
 }
 
@@ -55,13 +56,13 @@ fn violation(why: &str) -> Verdict {
     }))
 }
 
-/// A third node joins two.
+/// Returns a history in which n3 appears, although the report has only two nodes.
 fn history() -> Vec<Entry> {
-    let entry = |t, node, saw| Entry {
+    let entry = |t, node, observation| Entry {
         t: SimTime(t),
         what: EntryKind::Node {
             node: NodeId(node),
-            saw,
+            saw: observation,
         },
     };
     let leads = Observation::Role {
@@ -101,13 +102,13 @@ fn checkers<'v>(file: &str, verdicts: &'v [(&'static str, Verdict)]) -> CheckRep
     }
 }
 
-/// A format's check, head and all; `None` when it writes none.
-fn checked(format: &Format, check: &CheckReport<'_>) -> Option<String> {
+/// Renders both parts of a check, or returns `None` if the format does not support checks.
+fn render_check(format: &Format, check: &CheckReport<'_>) -> Option<String> {
     Some(format.check_head(check).ok()? + &format.check_rest(check).ok()?)
 }
 
-/// Everything that a format writes, about strings like this.
-fn everything(format: &Format, text: &str) -> Vec<(Kind, String)> {
+/// Renders every kind of report that `format` supports, using `text` for the untrusted strings.
+fn render_all(format: &Format, text: &str) -> Vec<(Kind, String)> {
     let verdicts = [
         ("raft", violation(text)),
         ("watch", Verdict::Unknown(text.to_string())),
@@ -123,7 +124,10 @@ fn everything(format: &Format, text: &str) -> Vec<(Kind, String)> {
         ),
         (Kind::Runs, runs),
         (Kind::Sweep, format.sweep(&sweep(text)).ok()),
-        (Kind::Check, checked(format, &checkers(text, &verdicts))),
+        (
+            Kind::Check,
+            render_check(format, &checkers(text, &verdicts)),
+        ),
     ]
     .into_iter()
     .filter_map(|(kind, text)| Some((kind, text?)))
@@ -131,30 +135,34 @@ fn everything(format: &Format, text: &str) -> Vec<(Kind, String)> {
 }
 
 #[test]
-fn a_checker_that_had_nothing_to_judge_is_named_and_not_valid() {
-    let said = |format: &str| {
+fn lists_inapplicable_checkers_separately() {
+    let output = |format: &str| {
         Format::named(format)
             .unwrap()
             .run(&report(Verdict::Valid), &history())
             .unwrap()
     };
     assert!(
-        said("text").contains("not applicable to this run: lease\n"),
+        output("text").contains("not applicable to this run: lease\n"),
         "{}",
-        said("text")
+        output("text")
     );
     assert!(
-        said("verdicts").contains(r#""not_applicable": ["#),
+        output("verdicts").contains(r#""not_applicable": ["#),
         "{}",
-        said("verdicts")
+        output("verdicts")
     );
 }
 
 #[test]
-fn names_are_words_and_each_format_writes_what_it_says() {
+fn formats_have_unique_names_and_write_their_declared_kinds() {
     let mut names = BTreeSet::new();
     for format in REGISTRY {
-        assert!(names.insert(format.name), "{} is there twice", format.name);
+        assert!(
+            names.insert(format.name),
+            "{} is registered twice",
+            format.name
+        );
         assert!(
             !format.name.is_empty()
                 && format
@@ -171,15 +179,15 @@ fn names_are_words_and_each_format_writes_what_it_says() {
             format.about
         );
         assert_eq!(Format::named(format.name).unwrap().about, format.about);
-        let written = everything(format, "two leaders");
+        let written = render_all(format, "two leaders");
         assert!(!written.is_empty(), "{} writes nothing", format.name);
         let kinds: Vec<Kind> = written.iter().map(|(kind, _)| *kind).collect();
-        let says: Vec<Kind> = Kind::ALL
+        let declared: Vec<Kind> = Kind::ALL
             .iter()
             .copied()
             .filter(|kind| format.can_write(*kind).is_ok())
             .collect();
-        assert_eq!(kinds, says, "{}", format.name);
+        assert_eq!(kinds, declared, "{}", format.name);
         for (kind, text) in written {
             assert!(
                 text.ends_with('\n') && text.len() > 5,
@@ -187,7 +195,7 @@ fn names_are_words_and_each_format_writes_what_it_says() {
                 format.name
             );
         }
-        // Who asks for many runs may ask for one.
+        // A format that supports many runs must also support one.
         assert!(
             format.can_write(Kind::Runs).is_err() || format.can_write(Kind::Run).is_ok(),
             "{}",
@@ -198,33 +206,33 @@ fn names_are_words_and_each_format_writes_what_it_says() {
 }
 
 #[test]
-fn a_format_that_cannot_says_which_can() {
+fn unsupported_kind_error_lists_alternatives() {
     let wide = Format::named("wide").unwrap();
-    let said = wide
+    let output = wide
         .run(&report(Verdict::Valid), &[])
         .unwrap_err()
         .to_string();
     assert!(
-        said.starts_with("the format `wide` cannot write a run; use one of: text, json, junit, "),
-        "{said}"
+        output.starts_with("the format `wide` cannot write a run; use one of: text, json, junit, "),
+        "{output}"
     );
-    assert!(!said.contains("wide,"), "{said}");
-    assert_eq!(wide.can_write(Kind::Run).unwrap_err().to_string(), said);
-    let said = Format::named("timeline")
+    assert!(!output.contains("wide,"), "{output}");
+    assert_eq!(wide.can_write(Kind::Run).unwrap_err().to_string(), output);
+    let output = Format::named("timeline")
         .unwrap()
         .sweep(&sweep(""))
         .unwrap_err()
         .to_string();
     assert!(
-        said.contains("`timeline` cannot write a sweep; use one of: text, wide, json"),
-        "{said}"
+        output.contains("`timeline` cannot write a sweep; use one of: text, wide, json"),
+        "{output}"
     );
 }
 
 #[test]
-fn what_strangers_wrote_stays_text_in_every_format() {
+fn every_format_escapes_untrusted_text() {
     for format in REGISTRY {
-        for (kind, text) in everything(format, HOSTILE) {
+        for (kind, text) in render_all(format, HOSTILE) {
             let name = format.name;
             match name {
                 "json" | "chrome-trace" => {
@@ -235,7 +243,7 @@ fn what_strangers_wrote_stays_text_in_every_format() {
                         assert!(!text.contains(markup), "{name} of {kind}: {markup}: {text}");
                     }
                 }
-                // Its data and its script end once each, and nothing else does or begins.
+                // Only the data and script elements are closed, and no injected markup appears.
                 "html" => {
                     let scripts = if kind == Kind::Run { 2 } else { 0 };
                     assert_eq!(
@@ -266,7 +274,7 @@ fn what_strangers_wrote_stays_text_in_every_format() {
                         .count();
                     assert_eq!(text.lines().count(), commands, "{name} of {kind}: {text}");
                 }
-                // For people: nothing reaches the terminal, and no line is a runner's command.
+                // Text formats must contain no control characters and no CI workflow commands.
                 _ => {
                     assert!(
                         text.chars().all(|c| !c.is_control() || c == '\n'),
@@ -283,7 +291,7 @@ fn what_strangers_wrote_stays_text_in_every_format() {
 }
 
 #[test]
-fn what_is_kept_of_a_run_are_the_formats_that_say_so() {
+fn saved_run_has_each_declared_file() {
     let files = kept_files(&report(violation("two leaders")), &history());
     let file = |name: &str| {
         &files
@@ -318,7 +326,7 @@ fn what_is_kept_of_a_run_are_the_formats_that_say_so() {
         (&"raft/election-safety".into(), &1.into())
     );
     assert_eq!(verdict["checkers"]["raft"]["ops"], serde_json::json!([3]));
-    // The third one joined.
+    // n3 joined during the run, and also gets a log.
     assert!(
         file("nodes/n1.log").contains("is leader of term 4")
             && file("nodes/n3.log").contains("is down"),
@@ -350,7 +358,7 @@ fn what_is_kept_of_a_run_are_the_formats_that_say_so() {
 }
 
 #[test]
-fn a_page_has_the_run_in_it_and_runs_no_script_but_its_own() {
+fn page_embeds_the_run_and_allows_only_its_own_script() {
     let op = OpId(3);
     let invoke = EntryKind::Invoke {
         client: ClientId(2),
@@ -362,11 +370,11 @@ fn a_page_has_the_run_in_it_and_runs_no_script_but_its_own() {
         output: Untyped(serde_json::json!("a < b")).into(),
         position: None,
     };
-    let asks = EntryKind::Asks {
+    let target = EntryKind::Asks {
         client: ClientId(2),
         node: NodeId(1),
     };
-    let entries = [(1_000_000, invoke), (1_000_000, asks), (4_000_000, ok)];
+    let entries = [(1_000_000, invoke), (1_000_000, target), (4_000_000, ok)];
     let mut history = history();
     history.extend(entries.map(|(t, what)| Entry {
         t: SimTime(t),
@@ -396,12 +404,12 @@ fn a_page_has_the_run_in_it_and_runs_no_script_but_its_own() {
     );
     assert_eq!(data["broken"], serde_json::json!([[5, [0]]]));
     assert_eq!(data["nodes"]["1"], serde_json::json!([[1, "L", 4]]));
-    // The browser is told the hash of what stands there.
+    // The content security policy has the hashes of the embedded script and style.
     let between = |from: &str, to: &str| {
         page.rsplit(from)
             .next()
             .and_then(|rest| rest.split(to).next())
-            .expect("it is there")
+            .expect("the page has this element")
             .to_string()
     };
     for text in [
@@ -418,12 +426,12 @@ fn a_page_has_the_run_in_it_and_runs_no_script_but_its_own() {
     }
     assert!(
         !page.contains(" style=") && !page.contains("onclick"),
-        "the browser would refuse it"
+        "the content security policy forbids inline styles and handlers"
     );
 }
 
 #[test]
-fn what_came_before_a_violation_is_on_the_page_however_long_the_run_was() {
+fn page_of_long_run_keeps_events_before_the_violation() {
     let vote = |t| Entry {
         t: SimTime(t),
         what: EntryKind::Node {
@@ -435,7 +443,7 @@ fn what_came_before_a_violation_is_on_the_page_however_long_the_run_was() {
             },
         },
     };
-    // A vote each second; the violation is with the last one.
+    // There is one vote per second, and the violation coincides with the last.
     let history: Vec<Entry> = (1..=3_000).map(|n| vote(n * 1_000_000_000)).collect();
     let late = Witness {
         kind: "k",
@@ -445,16 +453,16 @@ fn what_came_before_a_violation_is_on_the_page_however_long_the_run_was() {
         ops: vec![],
         surviving: vec![],
     };
-    let told = crate::chart::chart(&report(Verdict::Invalid(Box::new(late))), &history).told;
+    let lines = crate::chart::chart(&report(Verdict::Invalid(Box::new(late))), &history).told;
     assert_eq!(
-        told.len(),
+        lines.len(),
         2_002,
-        "the first 2,000, a word about the rest, and the last one"
+        "expected the first 2,000 lines, a note about omissions, and the last line"
     );
     assert!(
-        told[2_000].2.contains("nodes' logs") && told[2_001].2.contains("term 3000"),
+        lines[2_000].2.contains("nodes' logs") && lines[2_001].2.contains("term 3000"),
         "{:?}",
-        &told[1_999..]
+        &lines[1_999..]
     );
 }
 
@@ -470,7 +478,7 @@ fn a_trace_has_a_track_for_each_node() {
         .iter()
         .find(|event| event["name"] == "leader, term 4")
         .expect("n1 leads");
-    // From 1 to 9 microseconds: to the end of the run.
+    // The span lasts from 1 µs to the end of the run at 9 µs.
     assert_eq!(
         (&leads["ph"], &leads["tid"], &leads["ts"], &leads["dur"]),
         (&"X".into(), &1.into(), &1.into(), &8.into())
@@ -516,7 +524,7 @@ fn one_run_is_a_suite_an_annotation_and_a_row() {
 }
 
 #[test]
-fn whatever_a_strict_reader_of_xml_refuses_is_not_in_what_is_written_for_one() {
+fn xml_formats_omit_forbidden_characters() {
     let odd: String = ('\0'..=' ')
         .chain("<&\"'>]]>\u{7f}\u{85}\u{2028}\u{d7ff}\u{e000}\u{fffe}\u{ffff}\u{10ffff}".chars())
         .collect();
@@ -538,16 +546,22 @@ fn whatever_a_strict_reader_of_xml_refuses_is_not_in_what_is_written_for_one() {
 }
 
 #[test]
-fn a_check_by_checkers_is_told_judge_by_judge_and_so_is_why_it_ended() {
+fn check_lists_each_checker_and_the_reason_for_stopping() {
     let verdicts = [
         ("raft", violation("two leaders")),
         ("watch", Verdict::Valid),
     ];
     let check = checkers("h.jsonl", &verdicts);
     assert_eq!(check.judgement(), Judgement::Invalid);
-    let of = |name: &str| checked(Format::named(name).unwrap(), &check).unwrap();
+    let of = |name: &str| render_check(Format::named(name).unwrap(), &check).unwrap();
     let text = of("text");
-    assert!(text.starts_with("INVALID  h.jsonl\n raft             invalid\n   at 0.000005s: two leaders\n   and more\n"), "{text}");
+    assert!(
+        text.starts_with(
+            "INVALID  h.jsonl\n raft             invalid\n   at 0.000005s: two leaders\n   and \
+             more\n"
+        ),
+        "{text}"
+    );
     assert!(text.ends_with("\n\ntoo late\n"), "{text}");
     let json: serde_json::Value = serde_json::from_str(&of("json")).unwrap();
     assert_eq!(
@@ -568,7 +582,8 @@ fn a_check_by_checkers_is_told_judge_by_judge_and_so_is_why_it_ended() {
     let lines = of("github");
     assert_eq!(
         lines,
-        "::error file=h.jsonl,title=raft/election-safety::two leaders\n::warning file=h.jsonl,title=the others/unknown::too late\n"
+        "::error file=h.jsonl,title=raft/election-safety::two leaders\n\
+         ::warning file=h.jsonl,title=the others/unknown::too late\n"
     );
     let page = of("markdown");
     assert!(
@@ -601,17 +616,20 @@ fn by_model<'h>(
 }
 
 #[test]
-fn a_check_by_a_model_says_what_it_found() {
-    let edn = "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0, :type :ok, :f :write, :value 1}\n\
-               {:process 1, :type :invoke, :f :read, :value nil}\n{:process 1, :type :ok, :f :read, :value 2}\n";
+fn model_check_reports_its_counterexample() {
+    let edn = "{:process 0, :type :invoke, :f :write, :value 1}\n\
+               {:process 0, :type :ok, :f :write, :value 1}\n\
+               {:process 1, :type :invoke, :f :read, :value nil}\n\
+               {:process 1, :type :ok, :f :read, :value 2}\n";
     let (_, history): (_, RawHistory) = formats::read(edn, Default::default()).unwrap();
     let model = squall_linear::MODELS
         .iter()
         .find(|m| m.name == "register")
         .unwrap();
     let judged = (model.judge)(&history, &mut Options::default()).unwrap();
-    let of =
-        |name: &str, check: &CheckReport<'_>| checked(Format::named(name).unwrap(), check).unwrap();
+    let of = |name: &str, check: &CheckReport<'_>| {
+        render_check(Format::named(name).unwrap(), check).unwrap()
+    };
     let check = by_model(&judged, true, Some(&history));
     let text = of("text", &check);
     assert!(
@@ -638,7 +656,7 @@ fn a_check_by_a_model_says_what_it_found() {
         of("github", &check)
             .starts_with("::error file=h.edn,title=register/no-order::call 2 cannot be linearized")
     );
-    // What was found of a history without an end is no verdict.
+    // A linearizable but truncated history is `unknown`.
     let judged = squall_linear::Judged {
         verdict: Found::Linearizable(vec![]),
         ..judged
@@ -657,18 +675,18 @@ fn a_run_fits_into_a_terminal() {
     let ops: Vec<OpId> = (1..=4).map(OpId).collect();
     let mut history = history();
     for (op, t) in ops.iter().zip(1..) {
-        let ask = EntryKind::Invoke {
+        let invoke = EntryKind::Invoke {
             client: ClientId(2),
             op: *op,
-            ask: Untyped("a question with many words in it".into()).into(),
+            ask: Untyped("a request with many words in it".into()).into(),
         };
         let ok = EntryKind::Ok {
             op: *op,
-            output: Untyped("an answer that is no shorter than its question".into()).into(),
+            output: Untyped("a response that is even longer than its request".into()).into(),
             position: None,
         };
         history.extend(
-            [(t * 1_000_000, ask), (t * 1_000_000 + 500_000, ok)].map(|(t, what)| Entry {
+            [(t * 1_000_000, invoke), (t * 1_000_000 + 500_000, ok)].map(|(t, what)| Entry {
                 t: SimTime(t),
                 what,
             }),
@@ -696,8 +714,8 @@ fn a_run_fits_into_a_terminal() {
 }
 
 #[test]
-fn the_order_that_is_left_is_drawn_through_the_operations() {
-    let ask = |op, text: &str| EntryKind::Invoke {
+fn page_draws_the_surviving_order() {
+    let invoke = |op, text: &str| EntryKind::Invoke {
         client: ClientId(op as u32),
         op: OpId(op),
         ask: Untyped(text.into()).into(),
@@ -708,11 +726,11 @@ fn the_order_that_is_left_is_drawn_through_the_operations() {
         position: None,
     };
     let happened = [
-        ask(1, "add 1"),
-        ask(2, "add 2"),
+        invoke(1, "add 1"),
+        invoke(2, "add 2"),
         ok(2, "done"),
         ok(1, "done"),
-        ask(3, "look"),
+        invoke(3, "look"),
         ok(3, "nothing"),
     ];
     let history: Vec<Entry> = (0..)
@@ -728,7 +746,7 @@ fn the_order_that_is_left_is_drawn_through_the_operations() {
         leaves: "both <b>".into(),
     }];
     let (summary, ops) = (
-        "nobody saw them".to_string(),
+        "the read missed both additions".to_string(),
         vec![OpId(1), OpId(2), OpId(3)],
     );
     let witness = Witness {
@@ -748,12 +766,12 @@ fn the_order_that_is_left_is_drawn_through_the_operations() {
         .split("<figure>")
         .nth(1)
         .and_then(|rest| rest.split("</figure>").next())
-        .expect("there is one");
+        .expect("the page has a figure");
     assert!(
         figure.contains("leaves <code>both &lt;b&gt;</code>"),
         "{figure}"
     );
-    // The second one happened first; and the last one nowhere.
+    // op2 is linearized first, and op3 cannot be linearized.
     let heights: Vec<&str> = figure
         .split("cy=\"")
         .skip(1)
@@ -771,7 +789,7 @@ fn the_order_that_is_left_is_drawn_through_the_operations() {
 }
 
 #[test]
-fn a_plan_that_was_written_by_hand_has_no_seed_and_nothing_is_said_of_one() {
+fn omits_the_seed_of_a_handwritten_plan() {
     let by_hand = RunReport {
         seed: String::new(),
         ..report(Verdict::Valid)

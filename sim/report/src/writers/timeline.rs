@@ -1,4 +1,5 @@
-//! `timeline`: the whole run on a page: who led, who was down, what each client got, which faults were in force.
+//! The `timeline` format: node states, client outcomes and active faults over the whole run, as
+//! text.
 //!
 //! ```text
 //!                0s                                                                 15.2s
@@ -7,7 +8,7 @@
 //!   partition-1        ████████
 //! ```
 
-use super::{Format, Kept};
+use super::{Format, SavedFiles};
 use crate::{
     RunReport,
     bands::draw_bands,
@@ -20,7 +21,7 @@ use std::fmt::Write as _;
 pub(super) const FORMAT: Format = Format {
     for_people: true,
     run: Some(write),
-    kept: Kept::As("timeline.txt", ABOUT),
+    saved_files: SavedFiles::As("timeline.txt", ABOUT),
     ..Format::new("timeline", ABOUT)
 };
 
@@ -31,7 +32,7 @@ const COLUMNS: usize = 84;
 const FAULTS_MAX: usize = 60;
 const LEADERS_MAX: usize = 100;
 
-/// Lanes of nodes, clients and faults over the whole run, and the leaders with their terms.
+/// Draws the lanes of nodes, clients and faults, followed by the leaders and their terms.
 fn write(_: &RunReport, history: &[Entry]) -> String {
     let (first, last) = (SimTime(0), history.last().map_or(SimTime(1), |e| e.t));
     let mut lanes = Lanes::new(NAMES, COLUMNS);
@@ -44,7 +45,7 @@ fn write(_: &RunReport, history: &[Entry]) -> String {
     }
     draw_bands(&mut lanes, history, (first, last), FAULTS_MAX, 60);
     let mut out = lanes.text();
-    let infallible = "a String takes whatever is written";
+    let infallible = "writing to a String cannot fail";
     writeln!(
         out,
         "\n  L leader  · running  x down     █ ok  ? unknown  ! failed  ─ pending"

@@ -1,6 +1,6 @@
-//! `verdicts`: what each checker found, whole, as JSON in many lines.
+//! The `verdicts` format: each checker's verdict and full witness, as pretty-printed JSON.
 
-use super::{Format, Kept, json::verdict_json};
+use super::{Format, SavedFiles, json::verdict_json};
 use crate::{RunReport, cause, fingerprint};
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
@@ -8,19 +8,19 @@ use squall_judge::Verdict;
 
 pub(super) const FORMAT: Format = Format {
     run: Some(write),
-    kept: Kept::As("verdict.json", "each checker's verdict, with its witness"),
+    saved_files: SavedFiles::As("verdict.json", "each checker's verdict, with its witness"),
     ..Format::new(
         "verdicts",
         "each checker's verdict with its witness, as JSON",
     )
 };
 
-/// The version of what is written.
+/// The version of this format.
 const VERSION: u64 = 1;
 
 fn write(report: &RunReport, _: &[Entry]) -> String {
-    let told = |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(verdict));
-    let checkers: Map<String, Value> = report.verdicts.iter().map(told).collect();
+    let entry = |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(verdict));
+    let checkers: Map<String, Value> = report.verdicts.iter().map(entry).collect();
     let fingerprint = cause::extend(fingerprint(&report.verdicts), &report.verdicts);
     let all = json!({
         "format": VERSION,

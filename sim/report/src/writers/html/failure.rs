@@ -1,15 +1,17 @@
-//! The part of a page that explains one failure: the rule, the violation, the faults, the story and the commands.
+//! The part of a page that explains one failure: the rule, the violation, the faults, the story and
+//! the commands.
 
 use crate::{
     CommandLine, Ending, Group, Record, Sweep,
     diagnosis::Diagnosis,
-    narrative::{Line, LineKind, seconds},
+    narrative::{LineKind, StoryLine, seconds},
     plain::{count, flat, one_line, printable},
 };
 use maud::{Markup, html};
 use squall_history::SimTime;
 
-/// A longer violation is shortened in the story, because the page also has it in full.
+/// The maximum number of characters in a line of the story. The page also shows the violation in
+/// full.
 const STORY_TEXT_MAX: usize = 220;
 
 /// Returns the link from a sweep's page to a file of a saved run, which is in `SCENARIO/SEED`.
@@ -30,8 +32,8 @@ pub(super) fn link(kept: Option<&str>, file: &str) -> Option<String> {
 }
 
 /// Renders a story as a table.
-pub(super) fn story(lines: &[Line]) -> Markup {
-    let class = |line: &Line| match line.kind {
+pub(super) fn story(lines: &[StoryLine]) -> Markup {
+    let class = |line: &StoryLine| match line.kind {
         LineKind::Context => "context",
         LineKind::Fault => "fault",
         LineKind::Witness => "witness",
@@ -48,7 +50,7 @@ pub(super) fn story(lines: &[Line]) -> Markup {
     }
 }
 
-/// Says what went wrong in a run that has no violation.
+/// Describes what went wrong in a run that has no violation.
 pub(super) fn ending(record: &Record) -> &'static str {
     match record.verdict {
         _ if record.group() == "harness/unsupported" => {
@@ -70,7 +72,8 @@ fn faults(diagnosis: &Diagnosis<'_>) -> Markup {
     html! {
         @if needs_none { p class="trigger" { (diagnosis.faults_note()) } }
         @for (rank, fault) in faults.iter().enumerate() {
-            p class=(if !needs_none && (rank == 0 || diagnosis.is_shrunk) { "trigger" } else { "runner-up" }) {
+            @let is_trigger = !needs_none && (rank == 0 || diagnosis.is_shrunk);
+            p class=(if is_trigger { "trigger" } else { "runner-up" }) {
                 b { (flat(&fault.kind)) } ": " (flat(&fault.text)) " "
                 small { (flat(&fault.id)) ", " (fault.period()) }
             }
@@ -91,22 +94,36 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &Group<'_>) -> Mark
     let shrink = kept
         .filter(|_| diagnosis.plan.is_none() && record.verdict == Ending::Invalid)
         .map(|kept| CommandLine::new("shrink").path(kept));
-    let others = sweep.other_violations(group);
+    let shrunk_page = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk);
+let others: Vec<String> = sweep.other_violations(group).iter().map(|(kind, runs)| format!("{} ({})", flat(kind), count(*runs, "run"))).collect();
     html! {
         section class="failure" id=(format!("failure-{}", position + 1)) {
             h2 {
                 code { (flat(&group.fingerprint)) } " "
-                small { (count(group.count, "run")) ", such as " @if let Some(page) = &page { a href=(page) { (example) } } @else { (example) } }
+                small {
+                    (count(group.count, "run")) ", such as "
+                    @if let Some(page) = &page { a href=(page) { (example) } } @else { (example) }
+                }
             }
             div class="columns" {
                 dl {
                     @if let Some(violation) = diagnosis.violation {
-                        @if let Some(rule) = &violation.rule { dt { "Rule broken" } dd class="rule" { (flat(rule)) } }
+                        @if let Some(rule) = &violation.rule {
+                            dt { "Rule broken" } dd class="rule" { (flat(rule)) }
+                        }
                         dt { "Violation" } dd { strong { (flat(&violation.summary)) } }
-                        dt { @if diagnosis.is_shrunk || violation.faults == 0 { "Trigger" } @else { "Likely trigger" } }
+                        dt {
+                            @if diagnosis.is_shrunk || violation.faults == 0 {
+                                "Trigger"
+                            } @else {
+                                "Likely trigger"
+                            }
+                        }
                         dd {
                             (faults(&diagnosis))
-                            @if let Some(correlation) = sweep.correlation(group) { p class="note" { (flat(&correlation.to_string())) "." } }
+                            @if let Some(correlation) = sweep.correlation(group) {
+                                p class="note" { (flat(&correlation.to_string())) "." }
+                            }
                         }
                     } @else {
                         dt { "Problem" } dd class="rule" { (ending(record)) }
@@ -114,21 +131,33 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &Group<'_>) -> Mark
                     }
                     @if let Some(plan) = diagnosis.plan {
                         dt { "Shrunk plan" }
-                        dd { details { summary { "plan.min.yaml" } pre tabindex="0" { (printable(plan)) } } }
+                        dd {
+                            details {
+                                summary { "plan.min.yaml" } pre tabindex="0" { (printable(plan)) }
+                            }
+                        }
                     }
                     dt { "Reproduce" }
-                    dd { @for command in shrunk.into_iter().chain(sweep.commands(record)) { p class="command" { code { (command) } } } }
-                    @if let Some(command) = shrink { dt { "Shrink" } dd { p class="command" { code { (command) } } } }
+                    dd {
+                        @for command in shrunk.into_iter().chain(sweep.commands(record)) {
+                            p class="command" { code { (command) } }
+                        }
+                    }
+                    @if let Some(command) = shrink {
+                        dt { "Shrink" } dd { p class="command" { code { (command) } } }
+                    }
                     @if !others.is_empty() {
                         dt { "Also violated" }
-                        dd class="note" { (others.iter().map(|(kind, runs)| format!("{} ({})", flat(kind), count(*runs, "run"))).collect::<Vec<_>>().join(", ")) }
+                        dd class="note" { (others.join(", ")) }
                     }
                 }
                 @if let Some(violation) = diagnosis.violation {
                     div {
                         h3 {
                             "What happened"
-                            @if let Some(small) = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk) { " in " a href=(small) { "the shrunk run" } }
+                            @if let Some(url) = &shrunk_page {
+                                " in " a href=(url) { "the shrunk run" }
+                            }
                         }
                         (story(&violation.story))
                     }

@@ -1,19 +1,20 @@
-//! All nights on a page: every finding over time, and how what matters has changed.
+//! The page for nightly runs, which shows each finding and several metrics over time.
 
-use super::{day, page};
+use super::{format_date, page};
 use crate::{Finding, Known, Night, NightHistory, findings, nights::covers, plain::printable};
 use maud::{Markup, html};
 
-/// So many nights are drawn.
+/// The maximum number of nightly runs that are drawn.
 const NIGHTS_MAX: usize = 60;
 
-/// How wide a night is.
-const NIGHT: usize = 9;
+/// The width of one nightly run in a chart, in pixels.
+const NIGHTLY_RUN_WIDTH: usize = 9;
 
-/// A scenario that has not run in so many nights is told of in grey.
-const STALE: usize = 3;
+/// A finding is greyed out if its scenario was absent from this many of the latest nightly runs.
+const STALE_AFTER: usize = 3;
 
-/// The night's part in a finding: how many runs failed by it; `None`: its scenario did not run.
+/// Returns the number of runs in `night` that failed with this finding, or `None` if its scenario
+/// did not run.
 fn failed(night: &Night, finding: &Finding<'_>) -> Option<u64> {
     let last = finding.last;
     night
@@ -28,38 +29,16 @@ fn failed(night: &Night, finding: &Finding<'_>) -> Option<u64> {
 
 fn over_time(nights: &[Night], finding: &Finding<'_>) -> Markup {
     html! {
-        svg width=(nights.len() * NIGHT) height="10" role="img" aria-label="Failures by night" {
+        svg width=(nights.len() * NIGHTLY_RUN_WIDTH) height="10" role="img"
+            aria-label="Failures by nightly run" {
             @for (at, night) in nights.iter().enumerate() {
                 @if let Some(failed) = failed(night, finding) {
                     @let (class, height) = if failed > 0 { ("failed", 9) } else { ("met", 3) };
-                    rect class=(class) x=(at * NIGHT) y=(10 - height) width=(NIGHT - 1) height=(height) {
-                        title { (day(night.at)) ", commit " (printable(&night.commit)) ": " (failed) " runs" }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn all(history: &NightHistory, nights: &[Night], findings: &[Finding<'_>]) -> Markup {
-    html! {
-        table {
-            thead { tr { th { "finding" } th { "scenario" } th { "status" } th { "runs" } th { "first, last seen" } th { "nights" } th { "reproduce" } } }
-            tbody {
-                @for finding in findings {
-                    @let recent = &nights[nights.len().saturating_sub(STALE)..];
-                    @let stale = !recent.iter().any(|night| night.scenarios.contains_key(&finding.last.scenario));
-                    tr class=(if stale || !finding.status.is_seen() { "later" } else { "" }) {
-                        td { code { (printable(&finding.last.fingerprint)) } br; (printable(&finding.last.why)) }
-                        td { (printable(&finding.last.scenario)) @if stale { " (has not run recently)" } }
-                        td { @if finding.status.is_seen() { strong { (finding.status.word()) } } @else { (finding.status.word()) }
-                            @if let Some(known) = finding.known { br; "known: " (printable(&known.link)) } }
-                        td { (finding.count) }
-                        td { (seen(finding.nights.0)) @if finding.nights.0.at != finding.nights.1.at { br; (seen(finding.nights.1)) } }
-                        td { (over_time(nights, finding)) }
-                        td {
-                            code { (history.command(finding).to_string()) }
-                            @if let Some((run, sweep)) = links(finding) { br; a href=(run) { "run" } ", " a href=(sweep) { "sweep" } }
+                    rect class=(class) x=(at * NIGHTLY_RUN_WIDTH) y=(10 - height)
+                        width=(NIGHTLY_RUN_WIDTH - 1) height=(height) {
+                        title {
+                            (format_date(night.at)) ", commit " (printable(&night.commit)) ": "
+                            (failed) " runs"
                         }
                     }
                 }
@@ -68,15 +47,72 @@ fn all(history: &NightHistory, nights: &[Night], findings: &[Finding<'_>]) -> Ma
     }
 }
 
-fn seen(night: &Night) -> Markup {
-    html! { (day(night.at)) ", " code { (short(&night.commit)) } }
+fn findings_table(history: &NightHistory, nights: &[Night], findings: &[Finding<'_>]) -> Markup {
+    html! {
+        table {
+            thead {
+                tr {
+                    th { "finding" }
+                    th { "scenario" }
+                    th { "status" }
+                    th { "runs" }
+                    th { "first, last seen" }
+                    th { "history" }
+                    th { "reproduce" }
+                }
+            }
+            tbody {
+                @for finding in findings {
+                    @let recent = &nights[nights.len().saturating_sub(STALE_AFTER)..];
+                    @let scenario = &finding.last.scenario;
+                    @let stale = !recent.iter().any(|night| night.scenarios.contains_key(scenario));
+                    tr class=(if stale || !finding.status.is_seen() { "later" } else { "" }) {
+                        td {
+                            code { (printable(&finding.last.fingerprint)) }
+                            br;
+                            (printable(&finding.last.why))
+                        }
+                        td {
+                            (printable(&finding.last.scenario))
+                            @if stale { " (has not run recently)" }
+                        }
+                        td {
+                            @let status = finding.status.word();
+                            @if finding.status.is_seen() { strong { (status) } } @else { (status) }
+                            @if let Some(known) = finding.known {
+                                br; "known: " (printable(&known.link))
+                            }
+                        }
+                        td { (finding.count) }
+                        td {
+                            (date_and_commit(finding.nights.0))
+                            @if finding.nights.0.at != finding.nights.1.at {
+                                br; (date_and_commit(finding.nights.1))
+                            }
+                        }
+                        td { (over_time(nights, finding)) }
+                        td {
+                            code { (history.command(finding).to_string()) }
+                            @if let Some((run, sweep)) = links(finding) {
+                                br; a href=(run) { "run" } ", " a href=(sweep) { "sweep" }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
 }
 
-/// The page of the run that was kept, and that of its sweep, from where the history stands.
+fn date_and_commit(night: &Night) -> Markup {
+    html! { (format_date(night.at)) ", " code { (short(&night.commit)) } }
+}
+
+/// Returns the links to the pages of the saved run and its sweep, relative to the history file.
 fn links(finding: &Finding<'_>) -> Option<(String, String)> {
     let kept = finding.last.kept.as_deref()?;
     let sweep = kept.rsplitn(3, '/').nth(2)?;
-    // An address of another kind would be one that somebody else chose.
+    // The path is untrusted, so reject anything that could be a URL with a scheme.
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+ ".contains(c);
     kept.chars().all(is_plain).then(|| {
         (
@@ -90,7 +126,7 @@ fn short(commit: &str) -> String {
     printable(commit.get(..10).unwrap_or(commit))
 }
 
-/// A line over the nights, from 0 to its highest value.
+/// Renders a table row with a line chart of `values`, scaled from 0 to their maximum.
 fn trend(name: &str, values: &[f64]) -> Markup {
     let highest = values.iter().copied().fold(0.0, f64::max);
     let point = |(at, value): (usize, &f64)| {
@@ -99,11 +135,11 @@ fn trend(name: &str, values: &[f64]) -> Markup {
         } else {
             38.0
         };
-        format!("{},{y:.1}", at * NIGHT + NIGHT / 2)
+        format!("{},{y:.1}", at * NIGHTLY_RUN_WIDTH + NIGHTLY_RUN_WIDTH / 2)
     };
     let points: Vec<String> = values.iter().enumerate().map(point).collect();
     let last = values.last().copied().unwrap_or(0.0);
-    let told = |value: f64| {
+    let format_value = |value: f64| {
         if value >= 100.0 || value.fract() == 0.0 {
             format!("{value:.0}")
         } else {
@@ -113,9 +149,13 @@ fn trend(name: &str, values: &[f64]) -> Markup {
     html! {
         tr {
             td { (name) }
-            td class="when" { (told(last)) }
-            td class="when" { (told(highest)) }
-            td { svg width=(values.len().max(2) * NIGHT) height="40" aria-hidden="true" { polyline class="trend" points=(points.join(" ")) {} } }
+            td class="when" { (format_value(last)) }
+            td class="when" { (format_value(highest)) }
+            td {
+                svg width=(values.len().max(2) * NIGHTLY_RUN_WIDTH) height="40" aria-hidden="true" {
+                    polyline class="trend" points=(points.join(" ")) {}
+                }
+            }
         }
     }
 }
@@ -128,7 +168,8 @@ impl NightHistory {
     }
 }
 
-/// Renders sorted nights as an HTML page. Prefer [`NightHistory::page`], whose commands include each sweep's options.
+/// Renders sorted nightly runs as an HTML page. Prefer [`NightHistory::page`], whose commands
+/// include each sweep's options.
 pub fn nights(nights: &[Night], known: &[Known], now: u64) -> String {
     render(&NightHistory::default(), nights, known, now)
 }
@@ -175,10 +216,18 @@ fn render(history: &NightHistory, nights: &[Night], known: &[Known], now: u64) -
     let body = html! {
         header {
             h1 { "Nightly runs" }
-            p { "Nights: " (nights.len()) ". Findings: " (findings.len()) ", of which " (open) " were seen in the last night." }
+            p {
+                "Nightly runs: " (nights.len()) ". Findings: " (findings.len()) ", of which " (open)
+                " occurred in the latest one."
+            }
         }
         main {
-            section { h2 { "Findings" } div class="wide" tabindex="0" role="region" aria-label="Findings" { (all(history, shown, &findings)) } }
+            section {
+                h2 { "Findings" }
+                div class="wide" tabindex="0" role="region" aria-label="Findings" {
+                    (findings_table(history, shown, &findings))
+                }
+            }
             section {
                 h2 { "Trends" }
                 table {
@@ -188,5 +237,5 @@ fn render(history: &NightHistory, nights: &[Night], known: &[Known], now: u64) -
             }
         }
     };
-    page("Squall: nights", "'none'", &body)
+    page("Squall: nightly runs", "'none'", &body)
 }

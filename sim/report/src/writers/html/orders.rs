@@ -1,4 +1,5 @@
-//! The operations of a violation as a picture: when each was open, and the orders that are left until the answer that fits none of them.
+//! Draws a linearizability violation: the interval of each operation, and the orders that explain
+//! every response except the last.
 
 use crate::plain::one_line;
 use maud::{Markup, html};
@@ -8,24 +9,27 @@ use squall_judge::Witness;
 use squall_linear::Surviving;
 use std::collections::BTreeMap;
 
-/// How wide a moment is, how high an operation, and how wide what is written beside them. In the picture's own units.
-const MOMENT: f64 = 46.0;
-const ROW: usize = 24;
-const NAMES: usize = 300;
+/// The width of one logical time step, in SVG units.
+const STEP_WIDTH: f64 = 46.0;
+/// The height of one operation's row, in SVG units.
+const ROW_HEIGHT: usize = 24;
+/// The width of the labels, in SVG units.
+const LABEL_WIDTH: usize = 300;
 
-/// No more orders are drawn.
+/// The maximum number of orders that are drawn.
 const DRAWN_MAX: usize = 4;
 
-/// Of more operations than these nobody could follow the line.
+/// The maximum number of operations in a diagram. A larger one would be unreadable.
 const OPS_MAX: usize = 24;
 
-/// Each order that is left, as a line through the operations; nothing where their order was not looked for.
+/// Draws each of the witness's partial orders as a line through the operations. Draws nothing if it
+/// has none.
 pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
-    // What an order needs may be of unknown outcome, and then it proves nothing by itself.
+    // An order may include operations with an unknown outcome that the witness does not list.
     let in_orders = witness
         .surviving
         .iter()
-        .flat_map(|left| &left.order)
+        .flat_map(|surviving| &surviving.order)
         .map(|id| OpId(id.0));
     let wanted: LookupSet<OpId> = witness.ops.iter().copied().chain(in_orders).collect();
     let ops: Vec<&CompletedOp> = ops.iter().filter(|op| wanted.contains(&op.id)).collect();
@@ -34,22 +38,29 @@ pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
     }
     let more = witness.surviving.len().saturating_sub(DRAWN_MAX);
     html! {
-        @for (at, left) in witness.surviving.iter().take(DRAWN_MAX).enumerate() {
+        @for (at, surviving) in witness.surviving.iter().take(DRAWN_MAX).enumerate() {
             figure {
                 figcaption {
-                    "An order that explains every response but the last leaves " code { (one_line(&left.leaves, 80)) }
-                    @if witness.surviving.len() > 1 { " (" (at + 1) " of " (witness.surviving.len()) " possible states)" }
+                    "An order that explains every response but the last leaves "
+                    code { (one_line(&surviving.leaves, 80)) }
+                    @if witness.surviving.len() > 1 {
+                        " (" (at + 1) " of " (witness.surviving.len()) " possible states)"
+                    }
                     ", where the last response is impossible."
                 }
-                div class="wide" tabindex="0" role="region" aria-label=(format!("Order {}", at + 1)) { (picture(&ops, left)) }
+                div class="wide" tabindex="0" role="region"
+                    aria-label=(format!("Order {}", at + 1)) {
+                    (picture(&ops, surviving))
+                }
             }
         }
         @if more > 0 { p class="detail" { "and " (more) " more orders in verdict.json" } }
     }
 }
 
-/// Where each operation happened: as early as it can have in this order. Time is told by what came before what: each invocation and each
-/// answer is one moment.
+/// Returns the row and the earliest possible linearization point of each operation in `order`.
+///
+/// Time is logical: each invocation and each response is one step.
 fn points(
     ops: &[&CompletedOp],
     order: &[OpId],
@@ -65,7 +76,7 @@ fn points(
     order.iter().filter_map(place).collect()
 }
 
-fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
+fn picture(ops: &[&CompletedOp], surviving: &Surviving) -> Markup {
     let ends = |op: &&CompletedOp| {
         [
             Some(op.invoked_at),
@@ -82,10 +93,10 @@ fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
         .values_mut()
         .enumerate()
         .for_each(|(at, moment)| *moment = at);
-    let order: Vec<OpId> = left.order.iter().map(|id| OpId(id.0)).collect();
+    let order: Vec<OpId> = surviving.order.iter().map(|id| OpId(id.0)).collect();
     let points = points(ops, &order, &moments);
-    let x = |moment: f64| NAMES as f64 + moment * MOMENT;
-    let y = |row: usize| row * ROW + ROW / 2;
+    let x = |moment: f64| LABEL_WIDTH as f64 + moment * STEP_WIDTH;
+    let y = |row: usize| row * ROW_HEIGHT + ROW_HEIGHT / 2;
     let width = x(moments.len() as f64) as usize;
     let line: Vec<String> = points
         .iter()
@@ -97,24 +108,35 @@ fn picture(ops: &[&CompletedOp], left: &Surviving) -> Markup {
         .max_by_key(|op| op.ended_at)
         .map(|op| op.id);
     html! {
-        svg class="order" viewBox=(format!("0 0 {width} {}", ops.len() * ROW)) width=(width) role="img" aria-label=(told(ops, &order)) {
+        svg class="order" viewBox=(format!("0 0 {width} {}", ops.len() * ROW_HEIGHT)) width=(width)
+            role="img" aria-label=(describe_order(ops, &order)) {
             @for (row, op) in ops.iter().enumerate() {
-                @let (from, to) = (x(moments[&op.invoked_at] as f64), moments.get(&op.ended_at).map_or(width as f64, |to| x(*to as f64)));
+                @let from = x(moments[&op.invoked_at] as f64);
+                @let to = moments.get(&op.ended_at).map_or(width as f64, |to| x(*to as f64));
                 @let fits_nowhere = Some(op.id) == last && !order.contains(&op.id);
-                text x="0" y=(y(row) + 4) { (op.client) " " (one_line(&said(op), 42)) }
-                rect class=(if fits_nowhere { "failed" } else { "open" }) x=(format!("{from:.0}")) y=(y(row) - 6) width=(format!("{:.0}", to - from)) height="12" rx="2" {}
-                @if fits_nowhere { text class="sign" x=(format!("{:.0}", f64::midpoint(from, to))) y=(y(row) + 4) text-anchor="middle" { "✕" } }
+                text x="0" y=(y(row) + 4) { (op.client) " " (one_line(&describe_op(op), 42)) }
+                rect class=(if fits_nowhere { "failed" } else { "open" }) x=(format!("{from:.0}"))
+                    y=(y(row) - 6) width=(format!("{:.0}", to - from)) height="12" rx="2" {}
+                @if fits_nowhere {
+                    text class="sign" x=(format!("{:.0}", f64::midpoint(from, to))) y=(y(row) + 4)
+                        text-anchor="middle" {
+                        "✕"
+                    }
+                }
             }
             polyline points=(line.join(" ")) {}
             @for (at, (row, moment)) in points.iter().enumerate() {
                 circle cx=(format!("{:.0}", x(*moment))) cy=(y(*row)) r="8" {}
-                text class="sign" x=(format!("{:.0}", x(*moment))) y=(y(*row) + 4) text-anchor="middle" { (at + 1) }
+                text class="sign" x=(format!("{:.0}", x(*moment))) y=(y(*row) + 4)
+                    text-anchor="middle" {
+                    (at + 1)
+                }
             }
         }
     }
 }
 
-fn said(op: &CompletedOp) -> String {
+fn describe_op(op: &CompletedOp) -> String {
     match &op.end {
         OpEnd::Ok(_, output) => format!("{} → {output}", op.ask),
         OpEnd::Fail(_) => format!("{}: failed", op.ask),
@@ -122,12 +144,12 @@ fn said(op: &CompletedOp) -> String {
     }
 }
 
-/// The same in words.
-fn told(ops: &[&CompletedOp], order: &[OpId]) -> String {
+/// Describes an order in words, for screen readers.
+fn describe_order(ops: &[&CompletedOp], order: &[OpId]) -> String {
     let one = |id: &OpId| {
         ops.iter()
             .find(|op| op.id == *id)
-            .map(|op| format!("{} by {}", one_line(&said(op), 80), op.client))
+            .map(|op| format!("{} by {}", one_line(&describe_op(op), 80), op.client))
     };
     order
         .iter()

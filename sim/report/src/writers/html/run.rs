@@ -1,11 +1,12 @@
 //! The page of one run. It opens at the violation.
 //!
-//! The run is embedded as JSON, and `page/page.js` draws it. Without scripts, the page shows the picture of [`svg`].
+//! The run is embedded as JSON, and `page/page.js` draws it. Without scripts, the page shows the
+//! picture of [`svg`].
 
 use super::{SCRIPT, failure::story, hash, orders::orders, page, svg};
 use crate::{
     FailureSummary, RunReport,
-    chart::{broken, chart},
+    chart::{chart, sorted_violations},
     failure::Violation,
     moment::node_table,
     plain::{flat, one_line},
@@ -16,11 +17,12 @@ use squall_judge::{Verdict, Witness};
 use squall_wire::{To, Told};
 use std::collections::BTreeSet;
 
-/// The most characters of a witness's detail or of a log line.
+/// The maximum number of characters in a witness's detail or in a log line.
 const DETAIL_MAX: usize = 600;
 
-/// The number of log lines shown before a violation, and after it.
+/// The number of log lines shown before a violation.
 const LOGS_BEFORE: usize = 25;
+/// The number of log lines shown after a violation.
 const LOGS_AFTER: usize = 5;
 
 /// Renders the operations of a witness.
@@ -38,7 +40,17 @@ fn operations(history: &[Entry], witness: &Witness) -> Markup {
     html! {
         (orders(view.ops(), witness))
         table {
-            thead { tr { th { "id" } th { "invoked" } th { "client" } th { "operation" } th { "node" } th { "response" } th { "completed" } } }
+            thead {
+                tr {
+                    th { "id" }
+                    th { "invoked" }
+                    th { "client" }
+                    th { "operation" }
+                    th { "node" }
+                    th { "response" }
+                    th { "completed" }
+                }
+            }
             tbody {
                 @for op in &ops {
                     tr {
@@ -48,7 +60,9 @@ fn operations(history: &[Entry], witness: &Witness) -> Markup {
                         td { code { (flat(&op.ask.to_string())) } }
                         td { @if let Some(node) = nodes.get(&op.id) { (node) } @else { "?" } }
                         @match &op.end {
-                            OpEnd::Ok(at, output) => { td { code { (flat(&output.to_string())) } } td class="when" { (at) } }
+                            OpEnd::Ok(at, output) => {
+                                td { code { (flat(&output.to_string())) } } td class="when" { (at) }
+                            }
                             OpEnd::Fail(at) => { td { "failed" } td class="when" { (at) } }
                             OpEnd::Open => { td { "unknown outcome" } td {} }
                         }
@@ -59,11 +73,13 @@ fn operations(history: &[Entry], witness: &Witness) -> Markup {
     }
 }
 
-/// Renders the name of a violation, its rule and its summary. `position` is its index in [`broken`].
+/// Renders the name of a violation, its rule and its summary. `position` is its index in
+/// [`sorted_violations`].
 fn heading(violation: &Violation, position: usize) -> Markup {
     html! {
         h2 {
-            code { (flat(&violation.checker)) "/" (flat(&violation.kind)) } " at " (SimTime(violation.at_ns)) " "
+            code { (flat(&violation.checker)) "/" (flat(&violation.kind)) }
+            " at " (SimTime(violation.at_ns)) " "
             button type="button" class="jump" data-at=(position) hidden { "Show on the timeline" }
         }
         @if let Some(rule) = &violation.rule { p { "Rule broken: " b { (flat(rule)) } } }
@@ -76,16 +92,22 @@ fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
     html! {
         @for line in &witness.details { p class="detail" { (one_line(line, DETAIL_MAX)) } }
         @if witness.ops.is_empty() {
-            pre tabindex="0" role="region" aria-label=(format!("The nodes when {checker} was violated")) { (node_table(history, witness.at)) }
+            pre tabindex="0" role="region"
+                aria-label=(format!("The nodes when {checker} was violated")) {
+                (node_table(history, witness.at))
+            }
         } @else {
-            div class="wide" tabindex="0" role="region" aria-label=(format!("The operations that violate {checker}")) { (operations(history, witness)) }
+            div class="wide" tabindex="0" role="region"
+                aria-label=(format!("The operations that violate {checker}")) {
+                (operations(history, witness))
+            }
         }
     }
 }
 
 /// Renders the log lines around a time.
-fn logs(told: &[Told], at: SimTime) -> Markup {
-    let logs: Vec<&Told> = told.iter().filter(|told| told.to == To::Log).collect();
+fn logs(trace: &[Told], at: SimTime) -> Markup {
+    let logs: Vec<&Told> = trace.iter().filter(|trace| trace.to == To::Log).collect();
     let split = logs.partition_point(|log| log.at <= at);
     let shown = &logs[split.saturating_sub(LOGS_BEFORE)..logs.len().min(split + LOGS_AFTER)];
     html! {
@@ -115,11 +137,18 @@ fn timeline(report: &RunReport, history: &[Entry]) -> Markup {
                 button type="button" data-do="back" { "Earlier" }
                 button type="button" data-do="on" { "Later" }
                 button type="button" data-do="all" { "Whole run" }
-                label { "Filter " input id="filter" type="search" placeholder="a key, n2, c7, failed"; }
+                label {
+                    "Filter " input id="filter" type="search" placeholder="a key, n2, c7, failed";
+                }
             }
             p id="key" {}
-            canvas id="chart" role="img" aria-label="Nodes, clients and faults over time. The tables below have the same data." {}
-            label class="time" { "State at " output id="clock" {} input id="slider" type="range" min="0" max="1000" value="0"; }
+            canvas id="chart" role="img"
+                aria-label="Nodes, clients and faults over time. \
+                            The tables below have the same data." {}
+            label class="time" {
+                "State at " output id="clock" {}
+                input id="slider" type="range" min="0" max="1000" value="0";
+            }
             p id="states" {}
             p id="chosen" aria-live="polite" {}
             ol id="led" hidden {}
@@ -130,18 +159,35 @@ fn timeline(report: &RunReport, history: &[Entry]) -> Markup {
 fn tables(has_messages: bool) -> Markup {
     html! {
         section class="interactive" hidden {
-            h2 { @if has_messages { "Events and messages " } @else { "Events " } small { "around the selected time" } }
+            h2 {
+                @if has_messages { "Events and messages " } @else { "Events " }
+                small { "around the selected time" }
+            }
             div class="wide" tabindex="0" role="region" aria-label="Events" {
-                table { thead { tr { th { "time" } th { "node" } th { "event" } } } tbody id="told" {} }
+                table {
+                    thead { tr { th { "time" } th { "node" } th { "event" } } } tbody id="told" {}
+                }
             }
             h2 { "Operations " small id="count" {} }
             p class="note" {
                 "@7 after a response is its position in the order of changes."
-                @if has_messages { " Arrows are messages, and a cross marks a lost one. Zoom in to see them, or select an operation to see those that led to its response." }
+                @if has_messages {
+                    " Arrows are messages, and a cross marks a lost one. Zoom in to see them, or \
+                     select an operation to see those that led to its response."
+                }
             }
             div class="wide" tabindex="0" role="region" aria-label="Operations" {
                 table {
-                    thead { tr { th { "invoked" } th { "duration" } th { "client" } th { "operation" } th { "node" } th { "response" } } }
+                    thead {
+                        tr {
+                            th { "invoked" }
+                            th { "duration" }
+                            th { "client" }
+                            th { "operation" }
+                            th { "node" }
+                            th { "response" }
+                        }
+                    }
                     tbody id="ops" {}
                 }
             }
@@ -149,9 +195,10 @@ fn tables(has_messages: bool) -> Markup {
     }
 }
 
-/// Returns the HTML page of a run. Unlike the `html` format, it can state the rules that `summary` knows.
+/// Returns the HTML page of a run. Unlike the `html` format, it can state the rules that `summary`
+/// knows.
 pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> String {
-    let witnesses = broken(report);
+    let witnesses = sorted_violations(report);
     let locate = |violation: &Violation| {
         witnesses
             .iter()
@@ -162,32 +209,45 @@ pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary)
         .iter()
         .filter_map(|v| Some((v, locate(v)?)))
         .collect();
-    let json = serde_json::to_string(&chart(report, history)).expect("a chart has a JSON form");
-    // Nothing in the data may end its element.
+    let json = serde_json::to_string(&chart(report, history)).expect("charts serialize to JSON");
+    // Escape the data so that it cannot close its script element.
     let json = json
         .replace('<', "\\u003c")
         .replace('\u{2028}', "\\u2028")
         .replace('\u{2029}', "\\u2029");
-    let title = flat(&format!("{}{}", report.scenario, report.comma_seed()));
+    let title = flat(&format!("{}{}", report.scenario, report.seed_suffix()));
     let word = report.verdict().word();
     let body = html! {
         header {
             h1 { span class=(word) { (word) } " " (title) }
             @if let Some(replay) = &report.replay {
-                p class="command" { code id="replay" { (flat(replay)) } " " button type="button" id="copy" hidden { "Copy" } }
+                p class="command" {
+                    code id="replay" { (flat(replay)) }
+                    " " button type="button" id="copy" hidden { "Copy" }
+                }
             }
         }
         main {
             section {
-                @if let Some((violation, position)) = violations.first() { (heading(violation, *position)) }
+                @if let Some((violation, position)) = violations.first() {
+                    (heading(violation, *position))
+                }
                 @for (checker, verdict) in &report.verdicts {
-                    @if let Verdict::Unknown(why) = verdict { p class="note" { code { (checker) } " is unknown: " (one_line(why, DETAIL_MAX)) } }
+                    @if let Verdict::Unknown(why) = verdict {
+                        p class="note" {
+                            code { (checker) } " is unknown: " (one_line(why, DETAIL_MAX))
+                        }
+                    }
                 }
                 (timeline(report, history))
             }
             @for (nth, (violation, position)) in violations.iter().enumerate() {
                 section {
-                    @if nth == 0 { h2 { "What happened" } } @else { (heading(violation, *position)) }
+                    @if nth == 0 {
+                        h2 { "What happened" }
+                    } @else {
+                        (heading(violation, *position))
+                    }
                     @if nth == 0 { (story(&violation.story)) }
                     (evidence(history, &violation.checker, witnesses[*position].1))
                 }

@@ -2,21 +2,21 @@
 
 use crate::{
     ByModel, CheckReport, JudgedBy,
-    check::CUT_OFF,
+    check::TRUNCATED,
     plain::{flat, printable},
 };
 use squall_judge::Verdict;
 use squall_linear::{Anomaly, Counterexample, Found, RawCall, RawEnd, RawHistory, Value, lanes};
 use std::fmt::Write as _;
 
-/// Adds a line.
+/// Appends a formatted line to a string.
 macro_rules! say {
-    ($out:expr, $($told:tt)*) => {
-        writeln!($out, $($told)*).expect("a String takes whatever is written")
+    ($out:expr, $($args:tt)*) => {
+        writeln!($out, $($args)*).expect("writing to a String cannot fail")
     };
 }
 
-/// The first line.
+/// Returns the verdict line.
 pub(super) fn head(check: &CheckReport<'_>) -> String {
     let verdict = check.judgement().word().to_uppercase();
     let JudgedBy::Model(ByModel { model, judged, .. }) = &check.by else {
@@ -27,7 +27,7 @@ pub(super) fn head(check: &CheckReport<'_>) -> String {
     } else {
         format!("{} calls", judged.calls)
     };
-    // It may be ended before they are counted.
+    // The check may have been stopped before the calls were counted.
     let counted = match judged.keys {
         0 => String::new(),
         1 => format!(": {calls}, 1 key"),
@@ -36,7 +36,7 @@ pub(super) fn head(check: &CheckReport<'_>) -> String {
     format!("{verdict}  {} as {model}{counted}\n", flat(&check.file))
 }
 
-/// The others.
+/// Returns the explanation that follows the verdict line.
 pub(super) fn rest(check: &CheckReport<'_>) -> String {
     let mut out = String::new();
     match &check.by {
@@ -57,7 +57,7 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
     let cut = if by.whole {
         String::new()
     } else {
-        format!("; {CUT_OFF}")
+        format!("; {TRUNCATED}")
     };
     say!(
         out,
@@ -88,7 +88,13 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
                         ))
                 );
                 for (id, call) in order.iter().filter_map(|id| Some((id, history.call(*id)?))) {
-                    say!(out, "{:>8}  {} by {}", id.0, said(call), call.process);
+                    say!(
+                        out,
+                        "{:>8}  {} by {}",
+                        id.0,
+                        describe_call(call),
+                        call.process
+                    );
                 }
             }
         }
@@ -121,10 +127,10 @@ fn by_checkers(out: &mut String, verdicts: &[(&'static str, Verdict)], stopped: 
     }
 }
 
-fn said(call: &RawCall) -> String {
-    // The answer of a transaction says again what was asked.
-    if let ("txn", RawEnd::Ok(Some(answer))) = (&*call.kind, &call.end) {
-        return flat(&format!("txn {answer}"));
+fn describe_call(call: &RawCall) -> String {
+    // A transaction's response repeats its request, so show only the response.
+    if let ("txn", RawEnd::Ok(Some(response))) = (&*call.kind, &call.end) {
+        return flat(&format!("txn {response}"));
     }
     let input = if call.input == Value::Nil {
         String::new()
@@ -150,7 +156,7 @@ fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
         out.push('\n');
         let mut calls = found.calls.clone();
         calls.sort();
-        out.push_str(&lanes(history, &calls, said));
+        out.push_str(&lanes(history, &calls, describe_call));
     }
 }
 
@@ -162,7 +168,7 @@ fn counterexample(
 ) {
     let call = history.and_then(|history| history.call(why.call));
     let what = call.map_or(String::new(), |call| {
-        format!(", `{}` by {},", said(call), call.process)
+        format!(", `{}` by {},", describe_call(call), call.process)
     });
     let of = why
         .key
@@ -224,6 +230,6 @@ fn counterexample(
                 "\nThese {n} calls are a counterexample{about}{from}{whatever}{more}:\n"
             ),
         }
-        out.push_str(&lanes(history, &why.minimal, said));
+        out.push_str(&lanes(history, &why.minimal, describe_call));
     }
 }

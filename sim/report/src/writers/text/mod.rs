@@ -1,14 +1,14 @@
-//! `text`: reports for a terminal.
+//! The `text` format: reports for a terminal.
 
 mod check;
 mod sweep;
 
 pub(super) use sweep::sweep;
 
-use super::{Format, Kept, Runs, WritesCheck};
+use super::{CheckWriter, Format, Runs, SavedFiles};
 use crate::{
     RunReport, Sweep,
-    chart::broken,
+    chart::sorted_violations,
     headline::WARNINGS,
     picture::picture,
     plain::{count, flat, printable},
@@ -24,21 +24,21 @@ pub(super) const FORMAT: Format = Format {
     run: Some(run),
     runs: Some(Runs::Together(sweep::runs)),
     sweep: Some(|of| sweep(of, false)),
-    check: Some(WritesCheck {
+    check: Some(CheckWriter {
         head: Some(check::head),
         rest: check::rest,
         shows_calls: true,
     }),
-    kept: Kept::As(
+    saved_files: SavedFiles::As(
         "report.txt",
         "the verdicts, and each witness's operations over time with the faults",
     ),
-    ..Format::new("text", "for people, on a terminal")
+    ..Format::new("text", "readable text for a terminal")
 };
 
 fn run(r: &RunReport, history: &[Entry]) -> String {
     let mut out = String::new();
-    let infallible = "a String takes whatever is written";
+    let infallible = "writing to a String cannot fail";
     let word = r.verdict().word().to_uppercase();
     let seed = if r.seed.is_empty() {
         String::new()
@@ -69,13 +69,13 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
     writeln!(out, "{}", table.with(Style::blank())).expect(infallible);
     writeln!(out).expect(infallible);
 
-    for (name, witness) in broken(r) {
+    for (name, witness) in sorted_violations(r) {
         writeln!(out, "{name}: at {}: {}", witness.at, flat(&witness.summary)).expect(infallible);
         for line in &witness.details {
             writeln!(out, "  {}", flat(line)).expect(infallible);
         }
     }
-    for picture in broken(r)
+    for picture in sorted_violations(r)
         .into_iter()
         .filter_map(|(_, witness)| picture(history, witness, r.columns))
     {
@@ -105,10 +105,10 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
             .collect();
         writeln!(out, "served by   {}", all.join(", ")).expect(infallible);
     }
-    for (_, verb, asked) in Sweep::of_one(r).unanswered() {
+    for (_, verb, attempts) in Sweep::of_one(r).unanswered() {
         writeln!(
             out,
-            "            none of {asked} `{verb}` operations succeeded, so they were not tested"
+            "            none of {attempts} `{verb}` operations succeeded, so they were not tested"
         )
         .expect(infallible);
     }

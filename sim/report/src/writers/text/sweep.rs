@@ -1,4 +1,5 @@
-//! The text report of a sweep: a table and the coverage gaps, then the failures, and the result in the last line.
+//! The text report of a sweep: a table and the coverage gaps, then the failures, and the result in
+//! the last line.
 
 use crate::{
     CommandLine, Ending, Group, Sweep,
@@ -10,7 +11,7 @@ use squall_history::Event;
 use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};
 
-/// No table is wider; a terminal may have less room.
+/// The maximum width of a table. A narrower terminal reduces it.
 const COLUMNS: usize = 100;
 
 fn columns(sweep: &Sweep) -> usize {
@@ -96,7 +97,8 @@ fn canaries(sweep: &Sweep) -> String {
     out
 }
 
-/// Formats a labelled value in full. Further lines get a prefix, so that a CI runner cannot take them for commands.
+/// Formats a labelled value in full. Further lines get a prefix, so that a CI runner cannot take
+/// them for commands.
 fn field(label: &str, value: &str) -> String {
     let lines: Vec<String> = value.trim_end().lines().map(flat).collect();
     format!(
@@ -121,7 +123,8 @@ fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
             .and_then(|violation| violation.rule.as_ref())
             .map(|rule| field("rule", rule)),
     );
-    // A crash's reason is its standard error. In a checker's reason, a line break is part of a key or a value.
+    // A crash's reason is its standard error. In a checker's reason, a line break is part of a key
+    // or a value.
     let is_checked = matches!(record.verdict, Ending::Invalid | Ending::Unknown);
     out.push_str(&field(
         "reason",
@@ -129,7 +132,7 @@ fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
             .main_reason()
             .replace('\n', if is_checked { "\\n" } else { "\n" }),
     ));
-    // Such as why the run could not be saved.
+    // The harness may add a note, such as why the run could not be saved.
     out.extend(
         record
             .reasons
@@ -173,14 +176,14 @@ fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
     out
 }
 
-/// Many runs of one scenario, in a sentence; what of them failed is told before.
+/// Summarizes many runs of one scenario in one line. Failures are reported separately, before it.
 pub(super) fn runs(sweep: &Sweep) -> String {
     let sum = |of: &dyn Fn(&Tally) -> f64| sweep.tallies().map(of).sum::<f64>() + 0.0;
     let mut happened: BTreeMap<&str, u64> = BTreeMap::new();
     for (event, seen) in sweep.tallies().flat_map(|tally| &tally.events) {
         *happened.entry(event).or_default() += seen.total;
     }
-    // Those that any system may have come first, in their order.
+    // Service-independent events come first, in declaration order.
     let general = |event: &&str| {
         Event::ALL
             .iter()
@@ -238,7 +241,7 @@ fn table(sweep: &Sweep, wide: bool) -> String {
                 sum as f64 / unit / tally.len() as f64
             }
         };
-        let judged =
+        let counts =
             [Ending::Valid, Ending::Invalid, Ending::Unknown].map(|ending| tally.count(ending));
         let name = if s.canary.is_some() {
             format!("{} (canary)", s.scenario)
@@ -246,7 +249,7 @@ fn table(sweep: &Sweep, wide: bool) -> String {
             s.scenario.clone()
         };
         let mut row = vec![
-            // What the other columns leave.
+            // The name gets the width that the other columns leave.
             one_line(
                 &name,
                 if wide {
@@ -256,10 +259,10 @@ fn table(sweep: &Sweep, wide: bool) -> String {
                 },
             ),
             format!("{}/{}", tally.len(), s.seeds),
-            judged[0].to_string(),
-            judged[1].to_string(),
-            judged[2].to_string(),
-            (tally.len() - judged.iter().sum::<usize>()).to_string(),
+            counts[0].to_string(),
+            counts[1].to_string(),
+            counts[2].to_string(),
+            (tally.len() - counts.iter().sum::<usize>()).to_string(),
             tally.ok.to_string(),
             format!("{:.1}", tally.cpu_s()),
         ];
@@ -282,7 +285,7 @@ fn table(sweep: &Sweep, wide: bool) -> String {
     table.build().with(Style::blank()).to_string()
 }
 
-/// Words with commas, in indented lines of at most `width` characters.
+/// Joins `words` with commas, and wraps them into indented lines of at most `columns` characters.
 fn wrapped(words: &[String], columns: usize) -> String {
     let (mut out, mut line) = (String::new(), String::new());
     for (i, word) in words.iter().enumerate() {
@@ -300,13 +303,13 @@ fn wrapped(words: &[String], columns: usize) -> String {
     out + &format!("  {line}\n")
 }
 
-/// How long recovery took, over all runs; empty where there was nothing to recover from.
+/// Formats the recovery times over all runs, or returns an empty string if there are no samples.
 fn recovery(sweep: &Sweep) -> String {
-    let told = distributions(sweep.tallies().map(|tally| &tally.times));
-    if told.is_empty() {
+    let times = distributions(sweep.tallies().map(|tally| &tally.times));
+    if times.is_empty() {
         return String::new();
     }
-    let lines = told.into_iter().map(|(name, [n, p50, p90, max])| {
+    let lines = times.into_iter().map(|(name, [n, p50, p90, max])| {
         format!("  {name:<34} p50 {p50:.2} s, p90 {p90:.2} s, longest {max:.2} s (n = {n:.0})\n")
     });
     format!("recovery:\n{}", lines.collect::<String>())
