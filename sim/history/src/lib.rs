@@ -28,16 +28,16 @@
 //! # Ok::<(), squall_history::ReadError>(())
 //! ```
 
-mod asked;
-mod body;
+mod targets;
+mod payload;
 mod codec;
 mod digest;
-mod draws;
+mod rng;
 mod effect;
 mod entry;
 mod event;
-mod facts;
-mod holdings;
+mod stats;
+mod probed_state;
 mod ids;
 mod legacy;
 mod observe;
@@ -46,16 +46,16 @@ mod ownership;
 mod time;
 mod view;
 
-pub use asked::asked_nodes;
-pub use body::{Ask, Body, Op, Output, StreamEvent, Untyped, brief};
+pub use targets::asked_nodes;
+pub use payload::{Ask, Body, Op, Output, StreamEvent, Untyped, brief};
 pub use codec::{Dialect, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use digest::digest_of;
-pub use draws::{SeededStream, stream};
+pub use rng::{SeededStream, stream};
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
 pub use entry::{Entry, EntryKind, History, Until};
 pub use event::{Event, EventKind, OwnEvent, Subject};
-pub use facts::{Facts, Latency, OpCounts, Recovery};
-pub use holdings::Holdings;
+pub use stats::{Facts, Latency, OpCounts, Recovery};
+pub use probed_state::Holdings;
 pub use ids::{ClientId, NodeId, OpId};
 pub use observe::{BootData, DiskHealth, LogMark, Loss, Observation, Role};
 pub use outcome::{Answer, Failure, Outcome};

@@ -4,7 +4,7 @@
 //! a [`Witness`], or `unknown` with a reason. It receives only a [`View`], so it cannot depend on
 //! the plan or on the effects of faults. A checker that cannot decide must return `unknown`.
 //!
-//! [`judge()`] runs checkers on a history, and [`by_model`] checks linearizability against a
+//! [`judge`] runs checkers on a history, and [`by_model`] checks linearizability against a
 //! sequential model.
 //!
 //! # Writing a checker
@@ -38,9 +38,9 @@
 //! ```
 
 mod available;
-mod by_index;
+mod log_index_map;
 mod disk_errors;
-mod judge;
+mod results;
 mod leaderless;
 mod liveness;
 mod model;
@@ -50,8 +50,8 @@ mod quorum_writes;
 mod replicas_equal;
 mod verdict;
 
-pub use by_index::ByIndex;
-pub use judge::{Judged, judge};
+pub use log_index_map::ByIndex;
+pub use results::{Judged, judge};
 pub use model::{by_model, by_model_of, unexplained};
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use verdict::{Judgement, Verdict, Witness, merge};

@@ -4,7 +4,7 @@
 //! restarts. At the end it reports a hash of its whole store. The checker cannot detect an error at
 //! an index that only one node applied, or a hash collision.
 
-use crate::{Checker, Verdict, by_index::ByIndex};
+use crate::{Checker, Verdict, log_index_map::ByIndex};
 use squall_collections::Lookup;
 use squall_history::{NodeId, Observation, SimTime, View};
 

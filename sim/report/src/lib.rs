@@ -40,7 +40,7 @@ mod impact;
 mod model;
 mod moment;
 mod narrative;
-mod nights;
+mod nightly;
 mod node_log;
 mod picture;
 mod plain;
@@ -50,7 +50,7 @@ mod record;
 mod recovery;
 mod reproduce;
 mod states;
-mod story;
+mod traffic;
 mod suspects;
 mod sweep;
 mod tally;
@@ -65,14 +65,14 @@ pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
 pub use model::{Judging, RunReport};
 pub use moment::Moment;
-pub use nights::{
+pub use nightly::{
     Finding, Found, Known, Night, NightHistory, NightLine, Ran, Status, findings, sorted,
 };
 pub use plain::fit;
 pub use problems::Problem;
 pub use program::{CommandLine, command, program, was_started_as};
 pub use record::{Canary, Ending, FORMAT as RECORD_FORMAT, Made, Meaning, Record, fingerprint};
-pub use story::story;
+pub use traffic::story;
 pub use sweep::{Broken, Group, Selected, Small, Sweep};
 pub use tally::{Added, Promise};
 pub use trace::trace;

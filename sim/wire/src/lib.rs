@@ -26,20 +26,20 @@
 //! ```
 
 mod cause;
-mod dialogue;
+mod connection;
 mod hpack;
 mod http1;
 mod http2;
 mod message;
-mod packets;
+mod capture;
 mod protobuf;
 mod schema;
-mod told;
+mod trace_event;
 
 pub use cause::{led_to, linked};
-pub use dialogue::Dialogue;
+pub use connection::Dialogue;
 pub use message::{End, Message, What};
-pub use packets::Packets;
+pub use capture::Packets;
 pub use protobuf::protobuf;
 pub use schema::Schema;
-pub use told::{To, Told};
+pub use trace_event::{To, Told};

@@ -4,12 +4,12 @@
 //! nothing else.
 
 mod failure;
-mod nights;
+mod nightly;
 mod orders;
 mod run;
 mod sweep;
 
-pub use nights::nights;
+pub use nightly::nights;
 pub use run::run_page;
 
 use super::{Format, Runs, SavedFiles, svg};

@@ -1,7 +1,7 @@
 //! The page for nightly runs, which shows each finding and several metrics over time.
 
 use super::{format_date, page};
-use crate::{Finding, Known, Night, NightHistory, findings, nights::covers, plain::printable};
+use crate::{Finding, Known, Night, NightHistory, findings, nightly::covers, plain::printable};
 use maud::{Markup, html};
 
 /// The maximum number of nightly runs that are drawn.
