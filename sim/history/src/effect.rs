@@ -226,7 +226,7 @@ pub enum Change {
 
 /// A change that a fault made, or tried to make. Reports show effects, but checkers never see them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Written")]
+#[serde(from = "StoredEffect")]
 pub struct Effect {
     /// The fault that caused the effect.
     pub fault: FaultRef,

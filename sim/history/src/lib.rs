@@ -28,37 +28,37 @@
 //! # Ok::<(), squall_history::ReadError>(())
 //! ```
 
-mod targets;
-mod payload;
 mod codec;
 mod digest;
-mod rng;
 mod effect;
 mod entry;
 mod event;
-mod stats;
-mod probed_state;
 mod ids;
 mod legacy;
 mod observe;
 mod outcome;
 mod ownership;
+mod payload;
+mod probed_state;
+mod rng;
+mod stats;
+mod targets;
 mod time;
 mod view;
 
-pub use targets::asked_nodes;
-pub use payload::{Ask, Body, Op, Output, StreamEvent, Untyped, brief};
 pub use codec::{Dialect, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use digest::digest_of;
-pub use rng::{SeededStream, stream};
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
 pub use entry::{Entry, EntryKind, History, Until};
 pub use event::{Event, EventKind, OwnEvent, Subject};
-pub use stats::{Facts, Latency, OpCounts, Recovery};
-pub use probed_state::Holdings;
 pub use ids::{ClientId, NodeId, OpId};
 pub use observe::{BootData, DiskHealth, LogMark, Loss, Observation, Role};
 pub use outcome::{Answer, Failure, Outcome};
 pub use ownership::Ownership;
+pub use payload::{Ask, Body, Op, Output, StreamEvent, Untyped, brief};
+pub use probed_state::Holdings;
+pub use rng::{SeededStream, stream};
+pub use stats::{Facts, Latency, OpCounts, Recovery};
+pub use targets::asked_nodes;
 pub use time::{SimTime, in_words};
 pub use view::{CompletedOp, OpEnd, View};

@@ -14,7 +14,7 @@ pub struct Answer<A = Output> {
 
 /// The outcome of an operation.
 ///
-/// Every verdict depends on telling `Fail` from `Info` correctly. For gRPC errors,
+/// Every verdict depends on distinguishing `Fail` from `Info`. For gRPC errors,
 /// `squall_rpc::outcome::classify` makes that decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome<A = Output> {

@@ -49,7 +49,7 @@ pub trait Ask: Body {
         self.may_write()
     }
 
-    /// Returns how long the operation may block by design, as a watch or a lock wait does. The
+    /// Returns how long the operation may block by design, as a stream or a lock wait does. The
     /// default is zero.
     fn max_duration(&self) -> Duration {
         Duration::ZERO
@@ -132,7 +132,7 @@ impl Op {
         self.0.may_write()
     }
 
-    /// Returns how long the operation may block by design, as a watch or a lock wait does.
+    /// Returns how long the operation may block by design, as a stream or a lock wait does.
     pub fn max_duration(&self) -> Duration {
         self.0.max_duration()
     }

@@ -38,22 +38,22 @@
 //! ```
 
 mod available;
-mod log_index_map;
 mod disk_errors;
-mod results;
 mod leaderless;
 mod liveness;
+mod log_index_map;
 mod model;
 mod no_panic;
 mod prompt;
 mod quorum_writes;
 mod replicas_equal;
+mod results;
 mod verdict;
 
 pub use log_index_map::ByIndex;
-pub use results::{Judged, judge};
 pub use model::{by_model, by_model_of, unexplained};
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+pub use results::{Judged, judge};
 pub use verdict::{Judgement, Verdict, Witness, merge};
 
 use squall_history::View;

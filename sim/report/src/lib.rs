@@ -50,13 +50,13 @@ mod record;
 mod recovery;
 mod reproduce;
 mod states;
-mod traffic;
 mod suspects;
 mod sweep;
 mod tally;
 #[cfg(test)]
 mod testing;
 mod trace;
+mod traffic;
 mod writers;
 
 pub use check::{ByModel, CheckReport, JudgedBy};
@@ -72,10 +72,10 @@ pub use plain::fit;
 pub use problems::Problem;
 pub use program::{CommandLine, command, program, was_started_as};
 pub use record::{Canary, Ending, FORMAT as RECORD_FORMAT, Made, Meaning, Record, fingerprint};
-pub use traffic::story;
 pub use sweep::{Broken, Group, Selected, Small, Sweep};
 pub use tally::{Added, Promise};
 pub use trace::trace;
+pub use traffic::story;
 pub use writers::nights;
 pub use writers::{
     CannotWrite, Format, Kind, REGISTRY, Runs, kept_files, kept_files_with, run_page,

@@ -220,8 +220,8 @@ impl Night {
 #[derive(Clone, Debug, Default)]
 pub struct NightHistory {
     lines: Vec<NightLine>,
-    /// The command that reproduces each finding, by its nightly run's start and digest, its scenario and
-    /// its fingerprint.
+    /// The command that reproduces each finding, by its nightly run's start and digest, its
+    /// scenario and its fingerprint.
     commands: BTreeMap<(u64, String, String, String), CommandLine>,
 }
 
@@ -409,8 +409,8 @@ pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Fi
         .flat_map(|night| &night.found)
         .map(|found| (found.scenario.as_str(), found.fingerprint.as_str()))
         .collect();
-    // A fingerprint without a cause is superseded by one with a cause, unless the latest nightly run
-    // reported it.
+    // A fingerprint without a cause is superseded by one with a cause, unless the latest nightly
+    // run reported it.
     let is_superseded = |(scenario, short): &(&str, &str)| {
         let is_current = |night: &Night| {
             night

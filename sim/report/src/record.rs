@@ -27,7 +27,7 @@ pub enum Ending {
     TimedOut,
     /// The run exceeded `--memory-limit`.
     OutOfMemory,
-    /// The same plan produced two different runs.
+    /// Two runs of the same plan differed.
     NonDeterministic,
 }
 

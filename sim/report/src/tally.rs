@@ -93,7 +93,7 @@ pub(crate) struct Tally {
     /// The verdict counts, by checker.
     pub(crate) verdict_counts: BTreeMap<String, Promise>,
     pub(crate) times: RecoveryTimes,
-    /// When the first run began, and the commit of its program.
+    /// The start time of the first run, and the commit of its program.
     pub(crate) start_and_commit: Option<(u64, String)>,
 }
 

@@ -25,21 +25,21 @@
 //! assert_eq!(event.arrived, Some(SimTime(3_000)));
 //! ```
 
+mod capture;
 mod cause;
 mod connection;
 mod hpack;
 mod http1;
 mod http2;
 mod message;
-mod capture;
 mod protobuf;
 mod schema;
 mod trace_event;
 
+pub use capture::Packets;
 pub use cause::{led_to, linked};
 pub use connection::Dialogue;
 pub use message::{End, Message, What};
-pub use capture::Packets;
 pub use protobuf::protobuf;
 pub use schema::Schema;
 pub use trace_event::{To, Told};

@@ -145,7 +145,7 @@ impl Schema {
     }
 }
 
-/// Formats an integer. Values large enough to be random ids, such as lease ids, are shown in
+/// Formats an integer. Values large enough to be random ids are shown in
 /// hexadecimal as they are elsewhere.
 fn number(n: impl fmt::Display, bits: u64) -> String {
     let is_name = (1 << 40..1 << 63).contains(&bits);

@@ -95,7 +95,11 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &Group<'_>) -> Mark
         .filter(|_| diagnosis.plan.is_none() && record.verdict == Ending::Invalid)
         .map(|kept| CommandLine::new("shrink").path(kept));
     let shrunk_page = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk);
-let others: Vec<String> = sweep.other_violations(group).iter().map(|(kind, runs)| format!("{} ({})", flat(kind), count(*runs, "run"))).collect();
+    let others: Vec<String> = sweep
+        .other_violations(group)
+        .iter()
+        .map(|(kind, runs)| format!("{} ({})", flat(kind), count(*runs, "run")))
+        .collect();
     html! {
         section class="failure" id=(format!("failure-{}", position + 1)) {
             h2 {

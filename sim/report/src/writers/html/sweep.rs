@@ -100,7 +100,11 @@ const INDEX_MAX: usize = 5;
 fn index(sweep: &Sweep, groups: &[Group<'_>]) -> Markup {
     let description = |group: &Group<'_>| {
         let text = match sweep.diagnosis(group).violation {
-            Some(violation) => violation.rule.as_ref().unwrap_or(&violation.summary).as_str(),
+            Some(violation) => violation
+                .rule
+                .as_ref()
+                .unwrap_or(&violation.summary)
+                .as_str(),
             None => ending(group.cheapest),
         };
         one_line(text, 120)

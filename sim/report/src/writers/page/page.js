@@ -11,85 +11,89 @@
     impacts,
     windows,
     owners,
-    told,
-    broken,
+    told: eventLog,
+    broken: violations,
     events,
-    messages: heard,
+    messages: messageRows,
   } = JSON.parse($("data").textContent);
-  const messages = heard.map(([from, to, at, arrived, because, what]) => ({
+  const messages = messageRows.map(([from, to, at, arrived, cause, what]) => ({
     from,
     to,
     at,
     arrived,
-    because,
+    cause,
     what,
   }));
-  const all = [
-    ...told,
+  const allEvents = [
+    ...eventLog,
     ...messages.map(({ from, at, what }) => [at, from[0] === "n" ? +from.slice(1) : 0, what]),
   ].sort(([a], [b]) => a - b);
-  const ops = rows.map(([client, ask, from, took, how, answer, node]) => ({
+  const ops = rows.map(([client, request, from, duration, outcome, response, node]) => ({
     client,
-    ask,
+    request,
     from,
-    to: from + took,
-    how,
-    answer,
+    to: from + duration,
+    outcome,
+    response,
     node,
   }));
   const canvas = $("chart"),
-    pen = canvas.getContext("2d");
-  const ENDS = ["ok", "refused", "unknown"],
-    STATES = { L: "leads", C: "stands", "·": "runs", x: "down" };
-  const WORDS = {
-    leads: "leader",
-    stands: "candidate",
-    runs: "running",
+    ctx = canvas.getContext("2d");
+  const OUTCOMES = ["ok", "failed", "unknown"],
+    STATES = { L: "leader", C: "candidate", "·": "running", x: "down" };
+  const LEGEND = {
+    leader: "leader",
+    candidate: "candidate",
+    running: "running",
     down: "down",
     paused: "paused",
     partitioned: "partitioned",
     fault: "other fault",
     ok: "ok",
-    refused: "failed",
+    failed: "failed",
     unknown: "unknown",
     owned: "owned",
     event: "event",
-    broken: "violation",
+    violation: "violation",
   };
   const HEIGHTS = {
-    leads: 14,
-    stands: 8,
-    runs: 4,
+    leader: 14,
+    candidate: 8,
+    running: 4,
     ok: 10,
-    refused: 5,
+    failed: 5,
     unknown: 13,
     owned: 14,
     fault: 10,
     event: 12,
-    broken: 14,
+    violation: 14,
   };
-  // These states cover a whole lane, each with its own pattern, so that they differ without colour too.
+  // These states cover a whole lane, each with its own pattern, so that colour is not the
+  // only cue.
   const COVERS = ["partitioned", "paused", "down"];
   // A node's lane has its state in the upper part, and a strip for other faults below.
   const LANE = 18,
     STATE = 30,
     STRIP = 16,
     TOP = 22,
-    SHOWN = 200,
-    ARROWS = 200;
-  const guilty = new Set(broken.flatMap(([, places]) => places.map((place) => ops[place])));
-  const view = { from: 0, to: last, at: 0, chosen: null, led: new Set(), wanted: "" };
+    OPS_MAX = 200,
+    ARROWS_MAX = 200;
+  const witnessOps = new Set(
+    violations.flatMap(([, opIndexes]) => opIndexes.map((opIndex) => ops[opIndex])),
+  );
+  const view = { from: 0, to: last, at: 0, chosen: null, causes: new Set(), query: "" };
 
   const clients = new Map();
   for (const op of ops) {
     if (!clients.has(op.client)) clients.set(op.client, []);
     clients.get(op.client).push(op);
   }
-  // Spans of one name share lanes, as far as they do not overlap; of a crowd, some are drawn.
-  const packed = (spans, named, kind, most) => {
+  // Packs non-overlapping spans with the same name into shared lanes. Spans that would need more
+  // than `most` lanes for their name are dropped.
+  const packLanes = (spans, nameOf, kind, most) => {
     const shared = [];
     for (const span of spans) {
-      const name = named(span),
+      const name = nameOf(span),
         same = shared.filter((lane) => lane.name === name);
       const free = same.find((lane) => lane[kind].at(-1)[3] <= span[2]);
       if (free) free[kind].push(span);
@@ -102,24 +106,26 @@
       name: "n" + id.replace(/^n/, ""),
       changes,
     })),
-    ...[...clients].sort(([a], [b]) => a - b).map(([id, asked]) => ({ name: "c" + id, asked })),
-    ...packed(
+    ...[...clients]
+      .sort(([a], [b]) => a - b)
+      .map(([id, clientOps]) => ({ name: "c" + id, clientOps })),
+    ...packLanes(
       owners.sort((a, b) => a[2] - b[2]),
       ([what]) => what,
       "owned",
       8,
     ).sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })),
-    ...packed(faults, ([id]) => id.replace(/-\d+$/, ""), "hits", Infinity),
+    ...packLanes(faults, ([id]) => id.replace(/-\d+$/, ""), "faultSpans", Infinity),
     // Only the first acknowledged write is recorded as an event.
-    ...Object.entries(events).map(([name, happened]) => ({
+    ...Object.entries(events).map(([name, occurrences]) => ({
       name: name === "write-acknowledged" ? "first acknowledged write" : name,
-      happened,
+      occurrences,
     })),
   ];
   let bottom = TOP;
   for (const [index, lane] of lanes.entries()) {
     lane.impacts =
-      lane.changes || lane.asked ? impacts.filter(([target]) => target === lane.name) : [];
+      lane.changes || lane.clientOps ? impacts.filter(([target]) => target === lane.name) : [];
     const hasStrip = lane.changes && lane.impacts.some(([, kind]) => !COVERS.includes(kind));
     Object.assign(lane, {
       shaded: index % 2 === 1,
@@ -131,45 +137,47 @@
   }
 
   const seconds = (t) => (t / 1e6).toFixed(view.to - view.from < 2e5 ? 6 : 3) + " s";
-  const took = (from, to) =>
+  const formatDuration = (from, to) =>
     to - from < 1e6
       ? ((to - from) / 1e3).toFixed(1) + " ms"
       : ((to - from) / 1e6).toFixed(2) + " s";
-  const by = (op) => (op.node ? "n" + op.node : "?");
-  const answer = (op) => (op.how ? WORDS[ENDS[op.how]] + (op.answer && ": ") : "") + op.answer;
-  const said = (op) => ["c" + op.client, op.ask, by(op), answer(op)].join(" ").toLowerCase();
-  // `c1` and `n2` are whom they name, and no parts of keys or values.
+  const nodeName = (op) => (op.node ? "n" + op.node : "?");
+  const response = (op) =>
+    (op.outcome ? LEGEND[OUTCOMES[op.outcome]] + (op.response && ": ") : "") + op.response;
+  const searchText = (op) =>
+    ["c" + op.client, op.request, nodeName(op), response(op)].join(" ").toLowerCase();
+  // A word such as `c1` or `n2` matches only that client or node, not keys or values.
   const has = (op, word) =>
     /^c\d+$/.test(word)
       ? word === "c" + op.client
       : /^n\d+$/.test(word)
-        ? word === by(op)
-        : said(op).includes(word);
-  const matches = (op) => !view.wanted || view.wanted.split(/\s+/).every((word) => has(op, word));
+        ? word === nodeName(op)
+        : searchText(op).includes(word);
+  const matches = (op) => !view.query || view.query.split(/\s+/).every((word) => has(op, word));
 
   let colours = {},
     fills = {};
-  const learnColours = () => {
+  const loadColours = () => {
     const style = getComputedStyle(document.documentElement);
     colours = Object.fromEntries(
-      [...Object.keys(WORDS), "page", "text", "soft", "line", "band"].map((name) => [
+      [...Object.keys(LEGEND), "page", "text", "soft", "line", "band"].map((name) => [
         name,
         style.getPropertyValue("--" + name),
       ]),
     );
     const pattern = (colour, path) => {
       const tile = Object.assign(document.createElement("canvas"), { width: 10, height: 10 }),
-        brush = tile.getContext("2d");
-      Object.assign(brush, {
+        tileCtx = tile.getContext("2d");
+      Object.assign(tileCtx, {
         fillStyle: colour,
         strokeStyle: colour,
         lineWidth: 2,
         globalAlpha: 0.15,
       });
-      brush.fillRect(0, 0, 10, 10);
-      brush.globalAlpha = 0.8;
-      brush.stroke(new Path2D(path));
-      return pen.createPattern(tile, "repeat");
+      tileCtx.fillRect(0, 0, 10, 10);
+      tileCtx.globalAlpha = 0.8;
+      tileCtx.stroke(new Path2D(path));
+      return ctx.createPattern(tile, "repeat");
     };
     fills = {
       ...colours,
@@ -178,15 +186,17 @@
     };
   };
 
-  const names = () => Math.min(170, canvas.clientWidth / 4);
+  const labelWidth = () => Math.min(170, canvas.clientWidth / 4);
   const x = (t) =>
-    names() + ((t - view.from) / (view.to - view.from)) * (canvas.clientWidth - names() - 4);
-  const when = (px) =>
-    view.from + ((px - names()) / (canvas.clientWidth - names() - 4)) * (view.to - view.from);
+    labelWidth() +
+    ((t - view.from) / (view.to - view.from)) * (canvas.clientWidth - labelWidth() - 4);
+  const timeAt = (px) =>
+    view.from +
+    ((px - labelWidth()) / (canvas.clientWidth - labelWidth() - 4)) * (view.to - view.from);
 
   // Returns the visible part of a span as [left, width] in pixels, or null.
   const visible = (from, to) => {
-    const left = Math.max(x(from), names()),
+    const left = Math.max(x(from), labelWidth()),
       right = Math.min(x(to), canvas.clientWidth);
     return right < left ? null : [left, Math.max(right - left, 1.5)];
   };
@@ -195,34 +205,34 @@
     const span = visible(from, to),
       height = COVERS.includes(what) ? lane.main - 2 : HEIGHTS[what];
     if (!span) return;
-    pen.fillStyle = fills[what];
-    pen.fillRect(span[0], lane.top + (lane.main - height) / 2, span[1], height);
+    ctx.fillStyle = fills[what];
+    ctx.fillRect(span[0], lane.top + (lane.main - height) / 2, span[1], height);
   };
 
-  // Writes text on its own background, shortened to fit `room`. Returns the width that it used.
-  const label = (text, left, middle, room, colour, background) => {
+  // Writes text on its own background, shortened to fit `space`. Returns the width that it used.
+  const label = (text, left, middle, space, colour, background) => {
     let shown = text;
     for (
-      let length = Math.min(text.length, room / 4);
-      pen.measureText(shown).width + 6 > room;
+      let length = Math.min(text.length, space / 4);
+      ctx.measureText(shown).width + 6 > space;
       length -= 2
     ) {
       if (length < 6) return 0;
       shown = text.slice(0, length) + "…";
     }
-    const width = pen.measureText(shown).width + 6;
-    pen.fillStyle = background;
-    pen.fillRect(left, middle - 7, width, 14);
-    pen.fillStyle = colour;
-    pen.fillText(shown, left + 3, middle + 4);
+    const width = ctx.measureText(shown).width + 6;
+    ctx.fillStyle = background;
+    ctx.fillRect(left, middle - 7, width, 14);
+    ctx.fillStyle = colour;
+    ctx.fillText(shown, left + 3, middle + 4);
     return width;
   };
 
   const line = (t, colour, width, lane) => {
     if (t < view.from || t > view.to) return;
-    pen.fillStyle = colour;
-    if (lane === undefined) pen.fillRect(x(t) - width / 2, TOP - 4, width, bottom - TOP + 4);
-    else pen.fillRect(x(t) - width / 2, lane.top + 3, width, lane.main - 6);
+    ctx.fillStyle = colour;
+    if (lane === undefined) ctx.fillRect(x(t) - width / 2, TOP - 4, width, bottom - TOP + 4);
+    else ctx.fillRect(x(t) - width / 2, lane.top + 3, width, lane.main - 6);
   };
 
   const drawAxis = () => {
@@ -233,10 +243,10 @@
       1,
     );
     for (let t = Math.ceil(view.from / step) * step; t <= view.to; t += step) {
-      pen.fillStyle = colours.line;
-      pen.fillRect(x(t), TOP - 4, 1, bottom - TOP + 4);
-      pen.fillStyle = colours.soft;
-      if (x(t) < canvas.clientWidth - 50) pen.fillText(+(t / 1e6).toFixed(6) + " s", x(t) + 3, 12);
+      ctx.fillStyle = colours.line;
+      ctx.fillRect(x(t), TOP - 4, 1, bottom - TOP + 4);
+      ctx.fillStyle = colours.soft;
+      if (x(t) < canvas.clientWidth - 50) ctx.fillText(+(t / 1e6).toFixed(6) + " s", x(t) + 3, 12);
     }
   };
 
@@ -258,7 +268,7 @@
       if (kind === "partitioned") cover(kind, "partitioned: " + text, from, to);
     for (const [state, term, from, to] of states.filter(([state]) => state !== "down")) {
       mark(lane, state, from, to);
-      if (state === "leads") labels.unshift([state, "leader, term " + term, from, to]);
+      if (state === "leader") labels.unshift([state, "leader, term " + term, from, to]);
     }
     for (const [, kind, , , from, to] of covers)
       if (kind === "paused" || (kind === "down" && !lane.changes)) cover(kind, kind, from, to);
@@ -276,14 +286,14 @@
       const span = visible(from, to),
         left = span && Math.max(span[0] + 2, free);
       if (!span) continue;
-      const room = span[0] + span[1] - left,
+      const space = span[0] + span[1] - left,
         middle = lane.top + lane.main / 2;
       const used = label(
         text,
         left,
         middle,
-        room,
-        kind === "leads" ? "#000" : colours.page,
+        space,
+        kind === "leader" ? "#000" : colours.page,
         colours[kind],
       );
       if (used) free = left + used + 8;
@@ -291,21 +301,21 @@
     const others = lane.changes
       ? lane.impacts.filter(([, kind, , , from, to]) => !COVERS.includes(kind) && visible(from, to))
       : [];
-    pen.fillStyle = colours.fault;
+    ctx.fillStyle = colours.fault;
     for (const [, , , , from, to] of others) {
       const [left, width] = visible(from, to);
-      pen.fillRect(left, lane.top + STATE + STRIP - 4, width, 3);
-      pen.fillRect(left, lane.top + STATE, 2, STRIP - 1);
+      ctx.fillRect(left, lane.top + STATE + STRIP - 4, width, 3);
+      ctx.fillRect(left, lane.top + STATE, 2, STRIP - 1);
     }
     for (const [i, [, , , text, from, to]] of others.entries()) {
       const [left, width] = visible(from, to),
         next = others[i + 1] ? visible(others[i + 1][4], others[i + 1][5])[0] : canvas.clientWidth;
-      const room = Math.min(next - left, Math.max(width, 160)) - 3;
+      const space = Math.min(next - left, Math.max(width, 160)) - 3;
       label(
         text.replace(lane.name + ": ", ""),
         left + 3,
         lane.top + STATE + 5,
-        room,
+        space,
         colours.text,
         "transparent",
       );
@@ -313,12 +323,12 @@
   };
 
   const drawLane = (lane) => {
-    const { name, asked, owned, hits, happened } = lane,
+    const { name, clientOps, owned, faultSpans, occurrences } = lane,
       middle = lane.top + lane.main / 2;
-    pen.fillStyle = colours.text;
-    pen.fillText(name, 2, middle + 4, names() - 8);
+    ctx.fillStyle = colours.text;
+    ctx.fillText(name, 2, middle + 4, labelWidth() - 8);
     drawStates(lane);
-    for (const [, text, from, to] of hits || []) {
+    for (const [, text, from, to] of faultSpans || []) {
       const span = visible(from, to);
       mark(lane, "fault", from, to);
       if (span) label(text, span[0] + 2, middle, span[1] - 4, "#000", colours.fault);
@@ -330,24 +340,25 @@
       line(from, colours.text, 1, lane);
       if (span) label(owner, span[0] + 2, middle, span[1] - 4, colours.text, colours.owned);
     }
-    for (const [t] of happened || []) if (t >= view.from && t <= view.to) mark(lane, "event", t, t);
-    const inView = (asked || []).filter((op) => op.to >= view.from && op.from <= view.to);
+    for (const [t] of occurrences || [])
+      if (t >= view.from && t <= view.to) mark(lane, "event", t, t);
+    const inView = (clientOps || []).filter((op) => op.to >= view.from && op.from <= view.to);
     for (const op of inView) {
-      pen.globalAlpha = !matches(op) ? 0.12 : guilty.size && !guilty.has(op) ? 0.45 : 1;
-      mark(lane, ENDS[op.how], op.from, op.to);
+      ctx.globalAlpha = !matches(op) ? 0.12 : witnessOps.size && !witnessOps.has(op) ? 0.45 : 1;
+      mark(lane, OUTCOMES[op.outcome], op.from, op.to);
     }
-    pen.globalAlpha = 1;
-    for (const op of inView.filter((op) => guilty.has(op) || op === view.chosen)) {
+    ctx.globalAlpha = 1;
+    for (const op of inView.filter((op) => witnessOps.has(op) || op === view.chosen)) {
       const [left, width] = visible(op.from, op.to),
-        text = `${op.ask} → ${answer(op)}`;
-      pen.strokeStyle = guilty.has(op) ? colours.broken : colours.text;
-      pen.lineWidth = 2;
-      pen.strokeRect(left - 1, lane.top + 1, width + 2, LANE - 2);
-      const needed = Math.min(pen.measureText(text).width + 8, 320);
+        text = `${op.request} → ${response(op)}`;
+      ctx.strokeStyle = witnessOps.has(op) ? colours.violation : colours.text;
+      ctx.lineWidth = 2;
+      ctx.strokeRect(left - 1, lane.top + 1, width + 2, LANE - 2);
+      const needed = Math.min(ctx.measureText(text).width + 8, 320);
       const start =
         width > needed + 4
           ? left + 2
-          : left - needed - 4 >= names()
+          : left - needed - 4 >= labelWidth()
             ? left - needed - 2
             : left + width + 4;
       label(text, start, middle, needed, colours.text, colours.page);
@@ -360,32 +371,32 @@
     );
     // If they would be too dense, draw only those that led to the selected response.
     const seen =
-      drawn.length > ARROWS || view.to - view.from > 1e6
-        ? drawn.filter((m) => view.led.has(m))
+      drawn.length > ARROWS_MAX || view.to - view.from > 1e6
+        ? drawn.filter((m) => view.causes.has(m))
         : drawn;
     const middles = new Map(lanes.map((lane) => [lane.name, lane.top + lane.main / 2])),
       middle = (name) => middles.get(name) ?? TOP;
     for (const message of seen) {
       const { from, to, at, arrived } = message,
-        led = view.led.has(message);
+        isCause = view.causes.has(message);
       const lost = arrived === null,
         end = lost ? x(at) + 14 : x(arrived),
         y = lost ? (middle(from) * 2 + middle(to)) / 3 : middle(to);
-      if (end < names() || x(at) < names()) continue;
-      pen.strokeStyle = lost ? colours.broken : led ? colours.text : colours.soft;
-      pen.lineWidth = led ? 2.5 : 1;
-      pen.globalAlpha = led ? 1 : 0.4;
-      pen.beginPath();
-      pen.moveTo(x(at), middle(from));
-      pen.lineTo(end, y);
+      if (end < labelWidth() || x(at) < labelWidth()) continue;
+      ctx.strokeStyle = lost ? colours.violation : isCause ? colours.text : colours.soft;
+      ctx.lineWidth = isCause ? 2.5 : 1;
+      ctx.globalAlpha = isCause ? 1 : 0.4;
+      ctx.beginPath();
+      ctx.moveTo(x(at), middle(from));
+      ctx.lineTo(end, y);
       const back = Math.atan2(y - middle(from), end - x(at)),
         heads = lost ? [0.8, 2.4, 3.9, 5.5] : [2.7, 3.6];
       for (const turn of heads) {
-        pen.moveTo(end, y);
-        pen.lineTo(end + 6 * Math.cos(back + turn), y + 6 * Math.sin(back + turn));
+        ctx.moveTo(end, y);
+        ctx.lineTo(end + 6 * Math.cos(back + turn), y + 6 * Math.sin(back + turn));
       }
-      pen.stroke();
-      pen.globalAlpha = 1;
+      ctx.stroke();
+      ctx.globalAlpha = 1;
     }
   };
 
@@ -394,24 +405,24 @@
       height = bottom + 2;
     canvas.style.height = height + "px";
     [canvas.width, canvas.height] = [canvas.clientWidth * ratio, height * ratio];
-    pen.scale(ratio, ratio);
-    pen.font = "12px system-ui, sans-serif";
-    pen.fillStyle = colours.band;
+    ctx.scale(ratio, ratio);
+    ctx.font = "12px system-ui, sans-serif";
+    ctx.fillStyle = colours.band;
     for (const lane of lanes)
-      if (lane.shaded) pen.fillRect(0, lane.top, canvas.clientWidth, lane.height);
+      if (lane.shaded) ctx.fillRect(0, lane.top, canvas.clientWidth, lane.height);
     drawAxis();
     drawMessages();
     lanes.forEach(drawLane);
     line(view.at, colours.text, 1);
-    for (const [at] of broken.filter(([at]) => at >= view.from && at <= view.to)) {
-      line(at, colours.broken, 3);
+    for (const [at] of violations.filter(([at]) => at >= view.from && at <= view.to)) {
+      line(at, colours.violation, 3);
       label(
         "violation",
         Math.min(x(at) - 28, canvas.clientWidth - 60),
         9,
         60,
         colours.page,
-        colours.broken,
+        colours.violation,
       );
     }
   };
@@ -423,61 +434,63 @@
     td.append(Object.assign(document.createElement("code"), { textContent: text }));
   };
 
-  const list = () => {
+  const showOps = () => {
     const seen = ops.filter((op) => op.to >= view.from && op.from <= view.to && matches(op));
     $("count").textContent =
-      seen.length > SHOWN
-        ? `the first ${SHOWN} of ${seen.length} in view`
+      seen.length > OPS_MAX
+        ? `the first ${OPS_MAX} of ${seen.length} in view`
         : `${seen.length} in view`;
     const body = $("ops");
     body.replaceChildren();
-    for (const op of seen.slice(0, SHOWN)) {
+    for (const op of seen.slice(0, OPS_MAX)) {
       const row = body.insertRow(),
         at = Object.assign(document.createElement("button"), {
           type: "button",
           textContent: seconds(op.from),
         });
-      at.addEventListener("click", () => choose(op));
+      at.addEventListener("click", () => selectOp(op));
       row.insertCell().append(at);
-      cell(row, took(op.from, op.to));
+      cell(row, formatDuration(op.from, op.to));
       cell(row, "c" + op.client);
-      cell(row, op.ask, true);
-      cell(row, by(op));
-      cell(row, answer(op), true);
+      cell(row, op.request, true);
+      cell(row, nodeName(op));
+      cell(row, response(op), true);
     }
   };
 
-  // The lines before the moment that is looked at, and a few after it.
-  const story = () => {
-    const lines = all.filter(
-      ([t, who, what]) =>
-        !view.wanted || `n${who || ""} ${what}`.toLowerCase().includes(view.wanted),
+  // Lists the events before the selected time, and a few after it.
+  const showEvents = () => {
+    const lines = allEvents.filter(
+      ([t, nodeId, what]) =>
+        !view.query || `n${nodeId || ""} ${what}`.toLowerCase().includes(view.query),
     );
     const next = lines.findIndex(([t]) => t > view.at),
       at = next < 0 ? lines.length : next,
       body = $("told");
     body.replaceChildren();
-    for (const [t, who, what] of lines.slice(Math.max(at - 20, 0), at + 5)) {
+    for (const [t, nodeId, what] of lines.slice(Math.max(at - 20, 0), at + 5)) {
       const row = body.insertRow();
       row.className = t > view.at ? "later" : "";
       cell(row, seconds(t));
-      cell(row, who ? "n" + who : "");
+      cell(row, nodeId ? "n" + nodeId : "");
       cell(row, what, true);
     }
   };
 
-  const tell = () => {
+  const showStates = () => {
     $("clock").textContent = seconds(view.at);
     const state = ([id, changes]) => {
-      const [, is, term] = changes.filter(([t]) => t <= view.at).pop() || [0, "x", null];
+      const [, symbol, term] = changes.filter(([t]) => t <= view.at).pop() || [0, "x", null];
       const known = changes.filter(([t, , term]) => t <= view.at && term !== null).pop();
       const [, applied, committed] = (progress[id] || []).filter(([t]) => t <= view.at).pop() || [];
-      const far =
-        is === "x" || applied === undefined ? "" : `, applied ${applied}, committed ${committed}`;
+      const indexes =
+        symbol === "x" || applied === undefined
+          ? ""
+          : `, applied ${applied}, committed ${committed}`;
       return (
-        `n${id.replace(/^n/, "")} ${WORDS[STATES[is]]}` +
-        (known && is !== "x" ? ` in term ${term ?? known[2]}` : "") +
-        far
+        `n${id.replace(/^n/, "")} ${LEGEND[STATES[symbol]]}` +
+        (known && symbol !== "x" ? ` in term ${term ?? known[2]}` : "") +
+        indexes
       );
     };
     const open = ops.filter((op) => op.from <= view.at && op.to > view.at).length;
@@ -487,52 +500,54 @@
     ].join("; ");
   };
 
-  let waits = false;
+  let isFramePending = false;
   const refresh = () => {
-    if (waits) return;
-    waits = true;
+    if (isFramePending) return;
+    isFramePending = true;
     requestAnimationFrame(() => {
-      waits = false;
+      isFramePending = false;
       draw();
-      story();
-      list();
-      tell();
+      showEvents();
+      showOps();
+      showStates();
     });
   };
 
-  const look = (from, to) => {
+  const setView = (from, to) => {
     const width = Math.min(Math.max(to - from, 100), last);
     view.from = Math.min(Math.max(from, 0), last - width);
     view.to = view.from + width;
     refresh();
   };
-  const zoom = (by, around) =>
-    look(around - (around - view.from) * by, around + (view.to - around) * by);
+  const zoom = (factor, around) =>
+    setView(around - (around - view.from) * factor, around + (view.to - around) * factor);
 
-  // What led to the last thing that had reached a client by then, the first cause first.
-  const ledTo = (client, by) => {
+  // Returns the causal chain of the last message that reached `client` by `time`, root cause first.
+  const causalChain = (client, time) => {
     const reached = messages.filter(
-        (m) => m.to === client && m.arrived !== null && m.arrived <= by + 1,
+        (m) => m.to === client && m.arrived !== null && m.arrived <= time + 1,
       ),
       chain = [];
     const last = Math.max(...reached.map((m) => m.arrived));
-    for (let m = reached.find((m) => m.arrived === last); m; m = messages[m.because])
+    for (let m = reached.find((m) => m.arrived === last); m; m = messages[m.cause])
       chain.unshift(m);
     return chain;
   };
 
-  const choose = (op) => {
+  const selectOp = (op) => {
     view.chosen = op;
-    const chain = op.how ? [] : ledTo("c" + op.client, op.to).filter((m) => m.at >= op.from - 1);
-    view.led = new Set(chain);
+    const chain = op.outcome
+      ? []
+      : causalChain("c" + op.client, op.to).filter((m) => m.at >= op.from - 1);
+    view.causes = new Set(chain);
     $("led").hidden = !chain.length;
-    const alone =
+    const isLocal =
       chain.length &&
       chain[0].from === "c" + op.client &&
       !chain.some((m) => m.from[0] === "n" && m.to[0] === "n");
     const lines = [
       ...chain.map((m) => `${seconds(m.at)} ${m.what}`),
-      ...(alone ? ["This response did not wait for another node or for a disk."] : []),
+      ...(isLocal ? ["This response did not wait for another node or for a disk."] : []),
     ];
     $("led").replaceChildren(
       ...lines.map((textContent) => Object.assign(document.createElement("li"), { textContent })),
@@ -540,7 +555,8 @@
     view.at = op.from;
     $("slider").value = (view.at / last) * 1000;
     $("chosen").textContent =
-      `c${op.client} sent to ${by(op)} at ${seconds(op.from)}: ${op.ask}. After ${took(op.from, op.to)}: ${answer(op) || "done"}`;
+      `c${op.client} sent to ${nodeName(op)} at ${seconds(op.from)}: ${op.request}. ` +
+      `After ${formatDuration(op.from, op.to)}: ${response(op) || "done"}`;
     refresh();
   };
 
@@ -549,17 +565,17 @@
   const buttons = {
     in: () => zoom(0.5, middle()),
     out: () => zoom(2, middle()),
-    all: () => look(0, last),
-    back: () => look(view.from - width() / 2, view.to - width() / 2),
-    on: () => look(view.from + width() / 2, view.to + width() / 2),
+    all: () => setView(0, last),
+    back: () => setView(view.from - width() / 2, view.to - width() / 2),
+    on: () => setView(view.from + width() / 2, view.to + width() / 2),
   };
   document
     .querySelectorAll("[data-do]")
     .forEach((button) => button.addEventListener("click", buttons[button.dataset.do]));
   const jump = (violation) => {
-    view.at = broken[violation][0];
+    view.at = violations[violation][0];
     $("slider").value = (view.at / last) * 1000;
-    look(...windows[violation]);
+    setView(...windows[violation]);
   };
   document.querySelectorAll(".jump").forEach((button) => {
     button.hidden = false;
@@ -569,7 +585,7 @@
     });
   });
   $("filter").addEventListener("input", (event) => {
-    view.wanted = event.target.value.trim().toLowerCase();
+    view.query = event.target.value.trim().toLowerCase();
     refresh();
   });
   $("slider").addEventListener("input", (event) => {
@@ -579,50 +595,51 @@
   canvas.addEventListener(
     "wheel",
     (event) => {
-      // The page scrolls as ever.
+      // Without Ctrl or Cmd, the wheel scrolls the page as usual.
       if (!event.ctrlKey && !event.metaKey) return;
       event.preventDefault();
-      zoom(event.deltaY > 0 ? 1.25 : 0.8, when(event.offsetX));
+      zoom(event.deltaY > 0 ? 1.25 : 0.8, timeAt(event.offsetX));
     },
     { passive: false },
   );
-  let held = null;
+  let drag = null;
   canvas.addEventListener("pointerdown", (event) => {
-    held = { x: event.offsetX, from: view.from, to: view.to, moved: false };
+    drag = { x: event.offsetX, from: view.from, to: view.to, moved: false };
     canvas.setPointerCapture(event.pointerId);
   });
   canvas.addEventListener("pointermove", (event) => {
-    if (!held) return;
-    const by = ((held.x - event.offsetX) / (canvas.clientWidth - names())) * (held.to - held.from);
-    held.moved ||= Math.abs(held.x - event.offsetX) > 3;
-    if (held.moved) look(held.from + by, held.to + by);
+    if (!drag) return;
+    const shift =
+      ((drag.x - event.offsetX) / (canvas.clientWidth - labelWidth())) * (drag.to - drag.from);
+    drag.moved ||= Math.abs(drag.x - event.offsetX) > 3;
+    if (drag.moved) setView(drag.from + shift, drag.to + shift);
   });
   canvas.addEventListener("pointerup", (event) => {
-    const click = held && !held.moved;
-    held = null;
+    const click = drag && !drag.moved;
+    drag = null;
     if (!click) return;
     const {
         name,
-        asked,
+        clientOps,
         owned,
-        hits,
-        happened,
+        faultSpans,
+        occurrences,
         impacts: onLane = [],
       } = lanes.find(
         (lane) => event.offsetY >= lane.top && event.offsetY < lane.top + lane.height,
       ) || {},
-      t = when(event.offsetX),
-      near = when(event.offsetX + 4) - t;
-    const hit = (asked || []).filter((op) => op.from - near <= t && op.to + near >= t).pop();
-    if (hit) return choose(hit);
+      t = timeAt(event.offsetX),
+      near = timeAt(event.offsetX + 4) - t;
+    const hit = (clientOps || []).filter((op) => op.from - near <= t && op.to + near >= t).pop();
+    if (hit) return selectOp(hit);
     view.at = Math.min(Math.max(t, 0), last);
     $("slider").value = (view.at / last) * 1000;
-    const [since, node] = (happened || []).find(([at]) => Math.abs(at - t) <= near) || [];
+    const [since, node] = (occurrences || []).find(([at]) => Math.abs(at - t) <= near) || [];
     if (since !== undefined)
       $("chosen").textContent = `${name} at ${seconds(since)}` + (node ? `, on n${node}` : "");
     const span = [
       ...(owned || []),
-      ...(hits || []),
+      ...(faultSpans || []),
       ...onLane.map((impact) => impact.slice(2)),
     ].find(([, , from, to]) => from - near <= t && to + near >= t);
     if (span)
@@ -640,34 +657,34 @@
     );
   }
 
-  const key = () => {
+  const showLegend = () => {
     $("key").replaceChildren(
-      ...Object.entries(WORDS)
+      ...Object.entries(LEGEND)
         .filter(([what]) => what !== "owned" || owners.length)
         .map(([what, words]) => {
           const span = document.createElement("span"),
-            sign = Object.assign(document.createElement("canvas"), { width: 32, height: 24 });
-          const brush = sign.getContext("2d"),
+            swatch = Object.assign(document.createElement("canvas"), { width: 32, height: 24 });
+          const tileCtx = swatch.getContext("2d"),
             height = Math.min(HEIGHTS[what] ?? 12, 12);
-          brush.scale(2, 2);
-          brush.fillStyle = fills[what];
-          brush.fillRect(0, (12 - height) / 2, 16, height);
-          sign.setAttribute("aria-hidden", "true");
-          span.append(sign, " " + words);
+          tileCtx.scale(2, 2);
+          tileCtx.fillStyle = fills[what];
+          tileCtx.fillRect(0, (12 - height) / 2, 16, height);
+          swatch.setAttribute("aria-hidden", "true");
+          span.append(swatch, " " + words);
           return span;
         }),
     );
   };
-  const dress = () => {
-    learnColours();
-    key();
+  const applyTheme = () => {
+    loadColours();
+    showLegend();
     refresh();
   };
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", dress);
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", applyTheme);
   addEventListener("resize", refresh);
   document.querySelectorAll(".interactive").forEach((part) => (part.hidden = false));
   // The first button belongs to the main violation.
   const first = document.querySelector(".jump");
   if (first) jump(first.dataset.at);
-  dress();
+  applyTheme();
 })();
