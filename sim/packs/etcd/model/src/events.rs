@@ -9,7 +9,8 @@ macro_rules! events {
     ($($name:ident = $word:literal, $subject:expr, $about:literal, $never:expr;)*) => {
         $(
             #[doc = $about]
-            pub const $name: Event = Event::own(&EventKind { name: $word, subject: $subject, about: $about });
+            pub const $name: Event =
+                Event::own(&EventKind { name: $word, subject: $subject, about: $about });
         )*
 
         pub(crate) const ALL: &[EventInfo] = &[$(EventInfo { event: $name, never: $never },)*];
@@ -19,29 +20,55 @@ macro_rules! events {
 // Columns: the constant, the event's name, its subject, its description, and a function that
 // returns the reason if the given workload operations can never cause the event.
 events! {
-    WATCH_EVENT = "watch-event", None, "a watch delivered a change", |asks| {
-        if asks.iter().any(|ask| ask.may_write()) { reason_unless_any(asks, is_watch, NO_WATCH) } else { Some("no workload writes") }
-    };
-    WATCH_RESUMED = "watch-resumed", None, "a watch with a start revision was created", |asks| reason_unless_any(asks, is_watch, NO_WATCH);
-    WATCH_COMPACTED = "watch-compacted", None, "a watch was canceled because its start revision was compacted", |asks| reason_unless_any(asks, is_watch, NO_WATCH);
-    LEASE_EXPIRED = "lease-expired", Some(Subject::Client), "a client learned that a lease no longer exists", |asks| {
-        reason_unless_any(asks, |op| matches!(op, Op::Lease(_) | Op::Line(_)), "no workload uses leases")
-    };
-    LOCK_ACQUIRED = "lock-acquired", Some(Subject::Client), "a client acquired a lock or won an election", |asks| {
-        reason_unless_any(asks, |op| matches!(op, Op::Line(LineOp::Acquire { .. })), "no workload uses locks or elections")
-    };
-    WORK_REFUSED = "work-refused", Some(Subject::Client), "a fenced write was rejected because its client had lost the lock", |asks| {
-        reason_unless_any(asks, |op| matches!(op, Op::Line(LineOp::Work { fenced: true, .. })), "no workload does fenced writes")
-    };
-    REQUEST_REPEATED = "request-repeated", Some(Subject::Client), "a session request succeeded after being sent more than once", |asks| {
-        reason_unless_any(asks, |op| matches!(op, Op::Once { .. }), "no workload uses sessions")
-    };
+    WATCH_EVENT = "watch-event", None,
+        "a watch delivered a change",
+        |ops| {
+            if ops.iter().any(|op| op.may_write()) {
+                reason_unless_any(ops, is_watch, NO_WATCH)
+            } else {
+                Some("no workload writes")
+            }
+        };
+    WATCH_RESUMED = "watch-resumed", None,
+        "a watch with a start revision was created",
+        |ops| reason_unless_any(ops, is_watch, NO_WATCH);
+    WATCH_COMPACTED = "watch-compacted", None,
+        "a watch was canceled because its start revision was compacted",
+        |ops| reason_unless_any(ops, is_watch, NO_WATCH);
+    LEASE_EXPIRED = "lease-expired", Some(Subject::Client),
+        "a client learned that a lease no longer exists",
+        |ops| reason_unless_any(ops, uses_lease, "no workload uses leases");
+    LOCK_ACQUIRED = "lock-acquired", Some(Subject::Client),
+        "a client acquired a lock or won an election",
+        |ops| reason_unless_any(ops, is_acquire, "no workload uses locks or elections");
+    WORK_REFUSED = "work-refused", Some(Subject::Client),
+        "a fenced write was rejected because its client had lost the lock",
+        |ops| reason_unless_any(ops, is_fenced_write, "no workload does fenced writes");
+    REQUEST_REPEATED = "request-repeated", Some(Subject::Client),
+        "a session request succeeded after being sent more than once",
+        |ops| reason_unless_any(ops, uses_session, "no workload uses sessions");
 }
 
 const NO_WATCH: &str = "no workload uses watches";
 
 fn is_watch(op: &Op) -> bool {
     matches!(op, Op::Watch { .. })
+}
+
+fn uses_lease(op: &Op) -> bool {
+    matches!(op, Op::Lease(_) | Op::Line(_))
+}
+
+fn is_acquire(op: &Op) -> bool {
+    matches!(op, Op::Line(LineOp::Acquire { .. }))
+}
+
+fn is_fenced_write(op: &Op) -> bool {
+    matches!(op, Op::Line(LineOp::Work { fenced: true, .. }))
+}
+
+fn uses_session(op: &Op) -> bool {
+    matches!(op, Op::Once { .. })
 }
 
 /// Returns `reason` if none of `ops` satisfies `predicate`.

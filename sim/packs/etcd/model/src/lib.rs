@@ -10,13 +10,13 @@
 pub mod checks;
 mod events;
 pub mod ops;
-mod owners;
+mod ownership;
 pub mod robustness;
 mod rules;
 pub mod workloads;
 
 pub use events::{Derived, HOLDER, ServiceEvents};
-pub use owners::owners;
+pub use ownership::owners;
 pub use rules::rule;
 
 use squall_history::Dialect;

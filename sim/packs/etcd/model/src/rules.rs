@@ -1,13 +1,15 @@
 //! One-sentence descriptions of the rules that this pack's checkers enforce.
 
-/// Returns the rule that a witness of this checker and kind violates, or `None` if the pair is unknown.
+/// Returns the rule that a witness of this checker and kind violates, or `None` if the pair is
+/// unknown.
 pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
     Some(match (checker, kind) {
         ("linearizable", "stale-read") => {
             "A read must see every write that completed or was observed before the read began."
         }
         ("linearizable", "no-order") => {
-            "Operations must appear to take effect one at a time, each between its request and its response (linearizability)."
+            "Operations must appear to take effect one at a time, each between its request and \
+             its response (linearizability)."
         }
         ("linearizable", "wrong-answer") => {
             "A response must match what the store held at the revision that it reports."
@@ -60,7 +62,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A term must have at most one leader (Raft's election safety)."
         }
         ("raft", "log-matching") => {
-            "Log entries with the same index and term must be identical, and so must all before them (Raft's log matching)."
+            "Log entries with the same index and term must be identical, and so must all before \
+             them (Raft's log matching)."
         }
         ("raft", "log-gap") => "A log must have no gaps.",
         ("raft", "leader-completeness") => {
@@ -95,7 +98,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("raft", "snapshot-ahead") => "A snapshot must cover only applied entries.",
         ("raft", "purged-ahead") => "A node must purge only log entries that a snapshot covers.",
         ("raft", "not-joint") => {
-            "A membership change must pass through a joint configuration of the old and the new voters."
+            "A membership change must pass through a joint configuration of the old and the new \
+             voters."
         }
         ("mutual-exclusion", "two-holders") => {
             "A lock or an election must have at most one holder at a time."
@@ -119,7 +123,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A write that the holder of a lock completed must not be lost."
         }
         ("mutual-exclusion", "lost-place") => {
-            "A client must keep its lock or its position in the wait queue until it releases it or its lease ends."
+            "A client must keep its lock or its position in the wait queue until it releases it \
+             or its lease ends."
         }
         ("mutual-exclusion", "observed-backwards") => {
             "An observer of an election must see the leaders in order."

@@ -44,7 +44,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "lease",
     client_side: true,
     prefix: true,
-    about: "a lease never expires early, eventually expires, deletes its keys in one revision and never comes back",
+    about: "a lease never expires early, eventually expires, deletes its keys in one revision \
+        and never comes back",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Lease(_)))
@@ -467,7 +468,8 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
                     <= ttl
             {
                 let text = format!(
-                    "lease {lease} (TTL {} s) was renewed by {}, invoked at {}, but {} at {} reported only {left} s remaining",
+                    "lease {lease} (TTL {} s) was renewed by {}, invoked at {}, but {} at {} \
+                     reported only {left} s remaining",
                     ttl.as_secs(),
                     renewed.op,
                     renewed.invoked,
@@ -505,7 +507,8 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
             let elapsed = clocks.min_measured(evidence.invoked.since(from.returned));
             if quiet && reported > most.saturating_sub(elapsed) {
                 let text = format!(
-                    "lease {lease} (TTL {} s) had at most {} remaining ({} at {}) and was not renewed, but {} at {} reported {left} s",
+                    "lease {lease} (TTL {} s) had at most {} remaining ({} at {}) and was not \
+                     renewed, but {} at {} reported {left} s",
                     ttl.as_secs(),
                     in_words(most),
                     from.op,
@@ -565,7 +568,8 @@ fn check_lifetime(
             .find(|evidence| evidence.invoked_at > gone.returned_at)
         {
             let text = format!(
-                "lease {lease} came back: {} found it gone at {}, but {}, invoked at {}, found it alive",
+                "lease {lease} came back: {} found it gone at {}, but {}, invoked at {}, found \
+                 it alive",
                 gone.op, gone.returned, later.op, later.invoked
             );
             return witness("revived", later.returned, &[gone.op, later.op], text);
@@ -586,7 +590,8 @@ fn check_lifetime(
             .find(|renewed| gone.returned + leapt(renewed.invoked) < renewed.invoked + record.ttl)
         {
             let text = format!(
-                "lease {lease} (TTL {}) expired early: {}, invoked at {}, granted or renewed it, but {} found it gone at {}",
+                "lease {lease} (TTL {}) expired early: {}, invoked at {}, granted or renewed \
+                 it, but {} found it gone at {}",
                 in_words(record.ttl),
                 renewed.op,
                 renewed.invoked,
@@ -601,7 +606,8 @@ fn check_lifetime(
         (deletions.next(), deletions.next())
     {
         let text = format!(
-            "the keys of lease {lease} were not deleted atomically: {key} at revision {first}, {other} at revision {second}"
+            "the keys of lease {lease} were not deleted atomically: {key} at revision {first}, \
+             {other} at revision {second}"
         );
         return witness(
             "not-at-once",
@@ -637,8 +643,8 @@ mod tests {
     /// Checks a script about one lease with a TTL of 2 s. Each step starts with its time in
     /// milliseconds.
     ///
-    /// Invocations look like `ask 1 grant` or `ask 1 attach k`, and responses like `1 granted` or
-    /// `1 gone`. `went 9 k 5` means that watch 9 receives the deletion of `k` at revision 5. The
+    /// Invocations look like `call 1 grant` or `call 1 attach k`, and responses like `1 granted` or
+    /// `1 gone`. `deleted 9 k 5` means that watch 9 receives the deletion of `k` at revision 5. The
     /// other steps are `leap 500`, `slow 1000`, `leader`, `healed` and `finals`.
     fn verdict(script: &str) -> &'static str {
         let lease = LeaseId(7);
@@ -657,17 +663,17 @@ mod tests {
                 position: None,
             };
             let what = match words[1..] {
-                ["ask", op, "grant"] => request(
+                ["call", op, "grant"] => request(
                     op,
                     Op::Lease(LeaseOp::Grant {
                         ttl: 2,
                         keep: false,
                     }),
                 ),
-                ["ask", op, "keep"] => request(op, Op::Lease(LeaseOp::KeepAlive { lease })),
-                ["ask", op, "left"] => request(op, Op::Lease(LeaseOp::TimeLeft { lease })),
-                ["ask", op, "revoke"] => request(op, Op::Lease(LeaseOp::Revoke { lease })),
-                ["ask", op, "attach", key] => request(
+                ["call", op, "keep"] => request(op, Op::Lease(LeaseOp::KeepAlive { lease })),
+                ["call", op, "left"] => request(op, Op::Lease(LeaseOp::TimeLeft { lease })),
+                ["call", op, "revoke"] => request(op, Op::Lease(LeaseOp::Revoke { lease })),
+                ["call", op, "attach", key] => request(
                     op,
                     Op::Lease(LeaseOp::Attach {
                         lease,
@@ -675,7 +681,7 @@ mod tests {
                         value: "v".into(),
                     }),
                 ),
-                ["ask", op, "get", key] => request(op, Op::Get { key: key.into() }),
+                ["call", op, "get", key] => request(op, Op::Get { key: key.into() }),
                 [op, "granted"] => ok(op, Output::Lease(LeaseOutput::Granted { lease, ttl: 2 })),
                 [op, "renewed"] => ok(op, Output::Lease(LeaseOutput::Renewed { ttl: 2 })),
                 [op, "gone"] => ok(
@@ -685,7 +691,7 @@ mod tests {
                         keys: vec![],
                     }),
                 ),
-                [op, "there"] => ok(
+                [op, "alive"] => ok(
                     op,
                     Output::Lease(LeaseOutput::Left {
                         ttl: 1,
@@ -719,12 +725,12 @@ mod tests {
                         value: Some("v".into()),
                     },
                 ),
-                [op, "refused"] => EntryKind::Fail {
+                [op, "rejected"] => EntryKind::Fail {
                     op: id(op),
                     code: LEASE_NOT_FOUND.into(),
                     why: String::new(),
                 },
-                ["went", op, key, revision] => {
+                ["deleted", op, key, revision] => {
                     let revision = revision.parse().unwrap();
                     let event = WatchEvent {
                         key: key.into(),
@@ -780,134 +786,140 @@ mod tests {
 
     #[test]
     fn classifies_lease_histories() {
-        let granted = "0 leader; 0 ask 1 grant; 10 1 granted";
+        let granted = "0 leader; 0 call 1 grant; 10 1 granted";
         for (script, expect) in [
-            ("1990 ask 2 left; 2001 2 gone", "valid"),
-            ("1980 ask 2 left; 1999 2 gone", "early"),
-            ("100 leap 500; 1480 ask 2 left; 1501 2 gone", "valid"),
-            ("100 leap 500; 1480 ask 2 left; 1499 2 gone", "early"),
+            ("1990 call 2 left; 2001 2 gone", "valid"),
+            ("1980 call 2 left; 1999 2 gone", "early"),
+            ("100 leap 500; 1480 call 2 left; 1501 2 gone", "valid"),
+            ("100 leap 500; 1480 call 2 left; 1499 2 gone", "early"),
             (
-                "1000 ask 2 keep; 1010 2 renewed; 2900 ask 3 left; 2999 3 gone",
+                "1000 call 2 keep; 1010 2 renewed; 2900 call 3 left; 2999 3 gone",
                 "early",
             ),
-            ("1000 ask 2 keep; 2900 ask 3 left; 2999 3 gone", "valid"),
+            ("1000 call 2 keep; 2900 call 3 left; 2999 3 gone", "valid"),
             (
-                "1000 ask 2 keep; 1010 2 renewed; 2900 ask 3 left; 3001 3 gone",
+                "1000 call 2 keep; 1010 2 renewed; 2900 call 3 left; 3001 3 gone",
                 "valid",
             ),
             (
-                "500 ask 2 revoke; 510 2 revoked; 520 ask 3 left; 530 3 gone",
+                "500 call 2 revoke; 510 2 revoked; 520 call 3 left; 530 3 gone",
                 "valid",
             ),
-            ("500 ask 2 revoke; 520 ask 3 left; 530 3 gone", "valid"),
-            ("500 ask 2 left; 505 ask 3 revoke; 530 2 gone", "valid"),
+            ("500 call 2 revoke; 520 call 3 left; 530 3 gone", "valid"),
+            ("500 call 2 left; 505 call 3 revoke; 530 2 gone", "valid"),
             (
-                "500 ask 2 revoke; 510 2 revoked; 520 ask 3 left; 530 3 there",
+                "500 call 2 revoke; 510 2 revoked; 520 call 3 left; 530 3 alive",
                 "revived",
             ),
             (
-                "2100 ask 2 left; 2110 2 gone; 2120 ask 3 keep; 2130 3 renewed",
+                "2100 call 2 left; 2110 2 gone; 2120 call 3 keep; 2130 3 renewed",
                 "revived",
             ),
             (
-                "2100 ask 2 left; 2105 ask 3 left; 2110 2 gone; 2130 3 there",
+                "2100 call 2 left; 2105 call 3 left; 2110 2 gone; 2130 3 alive",
                 "valid",
             ),
-            ("100 ask 2 attach k; 110 2 refused", "early"),
+            ("100 call 2 attach k; 110 2 rejected", "early"),
             (
-                "100 ask 2 attach k; 110 2 attached; 500 ask 3 get k; 510 3 missing",
+                "100 call 2 attach k; 110 2 attached; 500 call 3 get k; 510 3 missing",
                 "early",
             ),
             (
-                "100 ask 2 attach k; 500 ask 3 get k; 505 2 attached; 510 3 missing",
+                "100 call 2 attach k; 500 call 3 get k; 505 2 attached; 510 3 missing",
                 "valid",
             ),
             (
-                "100 ask 2 attach k; 110 2 attached; 2100 ask 3 left; 2110 3 gone; 2120 ask 4 get k; 2130 4 present",
+                "100 call 2 attach k; 110 2 attached; 2100 call 3 left; 2110 3 gone; \
+                 2120 call 4 get k; 2130 4 present",
                 "revived",
             ),
             (
-                "100 ask 2 attach k; 110 2 attached; 900 went 9 k 5",
+                "100 call 2 attach k; 110 2 attached; 900 deleted 9 k 5",
                 "early",
             ),
             (
-                "100 ask 2 attach k; 110 2 attached; 120 ask 3 attach l; 130 3 attached; 2100 went 9 k 5; 2100 went 9 l 5",
+                "100 call 2 attach k; 110 2 attached; 120 call 3 attach l; 130 3 attached; \
+                 2100 deleted 9 k 5; 2100 deleted 9 l 5",
                 "valid",
             ),
             (
-                "100 ask 2 attach k; 110 2 attached; 120 ask 3 attach l; 130 3 attached; 2100 went 9 k 5; 2200 went 9 l 6",
+                "100 call 2 attach k; 110 2 attached; 120 call 3 attach l; 130 3 attached; \
+                 2100 deleted 9 k 5; 2200 deleted 9 l 6",
                 "not-at-once",
             ),
             (
-                "100 ask 2 attach k; 110 2 attached; 120 ask 3 left; 130 3 lists k",
+                "100 call 2 attach k; 110 2 attached; 120 call 3 left; 130 3 lists k",
                 "valid",
             ),
             (
-                "100 ask 2 attach k; 110 2 attached; 120 ask 3 left; 130 3 lists",
+                "100 call 2 attach k; 110 2 attached; 120 call 3 left; 130 3 lists",
                 "wrong-keys",
             ),
-            ("100 ask 2 attach k; 120 ask 3 left; 130 3 lists", "valid"),
-            ("100 ask 2 attach k; 120 ask 3 left; 130 3 lists k", "valid"),
+            ("100 call 2 attach k; 120 call 3 left; 130 3 lists", "valid"),
             (
-                "120 ask 3 left; 130 3 lists k; 140 ask 2 attach k; 150 2 attached",
+                "100 call 2 attach k; 120 call 3 left; 130 3 lists k",
+                "valid",
+            ),
+            (
+                "120 call 3 left; 130 3 lists k; 140 call 2 attach k; 150 2 attached",
                 "wrong-keys",
             ),
-            ("500 ask 2 left; 510 2 left 1", "valid"),
-            ("500 ask 2 left; 510 2 left 0", "left-too-little"),
-            ("100 leap 500; 500 ask 2 left; 510 2 left 0", "valid"),
-            ("1200 ask 2 left; 1210 2 left 0", "valid"),
+            ("500 call 2 left; 510 2 left 1", "valid"),
+            ("500 call 2 left; 510 2 left 0", "left-too-little"),
+            ("100 leap 500; 500 call 2 left; 510 2 left 0", "valid"),
+            ("1200 call 2 left; 1210 2 left 0", "valid"),
             (
-                "1200 ask 2 keep; 1300 2 renewed; 1400 ask 3 left; 1410 3 left 0",
+                "1200 call 2 keep; 1300 2 renewed; 1400 call 3 left; 1410 3 left 0",
                 "left-too-little",
             ),
-            ("500 ask 2 left; 510 2 left 2", "valid"),
-            ("500 ask 2 left; 510 2 left 5", "left-too-much"),
+            ("500 call 2 left; 510 2 left 2", "valid"),
+            ("500 call 2 left; 510 2 left 5", "left-too-much"),
             (
-                "100 ask 2 left; 110 2 left 1; 1500 ask 3 left; 1510 3 left 0",
+                "100 call 2 left; 110 2 left 1; 1500 call 3 left; 1510 3 left 0",
                 "valid",
             ),
             (
-                "100 ask 2 left; 110 2 left 1; 1500 ask 3 left; 1510 3 left 1",
+                "100 call 2 left; 110 2 left 1; 1500 call 3 left; 1510 3 left 1",
                 "left-too-much",
             ),
             (
-                "100 ask 2 left; 110 2 left 1; 1000 leader; 1500 ask 3 left; 1510 3 left 1",
+                "100 call 2 left; 110 2 left 1; 1000 leader; 1500 call 3 left; 1510 3 left 1",
                 "valid",
             ),
             (
-                "100 ask 2 left; 110 2 left 1; 120 ask 9 keep; 1500 ask 3 left; 1510 3 left 1",
+                "100 call 2 left; 110 2 left 1; 120 call 9 keep; 1500 call 3 left; 1510 3 left 1",
                 "valid",
             ),
             (
-                "10 slow 600000; 100 ask 2 left; 110 2 left 1; 1500 ask 3 left; 1510 3 left 1",
+                "10 slow 600000; 100 call 2 left; 110 2 left 1; 1500 call 3 left; 1510 3 left 1",
                 "valid",
             ),
             (
-                "1000 ask 2 keep; 1010 2 renewed; 1500 ask 3 left; 1510 3 left 2",
+                "1000 call 2 keep; 1010 2 renewed; 1500 call 3 left; 1510 3 left 2",
                 "left-too-much",
             ),
             (
-                "1000 ask 2 keep; 1010 2 renewed; 1500 ask 3 left; 1510 3 left 1",
+                "1000 call 2 keep; 1010 2 renewed; 1500 call 3 left; 1510 3 left 1",
                 "valid",
             ),
             (
-                "1000 ask 2 keep; 1010 2 renewed; 2090 ask 3 left; 2100 3 left 1",
+                "1000 call 2 keep; 1010 2 renewed; 2090 call 3 left; 2100 3 left 1",
                 "valid",
             ),
             (
-                "1000 ask 2 keep; 1010 2 renewed; 2190 ask 3 left; 2200 3 left 1",
+                "1000 call 2 keep; 1010 2 renewed; 2190 call 3 left; 2200 3 left 1",
                 "left-too-much",
             ),
             (
-                "100 leader; 900 healed; 1000 finals; 7000 ask 3 left; 7010 3 there",
+                "100 leader; 900 healed; 1000 finals; 7000 call 3 left; 7010 3 alive",
                 "never-ends",
             ),
             (
-                "100 leader; 900 healed; 1000 finals; 6000 ask 3 left; 6010 3 there",
+                "100 leader; 900 healed; 1000 finals; 6000 call 3 left; 6010 3 alive",
                 "valid",
             ),
             (
-                "100 leader; 900 healed; 1000 finals; 3000 leader; 7000 ask 3 left; 7010 3 there",
+                "100 leader; 900 healed; 1000 finals; 3000 leader; 7000 call 3 left; 7010 3 alive",
                 "valid",
             ),
         ] {

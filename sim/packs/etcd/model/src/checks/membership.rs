@@ -131,7 +131,8 @@ fn check(view: &View<'_>) -> Verdict {
                 .filter(|(end, _)| *end < op.invoked_at)
             {
                 let text = format!(
-                    "{}'s {} listed member {} as a learner, but {by} had already shown it as a voter",
+                    "{}'s {} listed member {} as a learner, but {by} had already shown it as a \
+                     voter",
                     op.client, op.id, seen.member
                 );
                 let witness = Witness {

@@ -27,7 +27,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "revisions",
     client_side: true,
     prefix: true,
-    about: "revisions, create revisions and versions follow etcd's rules, for every client and every key",
+    about: "revisions, create revisions and versions follow etcd's rules, for every client and \
+        every key",
     applies: &|view| {
         applies(view, |view| {
             view.ops().iter().any(|op| op.position.is_some())
@@ -104,7 +105,8 @@ fn check_compaction_errors(view: &View<'_>) -> Option<Verdict> {
                     && *at >= compacted
                 {
                     let text = format!(
-                        "{op} read revision {at} and failed with `{why}`, but no node has compacted beyond {compacted}"
+                        "{op} read revision {at} and failed with `{why}`, but no node has \
+                         compacted beyond {compacted}"
                     );
                     return Some(invalid("compacted-too-much", entry.t, vec![*op], text));
                 }
@@ -146,7 +148,8 @@ fn check_monotonic(ops: &[CompletedOp]) -> Option<Verdict> {
         let (before, by) = *latest.get(&op.client).unwrap_or(&(0, op.id));
         if revision < before {
             let text = format!(
-                "{} {} returned revision {revision} to {}, after {by} had returned revision {before}",
+                "{} {} returned revision {revision} to {}, after {by} had returned revision \
+                 {before}",
                 op.id, op.ask, op.client
             );
             return Some(invalid("monotonic", end_time(op), vec![by, op.id], text));
@@ -245,7 +248,8 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             let Some(value) = &event.value else { continue };
             if let Some((writer, revision)) = conflicting_write(&event.key, value, event.revision) {
                 let text = format!(
-                    "{op} received {} at revision {}, but its write ({writer}) returned revision {revision}",
+                    "{op} received {} at revision {}, but its write ({writer}) returned \
+                     revision {revision}",
                     event.key, event.revision
                 );
                 return Some(invalid(
@@ -318,7 +322,8 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             };
             if !fits {
                 let text = format!(
-                    "{key} cannot change from ({}) at revision {earlier} to ({}) at revision {revision}",
+                    "{key} cannot change from ({}) at revision {earlier} to ({}) at revision \
+                     {revision}",
                     previous.made, state.made
                 );
                 return Some(invalid("version", *at, vec![by_before, *by], text));

@@ -64,7 +64,8 @@ impl Writes {
             return Ok(());
         }
         let summary = format!(
-            "{key} = {value} was requested once, but written at both revision {first} and revision {revision}"
+            "{key} = {value} was requested once, but written at both revision {first} and \
+             revision {revision}"
         );
         let details = vec![format!("the first write was observed at {first_seen}")];
         Err(Box::new(Witness {

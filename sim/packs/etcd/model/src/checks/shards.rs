@@ -22,7 +22,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "shards",
     client_side: false,
     prefix: true,
-    about: "each shard has one owner at a time, keeps its data when it moves and eventually arrives; cross-shard requests are rejected",
+    about: "each shard has one owner at a time, keeps its data when it moves and eventually \
+        arrives; cross-shard requests are rejected",
     applies: &|view| moves(view).next().is_some() || first_cross_shard_success(view).is_some(),
     check: &check,
 };
@@ -168,7 +169,8 @@ fn check(view: &View<'_>) -> Verdict {
             }
             if first.hash != hash {
                 let text = format!(
-                    "replicas of group {group} {action} shard {shard} in epoch {epoch} with different contents"
+                    "replicas of group {group} {action} shard {shard} in epoch {epoch} with \
+                     different contents"
                 );
                 return invalid("disagreement", at, text);
             }
@@ -180,7 +182,8 @@ fn check(view: &View<'_>) -> Verdict {
                 .filter(|left| left.hash != hash)
         {
             let text = format!(
-                "shard {shard} arrived at group {group} in epoch {epoch} with different contents than it had when it left group {}",
+                "shard {shard} arrived at group {group} in epoch {epoch} with different \
+                 contents than it had when it left group {}",
                 left.group
             );
             return invalid("not-whole", at, text);

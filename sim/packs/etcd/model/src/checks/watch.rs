@@ -37,7 +37,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "watch",
     client_side: true,
     prefix: true,
-    about: "a watch delivers every matching change exactly once and in order, with each revision in one response",
+    about: "a watch delivers every matching change exactly once and in order, with each \
+        revision in one response",
     applies: &|view| {
         applies(view, |view| {
             view.asks().any(|op| matches!(op, Op::Watch { .. }))
@@ -230,7 +231,8 @@ impl<'h> Watches<'h> {
                     return fail(
                         "progress-goes-back",
                         format!(
-                            "received a progress notification for revision {revision} after one for revision {before}"
+                            "received a progress notification for revision {revision} after one \
+                             for revision {before}"
                         ),
                     );
                 }
@@ -251,7 +253,8 @@ impl<'h> Watches<'h> {
                 if *compacted > 0 && *compacted < watch.next_revision() {
                     let next = watch.next_revision();
                     let text = format!(
-                        "was canceled by a compaction at revision {compacted}, although its next revision was {next}"
+                        "was canceled by a compaction at revision {compacted}, although its \
+                         next revision was {next}"
                     );
                     return fail("ended-for-nothing", text);
                 }
@@ -260,7 +263,8 @@ impl<'h> Watches<'h> {
                 if *compacted > 0 && *compacted <= watch.progress {
                     let progress = watch.progress;
                     let text = format!(
-                        "was canceled by a compaction at revision {compacted}, after a progress notification for revision {progress}"
+                        "was canceled by a compaction at revision {compacted}, after a progress \
+                         notification for revision {progress}"
                     );
                     return fail("overtaken", text);
                 }
@@ -413,7 +417,8 @@ impl<'h> Watches<'h> {
                 && let Some(at) = self.change_between(&written, key, before.revision, *revision)
             {
                 let text = format!(
-                    "{change} with a previous value from revision {}, but revision {at} also changed the key",
+                    "{change} with a previous value from revision {}, but revision {at} also \
+                     changed the key",
                     before.revision
                 );
                 return Err(violation("wrong-before", self.last, &[*by], text));
@@ -458,7 +463,8 @@ impl<'h> Watches<'h> {
                 .next()
             {
                 let text = format!(
-                    "{by} received {key} at revision {revision} with create revision {}, but {op} shows its deletion at {at}",
+                    "{by} received {key} at revision {revision} with create revision {}, but \
+                     {op} shows its deletion at {at}",
                     event.created
                 );
                 return Err(violation("is-create", self.last, &[*by, *op], text));
@@ -508,7 +514,8 @@ impl<'h> Watches<'h> {
             if let Some(((revision, key), (_, by))) = due.next() {
                 let label = format!("{id} ({}, from {from})", watch.describe());
                 let text = format!(
-                    "{label} reached revision {upto}, but missed the change to {key} at revision {revision} (see {by})"
+                    "{label} reached revision {upto}, but missed the change to {key} at \
+                     revision {revision} (see {by})"
                 );
                 return Err(violation("left-out", self.last, &[*id, *by], text));
             }
@@ -566,9 +573,9 @@ mod tests {
     /// * `put 3 a v`, `del 3 a`: a write that is acknowledged at revision 3.
     /// * `try a v`: a put with an unknown outcome.
     /// * `watch 1 a 3`, `watch 1 a now`: the invocation of watch 1.
-    /// * `there 1 2`: the created response, at revision 2.
-    /// * `tell 1 4 a=v@3 b=-@4`: events in a response with header revision 4.
-    /// * `upto 1 5`: a progress notification.
+    /// * `created 1 2`: the created response, at revision 2.
+    /// * `events 1 4 a=v@3 b=-@4`: events in a response with header revision 4.
+    /// * `progress 1 5`: a progress notification.
     /// * `end 1 7`, `moved 1`: a cancellation by a compaction or by a shard move.
     /// * `leaves 7`: a node reports that shard 7 left its group.
     fn verdict(script: &str) -> &'static str {
@@ -638,7 +645,7 @@ mod tests {
                         ask: request,
                     }]
                 }
-                ["there", op, revision] => receive(
+                ["created", op, revision] => receive(
                     op,
                     StreamEvent::Created {
                         revision: n(revision),
@@ -695,7 +702,7 @@ mod tests {
                         done,
                     ]
                 }
-                ["upto", op, revision] => receive(
+                ["progress", op, revision] => receive(
                     op,
                     StreamEvent::Progress {
                         revision: n(revision),
@@ -729,7 +736,7 @@ mod tests {
                         saw: observation,
                     }]
                 }
-                ["tell", op, revision, ref changes @ ..] => {
+                ["events", op, revision, ref changes @ ..] => {
                     let to_event = |change: &&str| {
                         let (key, rest) = change.split_once('=').unwrap();
                         let (value, at) = rest.split_once('@').unwrap();
@@ -789,173 +796,199 @@ mod tests {
     fn classifies_watch_histories() {
         for (script, expect) in [
             (
-                "watch 1 a now; there 1 2; put 3 a x; tell 1 3 a=x@3; put 4 b y; put 5 a z; tell 1 5 a=z@5; upto 1 9",
+                "watch 1 a now; created 1 2; put 3 a x; events 1 3 a=x@3; put 4 b y; put 5 a z; \
+                 events 1 5 a=z@5; progress 1 9",
                 "valid",
             ),
-            ("put 2 a x; watch 1 a 2; there 1 2; tell 1 2 a=x@2", "valid"),
             (
-                "try a x; watch 1 a 2; there 1 2; tell 1 2 a=x@2; put 3 a y; tell 1 3 a=y@3",
+                "put 2 a x; watch 1 a 2; created 1 2; events 1 2 a=x@2",
                 "valid",
             ),
-            ("watch 1 a now; there 1 2; tell 1 3 a=x@3", "invented"),
             (
-                "put 3 b x; watch 1 a 2; there 1 2; tell 1 3 b=x@3",
+                "try a x; watch 1 a 2; created 1 2; events 1 2 a=x@2; put 3 a y; events 1 3 a=y@3",
+                "valid",
+            ),
+            ("watch 1 a now; created 1 2; events 1 3 a=x@3", "invented"),
+            (
+                "put 3 b x; watch 1 a 2; created 1 2; events 1 3 b=x@3",
                 "filter",
             ),
             (
-                "put 3 a x; watch 1 a 4; there 1 4; tell 1 4 a=x@3",
+                "put 3 a x; watch 1 a 4; created 1 4; events 1 4 a=x@3",
                 "filter",
             ),
             (
-                "put 3 a x; put 4 a y; watch 1 a 3; there 1 4; tell 1 4 a=x@3 a=y@4",
+                "put 3 a x; put 4 a y; watch 1 a 3; created 1 4; events 1 4 a=x@3 a=y@4",
                 "valid",
             ),
             (
-                "put 3 a x; put 4 a y; watch 1 a 3; there 1 4; tell 1 4 a=x@3; tell 1 4 a=x@3",
+                "put 3 a x; put 4 a y; watch 1 a 3; created 1 4; events 1 4 a=x@3; \
+                 events 1 4 a=x@3",
                 "unique",
             ),
             (
-                "try a x; try ab y; watch 1 a 3; there 1 3; tell 1 3 a=x@3; tell 1 3 ab=y@3",
+                "try a x; try ab y; watch 1 a 3; created 1 3; events 1 3 a=x@3; events 1 3 ab=y@3",
                 "atomic",
             ),
             (
-                "try a x; try ab y; watch 1 a 3; there 1 3; tell 1 3 a=x@3 ab=y@3",
+                "try a x; try ab y; watch 1 a 3; created 1 3; events 1 3 a=x@3 ab=y@3",
                 "valid",
             ),
             (
-                "put 3 a x; put 4 ab y; watch 1 a 3; there 1 4; tell 1 4 ab=y@4; tell 1 4 a=x@3",
+                "put 3 a x; put 4 ab y; watch 1 a 3; created 1 4; events 1 4 ab=y@4; \
+                 events 1 4 a=x@3",
                 "ordered",
             ),
             (
-                "put 3 a x; watch 1 a 3; there 1 3; upto 1 3; tell 1 3 a=x@3",
+                "put 3 a x; watch 1 a 3; created 1 3; progress 1 3; events 1 3 a=x@3",
                 "overtaken",
             ),
             (
-                "put 3 a x; watch 1 a 3; there 1 3; upto 1 2; tell 1 3 a=x@3",
+                "put 3 a x; watch 1 a 3; created 1 3; progress 1 2; events 1 3 a=x@3",
                 "valid",
             ),
             (
-                "put 3 a x; watch 1 a 3; there 1 3; tell 1 3 a=x@3; upto 1 2",
+                "put 3 a x; watch 1 a 3; created 1 3; events 1 3 a=x@3; progress 1 2",
                 "valid",
             ),
             (
-                "put 3 a x; put 4 ab y; watch 1 a 3 single; there 1 4; tell 1 3 a=x@3; upto 1 4",
+                "put 3 a x; put 4 ab y; watch 1 a 3 single; created 1 4; events 1 3 a=x@3; \
+                 progress 1 4",
                 "valid",
             ),
             (
-                "put 3 a x; put 4 ab y; watch 1 a 3 single; there 1 4; tell 1 3 a=x@3; tell 1 4 ab=y@4",
+                "put 3 a x; put 4 ab y; watch 1 a 3 single; created 1 4; events 1 3 a=x@3; \
+                 events 1 4 ab=y@4",
                 "filter",
             ),
             (
-                "put 3 a x; put 4 ab y; watch 1 ab 3 single; there 1 4; upto 1 4",
+                "put 3 a x; put 4 ab y; watch 1 ab 3 single; created 1 4; progress 1 4",
                 "left-out",
             ),
             (
-                "put 3 a x; del 4 a; watch 1 a 3 -deletes; there 1 4; tell 1 3 a=x@3; upto 1 4",
+                "put 3 a x; del 4 a; watch 1 a 3 -deletes; created 1 4; events 1 3 a=x@3; \
+                 progress 1 4",
                 "valid",
             ),
             (
-                "put 3 a x; del 4 a; watch 1 a 3 -deletes; there 1 4; tell 1 3 a=x@3; tell 1 4 a=-@4",
+                "put 3 a x; del 4 a; watch 1 a 3 -deletes; created 1 4; events 1 3 a=x@3; \
+                 events 1 4 a=-@4",
                 "filter",
             ),
             (
-                "put 3 a x; del 4 a; watch 1 a 3 -puts; there 1 4; upto 1 4",
+                "put 3 a x; del 4 a; watch 1 a 3 -puts; created 1 4; progress 1 4",
                 "left-out",
             ),
             (
-                "watch 1 a 3; there 1 3; upto 1 5; upto 1 4",
+                "watch 1 a 3; created 1 3; progress 1 5; progress 1 4",
                 "progress-goes-back",
             ),
-            ("watch 1 a 3; there 1 3; end 1 0", "ended-for-nothing"),
-            ("watch 1 a 3; there 1 3; moved 1", "ended-for-nothing"),
-            ("watch 1 a 3; there 1 3; leaves 7; moved 1", "valid"),
+            ("watch 1 a 3; created 1 3; end 1 0", "ended-for-nothing"),
+            ("watch 1 a 3; created 1 3; moved 1", "ended-for-nothing"),
+            ("watch 1 a 3; created 1 3; leaves 7; moved 1", "valid"),
             (
-                "put 3 a x; put 4 a y; watch 1 a 3; there 1 5; tell 1 3 a=x@3; tell 1 5 a=z@5; try a z",
+                "put 3 a x; put 4 a y; watch 1 a 3; created 1 5; events 1 3 a=x@3; \
+                 events 1 5 a=z@5; \
+                 try a z",
                 "wrong-before",
             ),
             (
-                "put 3 a x; put 4 a y; watch 1 a 3; there 1 4; tell 1 4 a=y@4",
-                "left-out",
-            ),
-            ("put 3 a x; watch 1 a 3; there 1 4; upto 1 4", "left-out"),
-            ("put 3 a x; watch 1 a 4; there 1 4; upto 1 4", "valid"),
-            ("put 3 a x; watch 1 a 3; there 1 4", "valid"),
-            (
-                "try a x; watch 1 a 2; there 1 4; watch 2 a 2; there 2 4; tell 1 4 a=x@3; upto 2 4",
+                "put 3 a x; put 4 a y; watch 1 a 3; created 1 4; events 1 4 a=y@4",
                 "left-out",
             ),
             (
-                "put 3 a x; watch 1 a 2; there 1 4; tell 1 3 a=y@3; try a y",
+                "put 3 a x; watch 1 a 3; created 1 4; progress 1 4",
+                "left-out",
+            ),
+            ("put 3 a x; watch 1 a 4; created 1 4; progress 1 4", "valid"),
+            ("put 3 a x; watch 1 a 3; created 1 4", "valid"),
+            (
+                "try a x; watch 1 a 2; created 1 4; watch 2 a 2; created 2 4; events 1 4 a=x@3; \
+                 progress 2 4",
+                "left-out",
+            ),
+            (
+                "put 3 a x; watch 1 a 2; created 1 4; events 1 3 a=y@3; try a y",
                 "wrong-value",
             ),
             (
-                "try a x; try a y; watch 1 a 2; there 1 4; watch 2 a 2; there 2 4; tell 1 3 a=x@3; tell 2 3 a=y@3",
+                "try a x; try a y; watch 1 a 2; created 1 4; watch 2 a 2; created 2 4; \
+                 events 1 3 a=x@3; events 2 3 a=y@3",
                 "disagreement",
             ),
             (
-                "put 3 a x; watch 1 a 2; there 1 4; tell 1 2 a=x@3",
+                "put 3 a x; watch 1 a 2; created 1 4; events 1 2 a=x@3",
                 "ahead-of-itself",
             ),
-            ("watch 1 a 2; there 1 9; end 1 7", "valid"),
-            ("watch 1 a 8; there 1 9; end 1 7", "ended-for-nothing"),
-            ("watch 1 a 2; there 1 9; upto 1 6; end 1 9", "valid"),
+            ("watch 1 a 2; created 1 9; end 1 7", "valid"),
+            ("watch 1 a 8; created 1 9; end 1 7", "ended-for-nothing"),
+            ("watch 1 a 2; created 1 9; progress 1 6; end 1 9", "valid"),
             // etcd issue 15220: the compaction reveals a premature progress notification.
-            ("watch 1 a 2; there 1 9; upto 1 9; end 1 7", "overtaken"),
-            ("watch 1 a 2; there 1 9; upto 1 7; end 1 7", "overtaken"),
             (
-                "put 8 a x; watch 1 a 2; there 1 9; tell 1 8 a=x@8; upto 1 9; end 1 7",
+                "watch 1 a 2; created 1 9; progress 1 9; end 1 7",
+                "overtaken",
+            ),
+            (
+                "watch 1 a 2; created 1 9; progress 1 7; end 1 7",
+                "overtaken",
+            ),
+            (
+                "put 8 a x; watch 1 a 2; created 1 9; events 1 8 a=x@8; progress 1 9; end 1 7",
                 "ended-for-nothing",
             ),
             (
-                "watch 1 a 2; there 1 9; end 1 7; upto 1 9",
+                "watch 1 a 2; created 1 9; end 1 7; progress 1 9",
                 "told-after-the-end",
             ),
             (
-                "put 3 a x; watch 1 a 2; tell 1 3 a=x@3",
+                "put 3 a x; watch 1 a 2; events 1 3 a=x@3",
                 "told-before-created",
             ),
-            // A progress notification may overtake the created response and the events buffered behind it.
+            // A progress notification may overtake the created response and the events buffered
+            // behind it.
             (
-                "put 3 a x; watch 1 a 2; upto 1 9; there 1 9; tell 1 9 a=x@3",
+                "put 3 a x; watch 1 a 2; progress 1 9; created 1 9; events 1 9 a=x@3",
                 "valid",
             ),
             // The previous value is required only if nodes report compactions and it is not
             // compacted.
             (
-                "put 3 a x; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2",
+                "put 3 a x; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,3,2",
                 "valid",
             ),
             (
-                "compact 2; put 3 a x; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2",
+                "compact 2; put 3 a x; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,3,2",
                 "without-before",
             ),
             (
-                "compact 5; put 3 a x; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2",
+                "compact 5; put 3 a x; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,3,2",
                 "valid",
             ),
             (
-                "compact 2; put 3 a x; watch 1 a 3; there 1 5; bare 1 a=x@3,3,1",
+                "compact 2; put 3 a x; watch 1 a 3; created 1 5; bare 1 a=x@3,3,1",
                 "valid",
             ),
             (
-                "compact 2; put 3 a x; watch 1 a 5; there 1 5; del 5 a; bare 1 a=-@5,0,0",
+                "compact 2; put 3 a x; watch 1 a 5; created 1 5; del 5 a; bare 1 a=-@5,0,0",
                 "without-before",
             ),
             // A recreated key must have a new create revision.
             (
-                "put 3 a x; del 4 a; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,3,2",
+                "put 3 a x; del 4 a; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,3,2",
                 "is-create",
             ),
             (
-                "put 3 a x; del 4 a; watch 1 a 5; there 1 5; try a y; bare 1 a=y@5,5,1",
+                "put 3 a x; del 4 a; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,5,1",
                 "valid",
             ),
             (
-                "put 3 a x; watch 1 a 3; there 1 6; tell 1 3 a=x@3; tell 1 4 a=-@4; try a y; bare 1 a=y@6,3,2",
+                "put 3 a x; watch 1 a 3; created 1 6; events 1 3 a=x@3; events 1 4 a=-@4; try a y; \
+                 bare 1 a=y@6,3,2",
                 "is-create",
             ),
             (
-                "put 3 a x; watch 1 a 3; there 1 6; tell 1 3 a=x@3; tell 1 4 a=-@4; try a y; bare 1 a=y@6,6,1",
+                "put 3 a x; watch 1 a 3; created 1 6; events 1 3 a=x@3; events 1 4 a=-@4; try a y; \
+                 bare 1 a=y@6,6,1",
                 "valid",
             ),
         ] {

@@ -2,25 +2,25 @@
 //! ([`StreamEvent`]).
 
 mod display;
-mod heard;
+mod expansion;
 mod lease;
-mod line;
 mod member;
 mod op;
 mod output;
 mod shard;
-mod spread;
+mod stream_event;
 mod view;
+mod wait_queue;
 
-pub use heard::{Before, StreamEvent, WatchEvent};
 pub use lease::{LeaseId, LeaseOp, LeaseOutput};
-pub use line::{Led, LineKind, LineOp, LineOutput, Ticket, work_key};
 pub use member::{MemberId, MemberOp, MemberOutput, MemberSeen};
 pub use op::{Act, Change, Changes, Compare, Kind, Op, Put, Read};
 pub use output::{KeyValue, Made, Output};
 pub(crate) use shard::spans_shards;
 pub use shard::{only_shard, shard_of};
+pub use stream_event::{Before, StreamEvent, WatchEvent};
 pub use view::{Shown, View};
+pub use wait_queue::{Led, LineKind, LineOp, LineOutput, Ticket, work_key};
 
 pub use squall_history::{
     BootData, ClientId, DiskHealth, Failure, LogMark, NodeId, Observation, OpId, Role,

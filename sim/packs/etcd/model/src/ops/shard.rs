@@ -44,7 +44,7 @@ enum Scope {
     NoShard,
 }
 
-/// Returns the scope of an operation that accesses `shards`. A `None` item stands for a prefix that
+/// Returns the scope of an operation that accesses `shards`. A `None` item is a prefix that
 /// may span shards.
 fn common_scope(shards: impl IntoIterator<Item = Option<u64>>) -> Scope {
     let mut all = shards.into_iter();
@@ -230,7 +230,8 @@ pub(super) fn split_by_shard(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entr
                                     saw: observation, ..
                                 },
                             ..
-                        } if matches!(**observation, Observation::Shard { shard: other, .. } if other != *shard) =>
+                        } if matches!(**observation, Observation::Shard { shard: other, .. }
+                            if other != *shard) =>
                         {
                             continue;
                         }

@@ -1,7 +1,7 @@
 //! The typed view of a history that this service's checkers use.
 
 use super::{
-    CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, shard, spread,
+    CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, expansion, shard,
 };
 use squall_history::EntryKind;
 use std::{
@@ -55,7 +55,10 @@ impl TypedHistory {
     }
 
     fn typed(view: &squall_history::View<'_>) -> Option<Vec<Entry>> {
-        let is_relevant = |entry: &&squall_history::Entry| !matches!(&entry.what, EntryKind::Node { saw: observation, .. } if shard::is_log_observation(observation));
+        let is_relevant = |entry: &&squall_history::Entry| {
+            !matches!(&entry.what, EntryKind::Node { saw: observation, .. }
+                if shard::is_log_observation(observation))
+        };
         let entries = || view.entries().map(|(_, entry)| entry).filter(is_relevant);
         // Count first, because a growing vector needs twice its memory while it is reallocated.
         let mut typed = Vec::with_capacity(entries().count());
@@ -210,7 +213,7 @@ impl<'h> View<'h> {
     fn operations(&self) -> &Operations {
         self.ops.get_or_init(|| {
             let mut all = self.base.to_ops();
-            all.iter_mut().for_each(spread::unwrap_session);
+            all.iter_mut().for_each(expansion::unwrap_session);
             let ranges =
                 |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });
             if !all.iter().any(ranges) {
@@ -219,11 +222,11 @@ impl<'h> View<'h> {
                     ..Operations::default()
                 };
             }
-            let keys = spread::keys_of(&all);
-            let as_of = all.iter().flat_map(spread::historical_reads).collect();
+            let keys = expansion::keys_of(&all);
+            let as_of = all.iter().flat_map(expansion::historical_reads).collect();
             let shown = all.iter().flat_map(returned_keys).collect();
             all.iter_mut()
-                .for_each(|op| spread::expand_ranges(op, &keys));
+                .for_each(|op| expansion::expand_ranges(op, &keys));
             Operations {
                 all,
                 historical_reads: as_of,

@@ -1,7 +1,7 @@
 //! Checks the `operations.json` files that etcd's robustness tests save for each client.
 //!
-//! The store starts empty at revision 1, and leases do not expire, as those tests assume. Requests that cannot affect the store and
-//! need not be linearizable are skipped and counted in a remark.
+//! The store starts empty at revision 1, and leases do not expire, as those tests assume. Requests
+//! that cannot affect the store and need not be linearizable are skipped and counted in a remark.
 
 mod record;
 mod store;
@@ -53,7 +53,8 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
     };
     remark(
         skipped,
-        "of the records went unchecked: reads at a given revision, failed reads, compactions and defragmentations",
+        "of the records went unchecked: reads at a given revision, failed reads, compactions \
+         and defragmentations",
     );
     if history.calls.len() > 1
         && history
@@ -63,7 +64,8 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
     {
         remark(
             history.calls.len() as u64,
-            "records are all from one client; for a whole report, concatenate client-*/operations.json",
+            "records are all from one client; for a whole report, concatenate \
+             client-*/operations.json",
         );
     }
     Ok(judged)
@@ -116,7 +118,8 @@ fn reopen_if_unknown(call: &RawCall) -> RawCall {
     }
 }
 
-/// The parts of the store that some request or response depends on. Ignoring the others merges states of the search.
+/// The parts of the store that some request or response depends on. Ignoring the others merges
+/// states of the search.
 #[derive(Default)]
 struct Observed {
     values: BTreeSet<Value>,
@@ -125,7 +128,8 @@ struct Observed {
 
 impl Observed {
     fn add(&mut self, request: &Request, response: Option<&Response>) {
-        self.versions |= matches!(request, Request::Txn { conditions, .. } if conditions.iter().any(|condition| condition.version > 0));
+        self.versions |= matches!(request, Request::Txn { conditions, .. }
+            if conditions.iter().any(|condition| condition.version > 0));
         for (_, entry) in response
             .iter()
             .flat_map(|response| &response.results)

@@ -131,7 +131,8 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
         "leaseRevoke" => Request::LeaseRevoke(input.object("LeaseRevoke")?.int("LeaseID")?),
         "compact" | "defragment" => return Ok(None),
         _ => {
-            let expected = "range, txn, leaseGrant, leaseRevoke, compact or defragment, as in the reports of etcd's robustness tests";
+            let expected = "range, txn, leaseGrant, leaseRevoke, compact or defragment, as in \
+                the reports of etcd's robustness tests";
             return Err(format!(
                 "`Input.Type` is `{}`; expected {expected}",
                 Value::Text(kind)

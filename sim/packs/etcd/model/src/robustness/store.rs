@@ -1,4 +1,5 @@
-//! The sequential specification for robustness records: keys with revisions and versions, transactions and leases.
+//! The sequential specification for robustness records: keys with revisions and versions,
+//! transactions and leases.
 
 use squall_linear::{Model, Nature, Value};
 use std::{
@@ -18,7 +19,8 @@ pub(super) enum Request {
     LeaseRevoke(i64),
 }
 
-/// Compares a key's version if `version` is positive, and otherwise its modification revision. Both are 0 for an absent key.
+/// Compares a key's version if `version` is positive, and otherwise its modification revision. Both
+/// are 0 for an absent key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Condition {
     pub(super) key: Arc<str>,
@@ -91,7 +93,8 @@ impl State {
         }
     }
 
-    /// Applies one operation of a transaction whose writes get `revision`. Returns `None` if etcd would reject the transaction.
+    /// Applies one operation of a transaction whose writes get `revision`. Returns `None` if etcd
+    /// would reject the transaction.
     fn apply(
         &mut self,
         operation: &Operation,

@@ -6,11 +6,19 @@ use squall_linear::{Found, Options, formats};
 type Exchange = (Json, Json);
 
 fn put_operation(key: &str, value: &str, lease: i64) -> Json {
-    json!({"Type": "put-operation", "Range": {"Start": "", "Limit": 0}, "Put": {"Key": key, "Value": {"Value": value}, "LeaseID": lease}})
+    json!({
+        "Type": "put-operation",
+        "Range": {"Start": "", "Limit": 0},
+        "Put": {"Key": key, "Value": {"Value": value}, "LeaseID": lease}
+    })
 }
 
 fn txn(conditions: Json, operation: Json, response: Json, revision: i64) -> Exchange {
-    let input = json!({"Type": "txn", "Range": null, "Txn": {"Conditions": conditions, "OperationsOnSuccess": [operation]}});
+    let input = json!({
+        "Type": "txn",
+        "Range": null,
+        "Txn": {"Conditions": conditions, "OperationsOnSuccess": [operation]}
+    });
     (
         input,
         json!({"Txn": response, "Revision": revision, "Error": ""}),
@@ -27,7 +35,10 @@ fn put(key: &str, value: &str, revision: i64) -> Exchange {
 }
 
 fn range(options: Json, entries: &[(&str, &str, i64)], count: usize, revision: i64) -> Exchange {
-    let entry = |(key, value, revision): &(&str, &str, i64)| json!({"Key": key, "Value": {"Value": value}, "ModRevision": revision});
+    let entry = |(key, value, revision): &(&str, &str, i64)| {
+        let value = json!({"Value": value});
+        json!({"Key": key, "Value": value, "ModRevision": revision})
+    };
     let response = json!({"KVs": entries.iter().map(entry).collect::<Vec<_>>(), "Count": count});
     (
         json!({"Type": "range", "Range": options}),
@@ -44,7 +55,13 @@ fn is_valid(exchanges: &[Exchange]) -> Result<bool, String> {
     let record = |(n, (input, output)): (usize, &Exchange)| {
         format!(
             "{:#}\n",
-            json!({"ClientId": n % 2, "Input": input, "Call": 10 * n + 1, "Output": output, "Return": 10 * n + 5})
+            json!({
+                "ClientId": n % 2,
+                "Input": input,
+                "Call": 10 * n + 1,
+                "Output": output,
+                "Return": 10 * n + 5
+            })
         )
     };
     let (_, history) = formats::read(

@@ -9,7 +9,7 @@ use squall_scenario::{
 
 arguments! {
     /// Calls MyService, which must respond with "Hello " and the given name on every node.
-    pub(crate) struct Hello => Greeting, "the hello workload" {
+    pub(crate) struct Hello => PlannedHello, "the hello workload" {
         /// number of clients
         clients: Clients = Number(1),
         /// request rate or think time
@@ -34,7 +34,7 @@ impl Kind for Hello {
     }
 }
 
-impl Asks for Greeting {
+impl Asks for PlannedHello {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source {
             workload: self.clone(),
@@ -46,7 +46,7 @@ impl Asks for Greeting {
 }
 
 struct Source {
-    workload: Greeting,
+    workload: PlannedHello,
     name: String,
     client: u32,
     ordinal: u64,

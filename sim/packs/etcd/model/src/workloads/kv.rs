@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, sync::LazyLock};
 
 arguments! {
     /// The number of clients and keys, and the request rate.
-    pub(crate) struct Crowd => Crowding, "a workload" {
+    pub(crate) struct Load => PlannedLoad, "a workload" {
         /// number of clients
         clients: Clients = Number(5),
         /// number of keys; above 50, most range reads cover only some of them
@@ -26,7 +26,7 @@ arguments! {
 
 arguments! {
     /// Options for generating values.
-    pub(crate) struct Writes => Writing, "a workload" {
+    pub(crate) struct ValueOptions => PlannedValueOptions, "a workload" {
         /// fraction of values that span several disk sectors
         large: Probability = Probability { numerator: 1, denominator: 8 },
         /// seed for generating operations; set in plans
@@ -36,25 +36,25 @@ arguments! {
 
 arguments! {
     /// Gets, puts, deletes, transactions, range reads, historical reads and compactions.
-    pub(crate) struct Kv => KeyValue, "the kv workload" {
+    pub(crate) struct Kv => PlannedKv, "the kv workload" {
         /// clients, keys and request rate
-        @flat crowd: Crowd,
+        @flat load: Load,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[40, 30, 10, 30, 20, 10, 6, 14, 1]),
         /// value size and seed
-        @flat writes: Writes,
+        @flat writes: ValueOptions,
     }
 }
 
 arguments! {
     /// Mostly multi-key transactions that swap or move values, on the same keys as `kv`.
-    pub(crate) struct Txn => Transacting, "the txn workload" {
+    pub(crate) struct Txn => PlannedTxn, "the txn workload" {
         /// clients, keys and request rate
-        @flat crowd: Crowd,
+        @flat load: Load,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[10, 10, 0, 80, 20, 10, 5, 20, 0]),
         /// value size and seed
-        @flat writes: Writes,
+        @flat writes: ValueOptions,
     }
 }
 
@@ -101,7 +101,7 @@ impl Kind for Kv {
         "kv: { clients: 6, keys: 8, think: 20ms, mix: { put: 1, txn: 2, range: 1 } }";
 
     fn clients(&self) -> u32 {
-        self.crowd.clients.small()
+        self.load.clients.small()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -114,7 +114,7 @@ impl Kind for Txn {
     const EXAMPLE: &'static str = "txn: { clients: 6, keys: 4, think: 10ms }";
 
     fn clients(&self) -> u32 {
-        self.crowd.clients.small()
+        self.load.clients.small()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -158,10 +158,10 @@ fn sample_ops(mix: &Mix<Ops>) -> Vec<Op> {
     ])
 }
 
-impl Asks for KeyValue {
+impl Asks for PlannedKv {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
-            &self.crowd,
+            &self.load,
             &self.mix,
             &self.writes,
             (client, name),
@@ -170,10 +170,10 @@ impl Asks for KeyValue {
     }
 }
 
-impl Asks for Transacting {
+impl Asks for PlannedTxn {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
-            &self.crowd,
+            &self.load,
             &self.mix,
             &self.writes,
             (client, name),
@@ -185,9 +185,9 @@ impl Asks for Transacting {
 pub(super) struct Source {
     /// The prefix of every key.
     prefix: String,
-    load: Crowding,
+    load: PlannedLoad,
     mix: Mix<Ops>,
-    writes: Writing,
+    writes: PlannedValueOptions,
     name: String,
     client: u32,
     ordinal: u64,
@@ -202,9 +202,9 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn new(
-        load: &Crowding,
+        load: &PlannedLoad,
         mix: &Mix<Ops>,
-        writes: &Writing,
+        writes: &PlannedValueOptions,
         (client, name): (u32, &str),
         prefix: &str,
     ) -> Source {
@@ -226,8 +226,9 @@ impl Source {
         format!("{}{}", self.prefix, rng.in_range(1..=self.load.keys.0))
     }
 
-    /// The prefix of a range read. A history holds every response, so with many keys most reads cover only those with the same first
-    /// digits, and a few cover all. A response then has about 30 keys on average, however many there are.
+    /// Picks the prefix of a range read. A history holds every response, so with many keys most
+    /// reads cover only those with the same first digits, and a few cover all. A response then has
+    /// about 30 keys on average, however many there are.
     fn range_prefix(&self, rng: &mut SeededStream) -> String {
         let keys = self.load.keys.0;
         if keys <= FULL_RANGE_KEYS || rng.ratio(8, keys) {
@@ -489,7 +490,7 @@ mod tests {
             },
         ));
         let mut source = Source::new(
-            &workload.crowd,
+            &workload.load,
             &workload.mix,
             &workload.writes,
             (1, "c1"),
@@ -561,9 +562,9 @@ mod tests {
             },
         ));
         for keys in [50, 51, 99, 199, 1000] {
-            let load = Crowding {
+            let load = PlannedLoad {
                 keys: Number(keys),
-                ..workload.crowd.clone()
+                ..workload.load.clone()
             };
             let (source, mut rng) = (
                 Source::new(&load, &workload.mix, &workload.writes, (1, "c1"), PREFIX),

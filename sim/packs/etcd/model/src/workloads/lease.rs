@@ -10,7 +10,7 @@ use squall_scenario::{
 
 arguments! {
     /// Grants, renews, revokes and abandons leases, attaches keys to them, and reads both.
-    pub(crate) struct Lease => Leasing, "the lease workload" {
+    pub(crate) struct Lease => PlannedLease, "the lease workload" {
         /// number of clients
         clients: Clients = Number(4),
         /// pause between a response and the next request
@@ -61,7 +61,7 @@ pub(super) fn sample_ops() -> Vec<Op> {
     all.into_iter().map(Op::Lease).collect()
 }
 
-impl Asks for Leasing {
+impl Asks for PlannedLease {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
             self.clone(),
@@ -74,7 +74,7 @@ impl Asks for Leasing {
 pub(super) struct Source {
     /// The key prefixes to use.
     prefixes: Vec<String>,
-    workload: Leasing,
+    workload: PlannedLease,
     name: String,
     client: u32,
     ordinal: u64,
@@ -91,7 +91,7 @@ const MAX_REMEMBERED: usize = 4;
 
 impl Source {
     pub(super) fn new(
-        workload: Leasing,
+        workload: PlannedLease,
         (client, name): (u32, &str),
         prefixes: Vec<String>,
     ) -> Source {

@@ -12,7 +12,7 @@ use squall_scenario::{
 
 arguments! {
     /// Several administrators add, promote and remove learners, and list the members.
-    pub(crate) struct Membership => Administering, "the membership workload" {
+    pub(crate) struct Membership => PlannedMembership, "the membership workload" {
         /// number of clients
         clients: Clients = Number(2),
         /// pause between a response and the next request
@@ -42,7 +42,7 @@ impl Kind for Membership {
     }
 }
 
-impl Asks for Administering {
+impl Asks for PlannedMembership {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         source(Source {
             workload: self.clone(),
@@ -64,7 +64,7 @@ fn url(client: u32, ordinal: u64) -> String {
 }
 
 struct Source {
-    workload: Administering,
+    workload: PlannedMembership,
     client: u32,
     ordinal: u64,
     /// The learners that this client last observed.

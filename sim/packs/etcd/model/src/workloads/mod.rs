@@ -3,13 +3,13 @@
 mod hello;
 mod kv;
 mod lease;
-mod line;
 mod membership;
 mod register;
 mod script;
 mod session;
 mod shard;
 mod steps;
+mod wait_queue;
 mod watch;
 
 use squall_scenario::workloads::WorkloadKind;
@@ -23,9 +23,70 @@ pub static ALL: &[WorkloadKind] = &[
     WorkloadKind::of::<watch::Watch>(),
     WorkloadKind::of::<shard::Shard>(),
     WorkloadKind::of::<lease::Lease>(),
-    WorkloadKind::of::<line::Lock>(),
-    WorkloadKind::of::<line::Election>(),
+    WorkloadKind::of::<wait_queue::Lock>(),
+    WorkloadKind::of::<wait_queue::Election>(),
     WorkloadKind::of::<membership::Membership>(),
     WorkloadKind::of::<hello::Hello>(),
     WorkloadKind::script(&script::SYNTAX),
 ];
+
+#[cfg(test)]
+mod tests {
+    use crate::{EVENTS, HOLDER, checks};
+    use squall_scenario::{Gives, Service, Vocabulary};
+    use std::sync::Arc;
+
+    /// Returns the plan of a scenario with one workload as YAML, or the scenario's diagnostics.
+    fn plan_text(workload: &str) -> Result<String, String> {
+        let etcd = Service {
+            name: "etcd",
+            gives: Gives::EVERYTHING,
+            workloads: super::ALL,
+            events: EVENTS,
+            holder: Some(&HOLDER),
+            bugs: vec![],
+            failpoints: &[],
+            checkers: checks::ALL.iter().map(|checker| checker.name).collect(),
+        };
+        let vocabulary = Vocabulary {
+            services: vec![Arc::new(etcd)],
+        };
+        let source =
+            format!("format: 1\nname: aliases\nduration: 5s\nworkloads:\n  - {workload}\n");
+        squall_scenario::parse("aliases", &source, &vocabulary)
+            .map(|scenario| squall_scenario::plan(&scenario, 1).to_yaml_text())
+            .map_err(|diagnostics| diagnostics.to_string())
+    }
+
+    #[test]
+    fn both_spellings_of_a_key_give_the_same_plan() {
+        let once = "script: { ops: [{ at: 1s, once: { op: { delete: k }, ARGS } }] }";
+        let txn = "script: { ops: [{ at: 1s, txn: { compare: [{ key: k, ARGS }], \
+            then: [{ delete: k }] } }] }";
+        for (template, original, standard, value) in [
+            ("watch: { ARGS }", "lasts", "duration", "1s"),
+            (once, "anew", "new_session", "true"),
+            (once, "answers", "responses", "2"),
+            (txn, "holds", "equals", "v"),
+        ] {
+            let plan = |args: String| plan_text(&template.replace("ARGS", &args));
+            let expected = plan(format!("{original}: {value}")).unwrap();
+            assert!(
+                expected.contains(&format!("{original}: {value}")),
+                "plans must use `{original}`:\n{expected}"
+            );
+            assert_eq!(plan(format!("{standard}: {value}")), Ok(expected));
+
+            let error = plan(format!("{original}: {value}, {standard}: {value}")).unwrap_err();
+            assert!(error.contains(&format!("`{standard}`")), "{error}");
+        }
+    }
+
+    #[test]
+    fn rejects_overlong_watch_under_both_spellings() {
+        for key in ["lasts", "duration"] {
+            let error = plan_text(&format!("watch: {{ {key}: 5s }}")).unwrap_err();
+            assert!(error.contains("`duration` must be at most 4s"), "{error}");
+        }
+    }
+}

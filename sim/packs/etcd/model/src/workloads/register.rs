@@ -10,7 +10,7 @@ use squall_scenario::{
 
 arguments! {
     /// Gets, puts and compare-and-swaps on a few keys; every value written is unique.
-    pub(crate) struct Register => Registering, "the register workload" {
+    pub(crate) struct Register => PlannedRegister, "the register workload" {
         /// number of clients
         clients: Clients = Number(5),
         /// number of keys
@@ -57,7 +57,7 @@ impl Kind for Register {
     }
 }
 
-impl Asks for Registering {
+impl Asks for PlannedRegister {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source {
             workload: self.clone(),
@@ -70,7 +70,7 @@ impl Asks for Registering {
 }
 
 struct Source {
-    workload: Registering,
+    workload: PlannedRegister,
     name: String,
     client: u32,
     ordinal: u64,
@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn operations_depend_on_their_ordinal_alone_and_values_are_unique() {
         let pace = Loop::Rate(squall_scenario::values::PerSecond(100));
-        let workload = Registering {
+        let workload = PlannedRegister {
             clients: Number(2),
             keys: Number(3),
             pace,

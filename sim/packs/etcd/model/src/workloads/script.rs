@@ -1,7 +1,8 @@
 //! The YAML syntax of the operations in a `script` workload.
 
 use super::steps::{
-    Demand, List, Look, Looks, Past, Revision, Step, Stretch, Swap, Text, Transaction, Write,
+    Comparison, KeyRange, List, PastRead, RangeRead, RangeReads, Revision, Step, Swap, Text,
+    Transaction, Write,
 };
 use crate::ops::{Act, Compare, Op, Put, Read};
 use serde_json::{Map, Value as Json, json};
@@ -31,12 +32,18 @@ pub(crate) const KEYS: [&str; 11] = [
 
 /// The functions that parse, write and document script operations.
 pub(super) static SYNTAX: Lines = Lines {
-    example: "script: { ops: [ { at: 1s, put: { key: k1, value: a } }, { client: 2, at: 1200ms, get: k1 } ] }",
-    about: "get: KEY; put: { key, value }; cas: { key, expect, value } (omit expect to require an absent key); delete: KEY; range: PREFIX; \
-            past: { prefix, revision }; delete-range: { from, to } (`to` is excluded); reads: { of: [{ prefix, revision }, ...], \
-            put: { key, value }, serializable: true } (only `of` and `prefix` are required); compact: REVISION; \
-            txn: { compare: [{ key, holds }], then: [...], else: [...] }; \
-            once: { op: { put: { key, value } }, answers: 2, anew: true } (a put, cas, delete or txn in a session)",
+    example: "script: { ops: [ { at: 1s, put: { key: k1, value: a } }, { client: 2, at: 1200ms, \
+        get: k1 } ] }",
+    about: "get: KEY; put: { key, value }; \
+        cas: { key, expect, value } (omit expect to require an absent key); \
+        delete: KEY; range: PREFIX; past: { prefix, revision }; \
+        delete-range: { from, to } (`to` is excluded); \
+        reads: { of: [{ prefix, revision }, ...], put: { key, value }, serializable: true } \
+        (only `of` and `prefix` are required); \
+        compact: REVISION; \
+        txn: { compare: [{ key, equals }], then: [...], else: [...] }; \
+        once: { op: { put: { key, value } }, responses: 2, new_session: true } \
+        (a put, cas, delete or txn in a session)",
     keys: &KEYS,
     read: |decoder, key, node| read(decoder, key, node).map(squall_history::Op::new),
     write: |op| write(op.get()?),
@@ -61,13 +68,13 @@ pub(super) static SYNTAX: Lines = Lines {
 
 arguments! {
     /// A request in a client session.
-    pub(crate) struct Insistence, "a session request" {
+    pub(crate) struct SessionRequest, "a session request" {
         /// operation to apply exactly once
         op: SessionOp,
         /// number of responses to collect by resending the request
-        answers: Number<1, 9> = Number(1),
+        answers as "responses": Number<1, 9> = Number(1),
         /// whether to start a new session first
-        anew: bool = false,
+        anew as "new_session": bool = false,
     }
 }
 
@@ -118,12 +125,12 @@ fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
         "range" => Text::schema(vocabulary),
         "put" => Write::schema(vocabulary),
         "cas" => Swap::schema(vocabulary),
-        "past" => Past::schema(vocabulary),
-        "delete-range" => Stretch::schema(vocabulary),
-        "reads" => Looks::schema(vocabulary),
+        "past" => PastRead::schema(vocabulary),
+        "delete-range" => KeyRange::schema(vocabulary),
+        "reads" => RangeReads::schema(vocabulary),
         "compact" => Revision::schema(vocabulary),
         "txn" => Transaction::schema(vocabulary),
-        "once" => Insistence::schema(vocabulary),
+        "once" => SessionRequest::schema(vocabulary),
         key => unreachable!("no operation has the key {key}"),
     }
 }
@@ -167,21 +174,21 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
             }
         }
         "past" => {
-            let Past { prefix, revision } = Value::read(decoder, node)?;
+            let PastRead { prefix, revision } = Value::read(decoder, node)?;
             Op::Range {
                 prefix: prefix.0,
                 at: Some(revision.0),
             }
         }
         "delete-range" => {
-            let Stretch { from, to } = Value::read(decoder, node)?;
+            let KeyRange { from, to } = Value::read(decoder, node)?;
             Op::DeleteRange {
                 from: from.0,
                 to: to.0,
             }
         }
         "reads" => {
-            let Looks {
+            let RangeReads {
                 of,
                 put,
                 serializable,
@@ -220,7 +227,7 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
             }
         }
         "once" => {
-            let Insistence { op, answers, anew } = Value::read(decoder, node)?;
+            let SessionRequest { op, answers, anew } = Value::read(decoder, node)?;
             Op::Once {
                 op: Box::new(op.0),
                 answers: answers.small(),
@@ -266,7 +273,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
             at: Some(revision),
         } => (
             "past",
-            Past {
+            PastRead {
                 prefix: text(prefix),
                 revision: Number(*revision),
             }
@@ -274,7 +281,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
         ),
         Op::DeleteRange { from, to } => (
             "delete-range",
-            Stretch {
+            KeyRange {
                 from: key(from),
                 to: key(to),
             }
@@ -288,7 +295,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
         } => {
             let of = reads
                 .iter()
-                .map(|read| Look {
+                .map(|read| RangeRead {
                     prefix: text(&read.prefix),
                     revision: read.at.map(Number),
                 })
@@ -299,7 +306,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
             });
             (
                 "reads",
-                Looks {
+                RangeReads {
                     of: List(of),
                     put,
                     serializable: *serializable,
@@ -314,7 +321,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
         } => {
             let compare = compare
                 .iter()
-                .map(|c| Demand {
+                .map(|c| Comparison {
                     key: key(&c.key),
                     holds: optional(&c.holds),
                 })
@@ -332,7 +339,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
         }
         Op::Once { op, answers, anew } => (
             "once",
-            Insistence {
+            SessionRequest {
                 op: SessionOp((**op).clone()),
                 answers: Number((*answers).into()),
                 anew: *anew,

@@ -13,7 +13,7 @@ use squall_scenario::{
 
 arguments! {
     /// Writes in sessions, which are resent until they succeed and must be applied only once.
-    pub(crate) struct Session => Insisting, "the session workload" {
+    pub(crate) struct Session => PlannedSession, "the session workload" {
         /// number of clients
         clients: Clients = Number(3),
         /// number of keys, shared with `kv`
@@ -47,7 +47,7 @@ impl Kind for Session {
     }
 }
 
-impl Asks for Insisting {
+impl Asks for PlannedSession {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(self.clone(), (client, name), PREFIX))
     }
@@ -64,7 +64,7 @@ fn once(op: Op, answers: u32, new_session: bool) -> Op {
 pub(super) struct Source {
     /// The prefix of every key.
     prefix: String,
-    workload: Insisting,
+    workload: PlannedSession,
     name: String,
     client: u32,
     ordinal: u64,
@@ -73,7 +73,11 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) fn new(workload: Insisting, (client, name): (u32, &str), prefix: &str) -> Source {
+    pub(super) fn new(
+        workload: PlannedSession,
+        (client, name): (u32, &str),
+        prefix: &str,
+    ) -> Source {
         Source {
             prefix: prefix.to_string(),
             workload,

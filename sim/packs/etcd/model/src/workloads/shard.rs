@@ -4,10 +4,10 @@
 //! single lease can have keys in several shards.
 
 use super::{
-    kv::{self, Crowding, Ops, Writing},
-    lease::{self, Leasing},
-    session::{self, Insisting},
-    watch::{self, Watching},
+    kv::{self, Ops, PlannedLoad, PlannedValueOptions},
+    lease::{self, PlannedLease},
+    session::{self, PlannedSession},
+    watch::{self, PlannedWatch},
 };
 use crate::ops::{Answer, Op, Output, stream};
 use squall_scenario::{
@@ -18,7 +18,7 @@ use squall_scenario::{
 
 arguments! {
     /// Reads, writes, transactions, sessions, leases and watches on keys of several shards.
-    pub(crate) struct Shard => Sharding, "the shard workload" {
+    pub(crate) struct Shard => PlannedShard, "the shard workload" {
         /// number of clients; in every five, two read and write, and one each uses sessions, leases
         /// and watches
         clients: Clients = Number(10),
@@ -75,9 +75,9 @@ impl Kind for Shard {
 
 type BoxedSource = Box<dyn squall_scenario::workloads::Source<Ask = Op, Answer = Output>>;
 
-impl Asks for Sharding {
+impl Asks for PlannedShard {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        let Sharding {
+        let PlannedShard {
             tags,
             keys,
             think,
@@ -96,12 +96,12 @@ impl Asks for Sharding {
             match role {
                 0 | 1 => {
                     let pace = Loop::Think(think);
-                    let load = Crowding {
+                    let load = PlannedLoad {
                         clients: self.clients,
                         keys,
                         pace,
                     };
-                    let writes = Writing {
+                    let writes = PlannedValueOptions {
                         large: Probability {
                             numerator: 1,
                             denominator: 16,
@@ -117,7 +117,7 @@ impl Asks for Sharding {
                     ))
                 }
                 2 => {
-                    let workload = Insisting {
+                    let workload = PlannedSession {
                         clients: self.clients,
                         keys,
                         think,
@@ -127,7 +127,7 @@ impl Asks for Sharding {
                 }
                 _ => {
                     let lasts = Each(Span::millis(500, 3_000));
-                    let workload = Watching {
+                    let workload = PlannedWatch {
                         clients: self.clients,
                         prefix: Prefix(prefix),
                         lasts,
@@ -140,7 +140,7 @@ impl Asks for Sharding {
         };
         let sources = match role {
             3 => {
-                let workload = Leasing {
+                let workload = PlannedLease {
                     clients: self.clients,
                     think,
                     ttl: Seconds(3),

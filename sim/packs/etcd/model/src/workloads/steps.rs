@@ -93,7 +93,7 @@ arguments! {
 
 arguments! {
     /// Reads a range at a past revision.
-    pub(crate) struct Past, "a historical read" {
+    pub(crate) struct PastRead, "a historical read" {
         /// key prefix
         prefix: Text,
         /// revision to read
@@ -103,7 +103,7 @@ arguments! {
 
 arguments! {
     /// Deletes a range of keys.
-    pub(crate) struct Stretch, "a range delete" {
+    pub(crate) struct KeyRange, "a range delete" {
         /// start of the range, inclusive
         from: Key,
         /// end of the range, exclusive
@@ -119,7 +119,7 @@ arguments! {
 
 arguments! {
     /// Reads a range at the latest or a past revision.
-    pub(crate) struct Look, "a read" {
+    pub(crate) struct RangeRead, "a read" {
         /// key prefix
         prefix: Text,
         /// revision to read; defaults to the latest
@@ -129,9 +129,9 @@ arguments! {
 
 arguments! {
     /// Reads several ranges atomically, and then optionally writes a key.
-    pub(crate) struct Looks, "reads" {
+    pub(crate) struct RangeReads, "reads" {
         /// ranges to read
-        of: List<Look>,
+        of: List<RangeRead>,
         /// write to apply after the reads
         put: Option<Write>,
         /// whether a node may respond from its local state, which can be stale
@@ -149,11 +149,11 @@ arguments! {
 
 arguments! {
     /// A transaction's condition on the value of one key.
-    pub(crate) struct Demand, "a comparison" {
+    pub(crate) struct Comparison, "a comparison" {
         /// key to compare
         key: Key,
         /// expected value; if omitted, the key must be absent
-        holds: Option<Text>,
+        holds as "equals": Option<Text>,
     }
 }
 
@@ -161,7 +161,7 @@ arguments! {
     /// Runs one of two branches atomically, depending on a list of comparisons.
     pub(crate) struct Transaction, "a transaction" {
         /// conditions to evaluate
-        compare: List<Demand> = List(vec![]),
+        compare: List<Comparison> = List(vec![]),
         /// steps to run if all conditions hold
         then: List<Step> = List(vec![]),
         /// steps to run if a condition does not hold

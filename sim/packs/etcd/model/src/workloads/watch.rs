@@ -14,13 +14,13 @@ use std::time::Duration;
 
 arguments! {
     /// Opens, closes and resumes watches. It does not write, so combine it with `kv`.
-    pub(crate) struct Watch => Watching, "the watch workload" {
+    pub(crate) struct Watch => PlannedWatch, "the watch workload" {
         /// number of clients
         clients: Clients = Number(2),
         /// key prefix to watch; with kv/, one watch in four follows a single key
         prefix: Prefix = Prefix(PREFIX.to_string()),
         /// duration of each watch; at most 4s
-        lasts: Each = Each(Span::millis(500, 3_000)),
+        lasts as "duration": Each = Each(Span::millis(500, 3_000)),
         /// whether clients request progress notifications
         progress: bool = true,
         /// seed for generating operations; set in plans
@@ -28,7 +28,8 @@ arguments! {
     }
     check |it, check| {
         if it.lasts.0.max > MAX_DURATION {
-            check.wrong("lasts", format!("at most {} here", format_duration(MAX_DURATION)));
+            let max = format_duration(MAX_DURATION);
+            check.wrong("lasts", format!("`duration` must be at most {max}"));
         }
     }
 }
@@ -47,7 +48,7 @@ const SINGLE_KEYS: u64 = 4;
 
 impl Kind for Watch {
     const NAME: &'static str = "watch";
-    const EXAMPLE: &'static str = "watch: { clients: 3, prefix: kv/, lasts: 500ms..2s }";
+    const EXAMPLE: &'static str = "watch: { clients: 3, prefix: kv/, duration: 500ms..2s }";
 
     fn clients(&self) -> u32 {
         self.clients.small()
@@ -66,14 +67,14 @@ impl Kind for Watch {
     }
 }
 
-impl Asks for Watching {
+impl Asks for PlannedWatch {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         source(Source::new(self.clone(), client))
     }
 }
 
 pub(super) struct Source {
-    workload: Watching,
+    workload: PlannedWatch,
     client: u32,
     ordinal: u64,
     /// The revision from which the last watch can be resumed.
@@ -81,7 +82,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) fn new(workload: Watching, client: u32) -> Source {
+    pub(super) fn new(workload: PlannedWatch, client: u32) -> Source {
         Source {
             workload,
             client,
@@ -110,7 +111,7 @@ impl squall_scenario::workloads::Source for Source {
         };
         let lasts_ms = self.workload.lasts.0.draw(&mut rng).as_millis() as u64;
         let pause = Duration::from_millis(rng.in_range(0..=100));
-        let Watching {
+        let PlannedWatch {
             prefix: Prefix(mut prefix),
             progress,
             ..

@@ -245,7 +245,8 @@ pub fn differential(rng: &mut SeededStream) -> Result<Round, String> {
         let line = |op: &CompletedOp| format!("{op:?}\n");
         let history: String = ops.iter().map(line).collect();
         return Err(format!(
-            "linearizable by the generic search: {legal}; exact search: {found:?}; single pass: {quickly:?}; proof: {proved:?}\n{history}"
+            "linearizable by the generic search: {legal}; exact search: {found:?}; \
+             single pass: {quickly:?}; proof: {proved:?}\n{history}"
         ));
     }
     let claimed = ops

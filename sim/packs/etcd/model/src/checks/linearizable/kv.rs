@@ -168,9 +168,8 @@ mod tests {
             .verdict;
             (verdict, reported, polled.get())
         };
-        assert!(
-            matches!(check(&good, u32::MAX).0, Found::Linearizable(orders) if !orders[0].1.is_empty())
-        );
+        let (unstopped, ..) = check(&good, u32::MAX);
+        assert!(matches!(unstopped, Found::Linearizable(orders) if !orders[0].1.is_empty()));
         let (mut unknown, mut early) = (0, 0);
         for n in 1..polls {
             let (verdict, reported, polled) = check(&good, n);

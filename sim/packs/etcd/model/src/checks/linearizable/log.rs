@@ -12,7 +12,7 @@ use std::hash::Hasher;
 
 use super::store::modified;
 
-/// The id that stands for no value, such as the value of an absent key.
+/// The id that means "no value", such as the value of an absent key.
 pub(super) const NONE: u32 = u32::MAX;
 
 /// A string interner.

@@ -35,7 +35,8 @@ fn has_observed(read: &CompletedOp, write: &CompletedOp) -> bool {
         .any(|change| change.value.is_some_and(|value| has(change.key, value)))
 }
 
-/// Adds the missed write if `witness` is about a stale read. `culprit` is the index of that read in `ops`.
+/// Adds the missed write if `witness` is about a stale read. `culprit` is the index of that read in
+/// `ops`.
 pub(super) fn add(witness: &mut Witness, ops: &[CompletedOp], culprit: usize) {
     let read = &ops[culprit];
     let Some(served_at) = read.position.filter(|_| witness.kind == "stale-read") else {
@@ -55,7 +56,8 @@ pub(super) fn add(witness: &mut Witness, ops: &[CompletedOp], culprit: usize) {
         ops.iter()
             .any(|op| op.position.is_some_and(|at| at <= served_at) && has_observed(op, write))
     };
-    // Prefer a write that would have changed the result, and then one that the witness already shows.
+    // Prefer a write that would have changed the result, and then one that the witness already
+    // shows.
     let rank = |op: &&CompletedOp| {
         (
             op.changes()

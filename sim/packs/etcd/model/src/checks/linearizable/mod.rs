@@ -29,13 +29,13 @@ mod lookahead;
 mod minimal;
 mod missed_write;
 mod quick;
-mod read;
+mod reader;
 mod revision;
 mod store;
 
 pub use differential::{Round, differential};
 pub use kv::judge_kv;
-pub use read::{Columns, read_columns};
+pub use reader::{Columns, read_columns};
 pub use store::{State as StoreState, Store};
 
 use crate::checks::{
@@ -54,7 +54,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "linearizable",
     client_side: true,
     prefix: true,
-    about: "operations appear to take effect one at a time, each between its request and its response",
+    about: "operations appear to take effect one at a time, each between its request and its \
+        response",
     // A history with only lease and lock operations has nothing for this checker to verify.
     applies: &|view| {
         applies(view, |view| {

@@ -33,15 +33,15 @@
 //!
 //! The checker cannot detect two clients that both believe they hold a lock if one never writes.
 
-mod line;
-mod lost;
+mod losses;
 mod observers;
+mod queue;
 
 use crate::checks::{Checker, Verdict, applies, check_each_shard};
 use crate::ops::{Led, LineOp, LineOutput, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View};
-use line::{LockQueue, TokenUse};
-use lost::{lost_ticket, lost_work};
+use losses::{lost_ticket, lost_work};
 use observers::{check_no_skipped_leader, check_observed_order};
+use queue::{LockQueue, TokenUse};
 use squall_collections::{Lookup, LookupSet};
 use std::collections::BTreeMap;
 
@@ -49,7 +49,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "mutual-exclusion",
     client_side: true,
     prefix: true,
-    about: "a lock or an election has one holder at a time, and writes happen in the order of their fencing tokens",
+    about: "a lock or an election has one holder at a time, and writes happen in the order of \
+        their fencing tokens",
     applies: &|view| applies(view, |view| view.asks().any(|op| matches!(op, Op::Line(_)))),
     check: &|view| check_each_shard(view, check),
 };
@@ -155,7 +156,7 @@ mod tests {
     };
 
     /// Checks a script. Steps such as `hold 5@7` (token 5 is granted at revision 7), `work 5@9`,
-    /// `give 5` (a release) and `lead 5` (a leader query) are complete operations. `watch 1` starts
+    /// `release 5` and `lead 5` (a leader query) are complete operations. `watch 1` starts
     /// an observer, and `see 1 5@6` delivers a leader to it.
     fn verdict(script: &str) -> &'static str {
         let (mut history, mut next, mut t) = (Vec::new(), 100, 1);
@@ -227,7 +228,7 @@ mod tests {
                     };
                     completed(request, LineOutput::Worked { yes: true }, revision)
                 }
-                ["refused", w] => {
+                ["rejected", w] => {
                     let (token, revision) = split(w);
                     let request = LineOp::Work {
                         name,
@@ -237,7 +238,7 @@ mod tests {
                     };
                     completed(request, LineOutput::Worked { yes: false }, revision)
                 }
-                ["say", w] => {
+                ["proclaim", w] => {
                     let (token, revision) = split(w);
                     let request = LineOp::Proclaim {
                         name,
@@ -316,7 +317,7 @@ mod tests {
                         },
                     ]
                 }
-                ["give", w] => completed(
+                ["release", w] => completed(
                     LineOp::Release {
                         kind,
                         name,
@@ -343,7 +344,7 @@ mod tests {
                     t += 4_000_000_000;
                     continue;
                 }
-                ["again", op] => vec![EntryKind::Heard {
+                ["reopen", op] => vec![EntryKind::Heard {
                     op: OpId(op.parse().unwrap()),
                     heard: StreamEvent::Observing,
                 }],
@@ -395,7 +396,7 @@ mod tests {
     fn classifies_lock_and_election_histories() {
         for (script, expect) in [
             (
-                "hold 5@5; work 5@6; give 5; hold 7@8; work 7@9; lead 7",
+                "hold 5@5; work 5@6; release 5; hold 7@8; work 7@9; lead 7",
                 "valid",
             ),
             (
@@ -404,7 +405,7 @@ mod tests {
             ),
             ("hold 5@5; hold 7@8; work 5@9", "stale-work"),
             ("hold 5@5; hold 7@8; work 5@7", "stale-work"),
-            ("hold 5@5; hold 7@8; refused 5@9; work 7@10", "valid"),
+            ("hold 5@5; hold 7@8; rejected 5@9; work 7@10", "valid"),
             ("hold 5@5; work 7@8; hold 5@9", "held-too-late"),
             ("hold 5; hold 7; work 5@9", "stale-work"),
             ("hold 5; hold 7; hold 5", "stale-work"),
@@ -412,10 +413,10 @@ mod tests {
             ("hold 5@5; hold 7@8; hold 5@9", "held-too-late"),
             ("hold 7@8; watch 1; see 1 5@5", "old-leader"),
             ("watch 1; hold 5@5; hold 7@8; see 1 5@5", "valid"),
-            ("hold 5@5; give 5; watch 1; see 1 5@5", "returns"),
-            ("hold 5@5; give 5; work 5@9", "returns"),
-            ("hold 5@5; give 5; lead 5", "returns"),
-            ("hold 5@5; give 5; hold 5@9", "returns"),
+            ("hold 5@5; release 5; watch 1; see 1 5@5", "returns"),
+            ("hold 5@5; release 5; work 5@9", "returns"),
+            ("hold 5@5; release 5; lead 5", "returns"),
+            ("hold 5@5; release 5; hold 5@9", "returns"),
             ("hold 5@5; hold 7@8; lead 5", "old-leader"),
             ("lead 7; lead 5", "old-leader"),
             ("lead 5; lead 7", "valid"),
@@ -446,19 +447,19 @@ mod tests {
                 "valid",
             ),
             (
-                "watch 1; hold 5@5; see 1 5@5; say 5@6; say 5@7; see 1 5@7",
+                "watch 1; hold 5@5; see 1 5@5; proclaim 5@6; proclaim 5@7; see 1 5@7",
                 "skipped-leader",
             ),
             (
-                "watch 1; hold 5@5; see 1 5@5; say 5@6; see 1 5@6; say 5@7; see 1 5@7",
+                "watch 1; hold 5@5; see 1 5@5; proclaim 5@6; see 1 5@6; proclaim 5@7; see 1 5@7",
                 "valid",
             ),
             (
-                "watch 1; hold 5@5; see 1 5@5; say 5@9; hold 7@10; see 1 7@7",
+                "watch 1; hold 5@5; see 1 5@5; proclaim 5@9; hold 7@10; see 1 7@7",
                 "skipped-leader",
             ),
             (
-                "watch 1; hold 5@5; say 5@9; see 1 5@9; hold 7@10; see 1 7@7",
+                "watch 1; hold 5@5; proclaim 5@9; see 1 5@9; hold 7@10; see 1 7@7",
                 "valid",
             ),
             (
@@ -466,19 +467,23 @@ mod tests {
                 "valid",
             ),
             (
-                "watch 1; again 1; hold 5@5; see 1 5@5; hold 7@8; hold 9@10; again 1; see 1 9@9",
+                "watch 1; reopen 1; hold 5@5; see 1 5@5; hold 7@8; hold 9@10; reopen 1; see 1 9@9",
                 "valid",
             ),
             (
-                "watch 1; again 1; hold 5@5; see 1 5@5; hold 7@8; again 1; hold 9@10; see 1 9@9; hold 11@12; hold 13@14; see 1 13@13",
+                "watch 1; reopen 1; hold 5@5; see 1 5@5; hold 7@8; reopen 1; hold 9@10; \
+                 see 1 9@9; hold 11@12; hold 13@14; see 1 13@13",
                 "skipped-leader",
             ),
-            ("hold 5@5; say 5@6; hold 7@8; say 7@9", "valid"),
-            ("hold 5@5; hold 7@8; say 7@9; say 5@10", "stale-work"),
-            ("hold 5@5; give 5; say 5@9", "returns"),
-            ("hold 5@5; refused 5@6; work 5@7", "returns"),
-            ("hold 5@5; refused 5@6; lead 5", "returns"),
-            ("hold 5@5; refused 5@6; hold 7@8; work 7@9", "valid"),
+            ("hold 5@5; proclaim 5@6; hold 7@8; proclaim 7@9", "valid"),
+            (
+                "hold 5@5; hold 7@8; proclaim 7@9; proclaim 5@10",
+                "stale-work",
+            ),
+            ("hold 5@5; release 5; proclaim 5@9", "returns"),
+            ("hold 5@5; rejected 5@6; work 5@7", "returns"),
+            ("hold 5@5; rejected 5@6; lead 5", "returns"),
+            ("hold 5@5; rejected 5@6; hold 7@8; work 7@9", "valid"),
             ("hold 5@5; lead 7; work 5@9", "stale-work"),
             ("hold 5@5; lead 5; work 5@9; lead 7", "valid"),
             ("hold 5@5; unfenced 5@6; hold 7@8; work 7@9", "valid"),
@@ -498,11 +503,11 @@ mod tests {
                 "hold 5@5; work 5@6 a; work 5@7 b; finals; read z",
                 "lost-work",
             ),
-            ("hold 5@5; refused 5@6; lease 5", "lost-place"),
-            ("hold 5@5; lease 5; refused 5@6", "valid"),
-            ("hold 5@5; give 5; refused 5@6; lease 5", "valid"),
-            ("hold 5@5; refused 5@6; lease 7", "valid"),
-            ("hold 5@5; refused 5@6; give 5; lease 5", "lost-place"),
+            ("hold 5@5; rejected 5@6; lease 5", "lost-place"),
+            ("hold 5@5; lease 5; rejected 5@6", "valid"),
+            ("hold 5@5; release 5; rejected 5@6; lease 5", "valid"),
+            ("hold 5@5; rejected 5@6; lease 7", "valid"),
+            ("hold 5@5; rejected 5@6; release 5; lease 5", "lost-place"),
         ] {
             assert_eq!(verdict(script), expect, "{script}");
         }

@@ -1,6 +1,6 @@
 //! Checks the leaders that an election's observers receive.
 
-use super::line::violation;
+use super::queue::violation;
 use crate::{
     checks::Witness,
     ops::{CompletedOp, Led, LineOp, LineOutput, Observation, Op, OpId, Output, SimTime, View},
@@ -145,36 +145,57 @@ pub(super) fn check_no_skipped_leader(
     observed.iter().find_map(|(op, leaders)| {
         let name = observing.get(op)?;
         let announced = announced.get(name).map_or(&[][..], Vec::as_slice);
-        leaders.windows(2).enumerate().filter(|(i, _)| !restarts.contains(&(*op, i + 1))).find_map(|(_, pair)| {
-            let ((_, before), (at, now)) = (pair[0], pair[1]);
-            announced.iter().find_map(|announced| {
-                let (missed, since) = match announced.revision {
-                    Some(revision) => {
-                        let missed = announced.token == before.token
-                            && revision > before.revision
-                            && (now.token != before.token || revision < now.revision);
-                        (missed, announced.op.invoked)
+        leaders
+            .windows(2)
+            .enumerate()
+            .filter(|(i, _)| !restarts.contains(&(*op, i + 1)))
+            .find_map(|(_, pair)| {
+                let ((_, before), (at, now)) = (pair[0], pair[1]);
+                announced.iter().find_map(|announced| {
+                    let (missed, since) = match announced.revision {
+                        Some(revision) => {
+                            let missed = announced.token == before.token
+                                && revision > before.revision
+                                && (now.token != before.token || revision < now.revision);
+                            (missed, announced.op.invoked)
+                        }
+                        None => {
+                            let last = led.get(&(*name, before.token)).copied().unwrap_or_default();
+                            (
+                                in_order
+                                    && before.token < announced.token
+                                    && announced.token < now.token,
+                                announced.op.invoked.max(last),
+                            )
+                        }
+                    };
+                    if !missed
+                        || at > since + MAX_OBSERVER_LAG
+                        || snapshot_times
+                            .iter()
+                            .any(|restarts| (since..=at).contains(restarts))
+                    {
+                        return None;
                     }
-                    None => {
-                        let last = led.get(&(*name, before.token)).copied().unwrap_or_default();
-                        (in_order && before.token < announced.token && announced.token < now.token, announced.op.invoked.max(last))
-                    }
-                };
-                if !missed || at > since + MAX_OBSERVER_LAG || snapshot_times.iter().any(|restarts| (since..=at).contains(restarts)) {
-                    return None;
-                }
-                let what = match announced.revision {
-                    Some(revision) => format!("token {} proclaiming `{}` at revision {revision}", announced.token, announced.value),
-                    None => format!("token {} winning the election with `{}`", announced.token, announced.value),
-                };
-                let text = format!(
-                    "{op}, an observer of {name}, received leader {} directly after {}, and missed {what} ({})",
-                    show(now),
-                    show(before),
-                    announced.op.id
-                );
-                violation("skipped-leader", at, &[announced.op.id, *op], text)
+                    let what = match announced.revision {
+                        Some(revision) => format!(
+                            "token {} proclaiming `{}` at revision {revision}",
+                            announced.token, announced.value
+                        ),
+                        None => format!(
+                            "token {} winning the election with `{}`",
+                            announced.token, announced.value
+                        ),
+                    };
+                    let text = format!(
+                        "{op}, an observer of {name}, received leader {} directly after {}, and \
+                     missed {what} ({})",
+                        show(now),
+                        show(before),
+                        announced.op.id
+                    );
+                    violation("skipped-leader", at, &[announced.op.id, *op], text)
+                })
             })
-        })
     })
 }

@@ -39,7 +39,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "raft",
     client_side: false,
     prefix: true,
-    about: "election safety, log matching, leader completeness, state-machine safety, quorums, joint consensus",
+    about: "election safety, log matching, leader completeness, state-machine safety, quorums, \
+        joint consensus",
     applies: &|view| {
         view.observations().any(|(_, _, observation)| {
             matches!(
@@ -192,7 +193,8 @@ impl Raft {
                     // This is not yet a violation: openraft truncates before it installs a leader's
                     // snapshot, which may cover the entry.
                     let text = format!(
-                        "{id} truncated its entry of term {term} at index {index}, which {by} had committed"
+                        "{id} truncated its entry of term {term} at index {index}, which {by} \
+                         had committed"
                     );
                     node.removed = Some(Removed {
                         index,
@@ -285,9 +287,15 @@ impl Raft {
             .filter(|other| other.leader_term == Some(term))?;
         let entry_term = node.log.at(from)?.1;
         (other.log.at(from)?.1 == entry_term).then(|| match leader == id {
-            true => format!("{id}, the leader of term {term}, truncated its own log from index {from}"),
+            true => format!(
+                "{id}, the leader of term {term}, truncated its own log from index \
+                {from}"
+            ),
             false => {
-                format!("{id} truncated its log from index {from}, although its entry of term {entry_term} matched that of {leader}, the leader of term {term}")
+                format!(
+                    "{id} truncated its log from index {from}, although its entry of term \
+                    {entry_term} matched that of {leader}, the leader of term {term}"
+                )
             }
         })
     }
@@ -311,7 +319,8 @@ impl Raft {
             return Err((
                 "leader-completeness",
                 format!(
-                    "{id} became leader of term {term} with {has} at index {index}, where {by} committed an entry of term {committed}"
+                    "{id} became leader of term {term} with {has} at index {index}, where {by} \
+                     committed an entry of term {committed}"
                 ),
             ));
         }
@@ -353,7 +362,8 @@ impl Raft {
                 .filter(|(term, by)| *by == id && *term != mark.1)
             {
                 let text = format!(
-                    "{by} committed an entry of term {term} at index {}, then overwrote it with one of term {}",
+                    "{by} committed an entry of term {term} at index {}, then overwrote it with \
+                     one of term {}",
                     mark.0, mark.1
                 );
                 return Err(("committed-overwritten", text));
@@ -406,7 +416,8 @@ impl Raft {
                         )
                     };
                     let text = format!(
-                        "{holders} the same entry of term {term} at index {index}, but the previous entry has term {other} {first} and term {ours} {second}"
+                        "{holders} the same entry of term {term} at index {index}, but the \
+                         previous entry has term {other} {first} and term {ours} {second}"
                     );
                     return Err(("log-matching", text));
                 }
@@ -423,7 +434,8 @@ impl Raft {
         if self.committed.last().is_none_or(|(last, _)| *last < index) {
             if let Some(leads) = self.nodes[&id].leader_term.filter(|leads| *leads != term) {
                 let text = format!(
-                    "{id}, the leader of term {leads}, advanced the commit index to {index}, whose entry is from term {term} instead of its own"
+                    "{id}, the leader of term {leads}, advanced the commit index to {index}, \
+                     whose entry is from term {term} instead of its own"
                 );
                 return Err(("commit-of-another-term", text));
             }
@@ -472,7 +484,8 @@ impl Raft {
             format!("only on {}", with.join(", "))
         };
         let text = format!(
-            "{id} committed index {index} of term {term}, but it is durable {with}, which is not a majority of the {} voters",
+            "{id} committed index {index} of term {term}, but it is durable {with}, which is \
+             not a majority of the {} voters",
             set.len()
         );
         Err(("no-quorum", text))
@@ -487,7 +500,8 @@ impl Raft {
                 id.to_string()
             };
             let text = format!(
-                "{by} committed an entry of term {first} at index {index}, but {second} committed one of term {term} there"
+                "{by} committed an entry of term {first} at index {index}, but {second} \
+                 committed one of term {term} there"
             );
             return Err(("state-machine-safety", text));
         }

@@ -196,7 +196,8 @@ impl NodeState {
                 format!("an entry of term {term}")
             });
         let text = format!(
-            "{id} had synced its log up to index {upto}, but after a restart it had {now} at index {index} instead of an entry of term {}",
+            "{id} had synced its log up to index {upto}, but after a restart it had {now} at \
+             index {index} instead of an entry of term {}",
             mark.1
         );
         Err(("durable-lost", text))
@@ -221,7 +222,8 @@ impl NodeState {
             && !voters.iter().any(|set| old.contains(set))
         {
             let text = format!(
-                "{id} changed from {} at index {before} to {} at index {index} without a joint configuration",
+                "{id} changed from {} at index {before} to {} at index {index} without a joint \
+                 configuration",
                 describe_voters(old),
                 describe_voters(voters)
             );
@@ -447,7 +449,8 @@ impl NodeState {
             return Err((
                 "monotonic-applied",
                 format!(
-                    "{id} had applied index {applied}, but then loaded a snapshot that ends at index {index}"
+                    "{id} had applied index {applied}, but then loaded a snapshot that ends at \
+                     index {index}"
                 ),
             ));
         }

@@ -187,7 +187,8 @@ fn classifies_raft_histories() {
         ),
         ("n1 commit 1:1; n2 commit 1:2", "state-machine-safety"),
         (
-            "n1 append 0:1 1:1; n1 commit 0:1; n1 commit 1:1; n2 append 0:1 1:2; n2 commit 0:1; n2 commit 1:2",
+            "n1 append 0:1 1:1; n1 commit 0:1; n1 commit 1:1; n2 append 0:1 1:2; n2 commit 0:1; \
+             n2 commit 1:2",
             "state-machine-safety",
         ),
         (
@@ -196,35 +197,43 @@ fn classifies_raft_histories() {
         ),
         // An entry that the leader also has may be truncated only to install a snapshot.
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; heal; end",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; \
+             n2 append 0:1 1:1; n2 cut 0; heal; end",
             "truncated-without-conflict",
         ),
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; heal",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; \
+             n2 append 0:1 1:1; n2 cut 0; heal",
             "valid",
         ),
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; n2 stop; heal; end",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 boot; n2 vote 1>n1!; \
+             n2 append 0:1 1:1; n2 cut 0; n2 stop; heal; end",
             "valid",
         ),
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; n2 append 1:1",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 vote 1>n1!; n2 append 0:1 1:1; \
+             n2 cut 0; n2 append 1:1",
             "truncated-without-conflict",
         ),
         (
-            "n1 vote 2>n1!; n1 lead 2; n1 append 0:1 1:2; n2 vote 2>n1!; n2 append 0:1 1:1; n2 cut 0; n2 append 1:2",
+            "n1 vote 2>n1!; n1 lead 2; n1 append 0:1 1:2; n2 vote 2>n1!; n2 append 0:1 1:1; \
+             n2 cut 0; n2 append 1:2",
             "valid",
         ),
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; n2 install 5:1; n2 purge 5:1; n2 append 6:1",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 vote 1>n1!; n2 append 0:1 1:1; \
+             n2 cut 0; n2 install 5:1; n2 purge 5:1; n2 append 6:1",
             "valid",
         ),
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 vote 2>n3!; n2 append 0:1 1:1; n2 cut 0; n2 append 1:2",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n2 vote 2>n3!; n2 append 0:1 1:1; \
+             n2 cut 0; n2 append 1:2",
             "valid",
         ),
         (
-            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n1 follow 1; n2 vote 1>n1!; n2 append 0:1 1:1; n2 cut 0; n2 append 1:1",
+            "n1 vote 1>n1!; n1 lead 1; n1 append 0:1 1:1; n1 follow 1; n2 vote 1>n1!; \
+             n2 append 0:1 1:1; n2 cut 0; n2 append 1:1",
             "valid",
         ),
         (
@@ -268,7 +277,8 @@ fn classifies_raft_histories() {
             "valid",
         ),
         (
-            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n2 append 0:1; n2 sync 0; n2 boot; n1 commit 0:1",
+            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n2 append 0:1; n2 sync 0; n2 boot; \
+             n1 commit 0:1",
             "valid",
         ),
         (
@@ -276,31 +286,39 @@ fn classifies_raft_histories() {
             "no-quorum",
         ),
         (
-            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n2 append 0:1; n2 sync 0; n2 boot; n2 append 0:1; n2 sync 0; n2 cut -; \
+            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n2 append 0:1; n2 sync 0; n2 boot; \
+             n2 append 0:1; n2 sync 0; n2 cut -; \
              n2 append 0:2; n2 sync 0; n1 commit 0:1",
             "no-quorum",
         ),
         (
-            "n1 append 0:1; n1 member 0 1,2; n1 sync 0; n2 append 0:1; n2 sync 0; n1 commit 0:1; n1 install 7:1; n1 purge 7:1; \
+            "n1 append 0:1; n1 member 0 1,2; n1 sync 0; n2 append 0:1; n2 sync 0; \
+             n1 commit 0:1; n1 install 7:1; n1 purge 7:1; \
              n1 append 8:1; n1 member 8 4,5",
             "not-joint",
         ),
         (
-            "n2 append 0:1 1:1; n2 member 0 1,2; n2 member 1 1,2+4,5; n2 sync 1; n1 append 0:1; n1 member 0 1,2; n1 sync 0; \
-             n1 append 1:1; n1 sync 1; n4 append 0:1 1:1; n4 sync 1; n5 append 0:1 1:1; n5 sync 1; n2 commit 0:1; n2 commit 1:1; \
-             n3 append 0:1; n3 member 0 1,2; n3 install 1:1; n3 purge 1:1; n3 append 2:1; n3 member 2 4,5",
+            "n2 append 0:1 1:1; n2 member 0 1,2; n2 member 1 1,2+4,5; n2 sync 1; n1 append 0:1; \
+             n1 member 0 1,2; n1 sync 0; \
+             n1 append 1:1; n1 sync 1; n4 append 0:1 1:1; n4 sync 1; n5 append 0:1 1:1; \
+             n5 sync 1; n2 commit 0:1; n2 commit 1:1; \
+             n3 append 0:1; n3 member 0 1,2; n3 install 1:1; n3 purge 1:1; n3 append 2:1; \
+             n3 member 2 4,5",
             "valid",
         ),
         (
-            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n2 append 0:1; n2 sync 0; n2 cut -; n1 commit 0:1",
+            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n2 append 0:1; n2 sync 0; n2 cut -; \
+             n1 commit 0:1",
             "no-quorum",
         ),
         (
-            "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 member 1 1,2,3+4,5,6; n1 sync 1; n2 append 0:1 1:1; n2 sync 1; n1 commit 1:1",
+            "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 member 1 1,2,3+4,5,6; n1 sync 1; \
+             n2 append 0:1 1:1; n2 sync 1; n1 commit 1:1",
             "no-quorum",
         ),
         (
-            "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 member 1 1,2,3+1,2,4; n1 sync 1; n2 append 0:1 1:1; n2 sync 1; n1 commit 1:1",
+            "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 member 1 1,2,3+1,2,4; n1 sync 1; \
+             n2 append 0:1 1:1; n2 sync 1; n1 commit 1:1",
             "valid",
         ),
         (
@@ -316,7 +334,8 @@ fn classifies_raft_histories() {
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 member 0 1,2; n1 member 1 1,2+2,3; n1 cut 0; n1 append 1:2; n1 member 1 1,2",
+            "n1 append 0:1 1:1; n1 member 0 1,2; n1 member 1 1,2+2,3; n1 cut 0; n1 append 1:2; \
+             n1 member 1 1,2",
             "valid",
         ),
         // A leader advances the commit index only to an entry of its own term.
@@ -325,7 +344,8 @@ fn classifies_raft_histories() {
             "commit-of-another-term",
         ),
         (
-            "n1 append 0:1 1:1; n2 append 0:1 1:1; n2 lead 2; n2 append 2:2; n2 commit 2:2; n2 commit 2:2",
+            "n1 append 0:1 1:1; n2 append 0:1 1:1; n2 lead 2; n2 append 2:2; n2 commit 2:2; \
+             n2 commit 2:2",
             "valid",
         ),
         (
@@ -337,7 +357,8 @@ fn classifies_raft_histories() {
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n2 append 0:1 1:1; n2 lead 2; n2 boot; n2 append 0:1 1:1; n2 commit 1:1",
+            "n1 append 0:1 1:1; n2 append 0:1 1:1; n2 lead 2; n2 boot; n2 append 0:1 1:1; \
+             n2 commit 1:1",
             "valid",
         ),
         // Synced entries must survive a restart.
@@ -370,15 +391,18 @@ fn classifies_raft_histories() {
             "valid",
         ),
         (
-            "n1 append 0:1 1:1 2:1; n1 sync 2; n1 cut 1; n1 append 2:2; n1 boot; n1 append 0:1 1:1 2:1; n1 up",
+            "n1 append 0:1 1:1 2:1; n1 sync 2; n1 cut 1; n1 append 2:2; n1 boot; \
+             n1 append 0:1 1:1 2:1; n1 up",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1 2:1; n1 sync 2; n1 commit 2:1; n1 apply 2; n1 built 2:1; n1 purge 1:1; n1 boot; n1 purge 1:1; n1 append 2:1; n1 up",
+            "n1 append 0:1 1:1 2:1; n1 sync 2; n1 commit 2:1; n1 apply 2; n1 built 2:1; \
+             n1 purge 1:1; n1 boot; n1 purge 1:1; n1 append 2:1; n1 up",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1 2:1; n1 sync 2; n1 commit 1:1; n1 apply 1; n1 built 1:1; n1 purge 1:1; n1 boot; n1 purge 1:1; n1 up",
+            "n1 append 0:1 1:1 2:1; n1 sync 2; n1 commit 1:1; n1 apply 1; n1 built 1:1; \
+             n1 purge 1:1; n1 boot; n1 purge 1:1; n1 up",
             "durable-lost",
         ),
         (
@@ -398,7 +422,8 @@ fn classifies_raft_histories() {
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 boot-empty; n1 append 0:2; n1 sync 0; n1 boot; n1 up",
+            "n1 append 0:1 1:1; n1 sync 1; n1 damaged; n1 boot-empty; n1 append 0:2; n1 sync 0; \
+             n1 boot; n1 up",
             "durable-lost",
         ),
         // Committed entries must not be truncated.
@@ -408,31 +433,38 @@ fn classifies_raft_histories() {
         ),
         // A synced entry that was truncated must be in the log or a snapshot after a restart.
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; n2 append 0:1; n2 append 1:1",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; \
+             n2 append 0:1; n2 append 1:1",
             "committed-lost",
         ),
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; n2 append 0:1; n2 restored 0:1; n2 install 5:1",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; \
+             n2 append 0:1; n2 restored 0:1; n2 install 5:1",
             "committed-lost",
         ),
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; n2 append 0:1 1:1; n2 install 5:1",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; \
+             n2 append 0:1 1:1; n2 install 5:1",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 install 5:1; n2 boot; n2 append 6:1",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; \
+             n2 install 5:1; n2 boot; n2 append 6:1",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 0; n2 cut 0; n2 boot; n2 append 0:1; n2 append 1:1",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 0; n2 cut 0; n2 boot; \
+             n2 append 0:1; n2 append 1:1",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; n2 purge 1:1; n2 install 5:1",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; \
+             n2 purge 1:1; n2 install 5:1",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 cut 0; n2 install 1:1; n2 purge 1:1; n2 append 2:2",
+            "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 cut 0; n2 install 1:1; \
+             n2 purge 1:1; n2 append 2:2",
             "valid",
         ),
         (
@@ -440,12 +472,14 @@ fn classifies_raft_histories() {
             "valid",
         ),
         (
-            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n1 append 1:1; n1 member 1 1,2,3+7,8,9; n1 boot; n1 append 0:1; n1 member 0 1,2,3; \
+            "n1 append 0:1; n1 member 0 1,2,3; n1 sync 0; n1 append 1:1; \
+             n1 member 1 1,2,3+7,8,9; n1 boot; n1 append 0:1; n1 member 0 1,2,3; \
              n1 sync 0; n2 append 0:1 1:2; n2 sync 1; n1 append 1:2; n1 sync 1; n1 commit 1:2",
             "valid",
         ),
         (
-            "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 sync 1; n2 append 0:1 1:1; n2 sync 1; n1 commit 1:1; n3 append 0:1; n3 commit 0:1",
+            "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 sync 1; n2 append 0:1 1:1; n2 sync 1; \
+             n1 commit 1:1; n3 append 0:1; n3 commit 0:1",
             "valid",
         ),
         (
@@ -486,8 +520,10 @@ fn classifies_raft_histories() {
 fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
     // n3 was the leader of term 1, and has two synced entries that no other node has. n1 is the
     // leader of term 2, and has matched n3's log only up to index 1.
-    let before = "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 sync 1; n2 append 0:1 1:1; n2 member 0 1,2,3; n2 sync 1; \
-        n3 append 0:1 1:1 2:1 3:1; n3 member 0 1,2,3; n3 sync 3; n3 vote 1>n3!; n3 lead 1; n3 commit 1:1; \
+    let before = "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 sync 1; n2 append 0:1 1:1; \
+        n2 member 0 1,2,3; n2 sync 1; \
+        n3 append 0:1 1:1 2:1 3:1; n3 member 0 1,2,3; n3 sync 3; n3 vote 1>n3!; n3 lead 1; \
+        n3 commit 1:1; \
         n1 vote 2>n1!; n1 lead 2; n1 append 2:2; n1 sync 2; n3 vote 2>n1!; n3 follow 2";
     for (script, expect) in [
         // n1 and n2 form a quorum, while n3 has a different entry at index 2.
@@ -506,11 +542,13 @@ fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
         ),
         // n3 restarts with the stale entries.
         (
-            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; n3 sync 3; n3 commit 1:1",
+            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; \
+             n3 sync 3; n3 commit 1:1",
             "valid",
         ),
         (
-            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; n3 sync 3; n3 commit 3:1",
+            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; \
+             n3 sync 3; n3 commit 3:1",
             "no-quorum",
         ),
         // n3 must truncate all stale entries before it appends. Otherwise index 3 gets a different

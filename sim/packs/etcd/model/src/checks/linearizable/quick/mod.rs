@@ -18,8 +18,8 @@
 //! every response against the replayed store. If it is inconclusive, the exact search in
 //! [`super::revision`] decides.
 
+mod constraints;
 mod fill;
-mod known;
 mod repair;
 mod replay;
 mod step;

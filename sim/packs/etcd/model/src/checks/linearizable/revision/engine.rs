@@ -3,10 +3,11 @@
 
 use super::{
     super::{lookahead::Lookahead, store::modified},
-    CheckFailure, contradiction, describe_op,
-    place::{CandidateWrite, Slot},
-    possible::SearchState,
+    CheckFailure,
+    candidate::{CandidateWrite, Slot},
+    contradiction, describe_op,
     reach::{Conditions, Reach, writes_of},
+    state::SearchState,
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
@@ -218,7 +219,8 @@ impl<'o> Engine<'o> {
                     ("stale-read", "stale read")
                 };
                 let summary = format!(
-                    "{title}: {}'s {} ({}) was served at revision {revision}, but revision {seen} had already been observed",
+                    "{title}: {}'s {} ({}) was served at revision {revision}, but revision \
+                     {seen} had already been observed",
                     op.client, op.id, op.ask
                 );
                 return self.reject(

@@ -4,7 +4,7 @@ use super::{
     super::store::{State, Store, modified},
     BRIEF_SEARCH_MAX_OPS, Contradiction, Step,
     engine::Engine,
-    possible::SearchState,
+    state::SearchState,
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};

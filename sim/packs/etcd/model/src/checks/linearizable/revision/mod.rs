@@ -25,15 +25,15 @@
 //! valid order or too few gaps ([`required`]). Without gaps it takes linear time. The number of
 //! steps is bounded, and exceeding the bound gives `unknown`.
 
+mod budget;
+mod candidate;
 mod engine;
 mod explanation;
-mod held;
-mod place;
-mod possible;
+mod mismatch;
 mod reach;
 mod required;
 mod search;
-mod tally;
+mod state;
 
 use super::{
     log::{Log, NONE},
@@ -42,10 +42,10 @@ use super::{
 };
 use crate::checks::{Verdict, Witness, out_of_model::OutOfModel};
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output, SimTime};
+pub(super) use budget::WATCHDOG_INTERVAL;
 use engine::Engine;
 pub(super) use explanation::explanation;
 use squall_linear::frontier::Watchdog;
-pub(super) use tally::WATCHDOG_INTERVAL;
 
 /// One choice on a search path: the write that fills a gap, and the history index of its
 /// invocation.
@@ -193,7 +193,8 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure 
         .into_iter()
         .collect();
     details.push(format!(
-        "{key} had another value at revision {since}, and no write of unknown outcome can have changed it by revision {revision}"
+        "{key} had another value at revision {since}, and no write of unknown outcome can have \
+         changed it by revision {revision}"
     ));
     if why.filled.as_ref().is_some_and(|filled| !filled.is_empty()) {
         details.push(

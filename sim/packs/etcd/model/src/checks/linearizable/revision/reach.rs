@@ -15,7 +15,7 @@
 //! hold and each write can happen. These are lower bounds for every real order, so pruning by them
 //! is sound.
 
-use super::{place::Slot, possible::SearchState};
+use super::{candidate::Slot, state::SearchState};
 use crate::ops::{Act, Changes as _, CompletedOp, Op};
 use squall_collections::Lookup;
 use std::{collections::BTreeMap, ops::Range};

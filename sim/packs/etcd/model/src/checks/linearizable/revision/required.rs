@@ -1,4 +1,5 @@
-//! Infers which indeterminate writes must happen and in which order, and whether enough gaps remain.
+//! Infers which indeterminate writes must happen and in which order, and whether enough gaps
+//! remain.
 //!
 //! ```text
 //!   store:          a = 1, b = 1, c = 1
@@ -18,8 +19,8 @@
 use super::{
     super::lookahead::{Lookahead, NextRead},
     engine::Engine,
-    possible::SearchState,
     reach::{Reach, compares, writes_of},
+    state::SearchState,
 };
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 

@@ -6,11 +6,11 @@ use super::{
         store::{State, agrees},
     },
     CheckFailure, Contradiction, Step,
+    budget::{Budget, CANDIDATES_MAX, Furthest, STEPS_MAX, record_dead_end},
     engine::{Engine, UNSEEN},
-    held::DeadEnd,
     is_unknown,
-    possible::SearchState,
-    tally::{Budget, CANDIDATES_MAX, Furthest, STEPS_MAX, record_dead_end},
+    mismatch::DeadEnd,
+    state::SearchState,
 };
 use crate::ops::stream;
 use squall_linear::frontier::Watchdog;

@@ -287,9 +287,8 @@ fn accepts_repeated_value_but_rejects_write_applied_twice() {
         other,
         range(4, 4, 4, (6, 7)),
     ];
-    assert!(
-        matches!(check_history(&twice, &OutOfModel::default()), Verdict::Invalid(w) if w.kind == "written-twice")
-    );
+    let verdict = check_history(&twice, &OutOfModel::default());
+    assert!(matches!(verdict, Verdict::Invalid(w) if w.kind == "written-twice"));
 }
 
 #[test]
@@ -506,7 +505,8 @@ fn explanation_shows_store_and_pending_calls() {
             OpId(3),
             "revision 2: a = 1 (written at revision 2)",
             &[
-                "after op2 `put a = 2`?, op3 get a by c3 returned `9` at revision 3, but the correct result at revision 3 is `2`",
+                "after op2 `put a = 2`?, op3 get a by c3 returned `9` at revision 3, but the \
+                 correct result at revision 3 is `2`",
             ],
         ),
         (

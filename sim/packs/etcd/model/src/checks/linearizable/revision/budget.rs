@@ -1,6 +1,6 @@
 //! The resource limits of a search, and the record of its furthest dead end.
 
-use super::{CheckFailure, Step, held::DeadEnd, stopped};
+use super::{CheckFailure, Step, mismatch::DeadEnd, stopped};
 use squall_linear::{Progress, frontier::Watchdog};
 
 /// The maximum number of revisions that one search replays, over all its paths.

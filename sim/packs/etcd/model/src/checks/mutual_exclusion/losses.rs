@@ -1,6 +1,6 @@
 //! Detects lost writes under a lock, and tickets that disappear without a release.
 
-use super::line::violation;
+use super::queue::violation;
 use crate::{
     checks::Witness,
     ops::{
@@ -50,7 +50,8 @@ pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness>
             let found = value.as_deref().unwrap_or("(absent)");
             let revision = last.position.unwrap_or(0);
             let text = format!(
-                "lost write: the final read of {key} returned {found}, but the last acknowledged write ({}) set it to {what} at revision {revision}",
+                "lost write: the final read of {key} returned {found}, but the last \
+                 acknowledged write ({}) set it to {what} at revision {revision}",
                 last.id
             );
             return violation("lost-work", *at, &[last.id, read.id], text);
@@ -95,17 +96,31 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
         }
     }
     ops.iter().find_map(|op| {
-        let (Op::Line(LineOp::Work { name, place: ticket, fenced: true, .. }), OpEnd::Ok(at, Output::Line(LineOutput::Worked { yes: false }))) =
-            (&op.ask, &op.end)
+        let (
+            Op::Line(LineOp::Work {
+                name,
+                place: ticket,
+                fenced: true,
+                ..
+            }),
+            OpEnd::Ok(at, Output::Line(LineOutput::Worked { yes: false })),
+        ) = (&op.ask, &op.end)
         else {
             return None;
         };
-        let later = alive.get(&ticket.lease).filter(|later| later.invoked_at > op.ended_at)?;
-        if ticket.token == 0 || doubtful.get(&(name.as_str(), ticket.lease)).is_some_and(|since| *since < op.ended_at) {
+        let later = alive
+            .get(&ticket.lease)
+            .filter(|later| later.invoked_at > op.ended_at)?;
+        if ticket.token == 0
+            || doubtful
+                .get(&(name.as_str(), ticket.lease))
+                .is_some_and(|since| *since < op.ended_at)
+        {
             return None;
         }
         let text = format!(
-            "{} was rejected because its queue entry {} for {name} was gone, although it was never released and {} later found its lease alive",
+            "{} was rejected because its queue entry {} for {name} was gone, although it was \
+             never released and {} later found its lease alive",
             op.id, ticket.key, later.id
         );
         violation("lost-place", *at, &[op.id, later.id], text)

@@ -19,7 +19,7 @@ use squall_scenario::{
 
 arguments! {
     /// Options shared by the `lock` and `election` workloads.
-    pub(crate) struct Line => Lining, "a workload" {
+    pub(crate) struct QueueOptions => PlannedQueueOptions, "a workload" {
         /// number of clients
         clients: Clients = Number(4),
         /// number of locks or elections
@@ -41,17 +41,17 @@ arguments! {
 
 arguments! {
     /// Clients acquire a lock with a lease that they keep alive, write under it, and release it.
-    pub(crate) struct Lock => Locking, "the lock workload" {
+    pub(crate) struct Lock => PlannedLock, "the lock workload" {
         /// lock options
-        @flat line: Line,
+        @flat options: QueueOptions,
     }
 }
 
 arguments! {
     /// Clients campaign, write as the leader, proclaim, resign, and query or observe the leader.
-    pub(crate) struct Election => Campaigning, "the election workload" {
+    pub(crate) struct Election => PlannedElection, "the election workload" {
         /// election options
-        @flat line: Line,
+        @flat options: QueueOptions,
     }
 }
 
@@ -83,7 +83,12 @@ impl Value for Tag {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": ["string", "number", "boolean"], "minLength": 1, "maxLength": 200, "pattern": "^[^{}]*$" })
+        json!({
+            "type": ["string", "number", "boolean"],
+            "minLength": 1,
+            "maxLength": 200,
+            "pattern": "^[^{}]*$"
+        })
     }
 
     /// Defaults to `line` in a sharded cluster. A fenced write is one transaction on the wait queue
@@ -111,11 +116,11 @@ impl Kind for Lock {
     const EXAMPLE: &'static str = "lock: { clients: 4, names: 2, think: 20ms }";
 
     fn clients(&self) -> u32 {
-        self.line.clients.small()
+        self.options.clients.small()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(sample_ops(LineKind::Lock, self.line.fenced))
+        asks(sample_ops(LineKind::Lock, self.options.fenced))
     }
 }
 
@@ -124,11 +129,11 @@ impl Kind for Election {
     const EXAMPLE: &'static str = "election: { clients: 5, ttl: 2, fenced: true }";
 
     fn clients(&self) -> u32 {
-        self.line.clients.small()
+        self.options.clients.small()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(sample_ops(LineKind::Election, self.line.fenced))
+        asks(sample_ops(LineKind::Election, self.options.fenced))
     }
 }
 
@@ -166,17 +171,22 @@ fn sample_ops(kind: LineKind, fenced: bool) -> Vec<Op> {
     .into()
 }
 
-impl Asks for Locking {
+impl Asks for PlannedLock {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(LineKind::Lock, self.line.clone(), client, name))
+        source(Source::new(
+            LineKind::Lock,
+            self.options.clone(),
+            client,
+            name,
+        ))
     }
 }
 
-impl Asks for Campaigning {
+impl Asks for PlannedElection {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
             LineKind::Election,
-            self.line.clone(),
+            self.options.clone(),
             client,
             name,
         ))
@@ -213,7 +223,7 @@ enum Phase {
 /// `client_name` and whose status is `phase`.
 struct Source {
     kind: LineKind,
-    workload: Lining,
+    workload: PlannedQueueOptions,
     client_name: String,
     client: u32,
     ordinal: u64,
@@ -223,7 +233,7 @@ struct Source {
 }
 
 impl Source {
-    fn new(kind: LineKind, workload: Lining, client: u32, name: &str) -> Source {
+    fn new(kind: LineKind, workload: PlannedQueueOptions, client: u32, name: &str) -> Source {
         Source {
             kind,
             workload,
@@ -445,7 +455,7 @@ mod tests {
     #[test]
     fn clients_cycle_through_every_operation() {
         for kind in [LineKind::Lock, LineKind::Election] {
-            let line = Line {
+            let line = QueueOptions {
                 clients: Number(1),
                 names: Number(2),
                 ..nothing_given()
@@ -490,7 +500,7 @@ mod tests {
 
     #[test]
     fn sharded_names_get_a_tag_that_keeps_fenced_work_in_one_shard() {
-        let name_of = |given: Line, sharded: bool| {
+        let name_of = |given: QueueOptions, sharded: bool| {
             let planned = given.resolve(&Draws::new(
                 3,
                 "line".to_string(),
@@ -502,7 +512,7 @@ mod tests {
             ));
             Source::new(LineKind::Lock, planned, 1, "c1").queue_name(1)
         };
-        let tagged = Line {
+        let tagged = QueueOptions {
             tag: Tag(Some(AnyKey("a".into()))),
             ..nothing_given()
         };

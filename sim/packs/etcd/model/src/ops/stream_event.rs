@@ -89,7 +89,8 @@ impl fmt::Display for WatchEvent {
                 } = self;
                 write!(
                     f,
-                    "{key} = {} at revision {revision} (create revision {created}, version {version})",
+                    "{key} = {} at revision {revision} (create revision {created}, version \
+                     {version})",
                     brief(value)
                 )
             }

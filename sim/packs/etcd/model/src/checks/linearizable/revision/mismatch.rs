@@ -4,7 +4,7 @@ use super::{
     super::store::agrees,
     Contradiction, contradiction, describe_op,
     engine::{Engine, UNSEEN, collect_values},
-    possible::SearchState,
+    state::SearchState,
 };
 use crate::ops::{Changes as _, CompletedOp, Op, Output};
 use std::collections::BTreeSet;

@@ -46,7 +46,7 @@ pub enum LineOp {
         /// The maximum time to wait, in milliseconds.
         wait_ms: u64,
     },
-    /// Writes the [`work_key`], which stands for the resource that the lock protects.
+    /// Writes the [`work_key`], which represents the resource that the lock protects.
     Work {
         /// The name of the lock or election.
         name: String,

@@ -212,7 +212,8 @@ fn matches_reads(reads: &[Read], response: &Output) -> bool {
         kvs.iter()
             .all(|kv| kv.key.starts_with(read.prefix.as_str()))
     };
-    matches!(response, Output::ReadAll { ranges } if ranges.len() == reads.len() && reads.iter().zip(ranges).all(is_in_range))
+    matches!(response, Output::ReadAll { ranges }
+        if ranges.len() == reads.len() && reads.iter().zip(ranges).all(is_in_range))
 }
 
 fn value_of(shown: &[KeyValue], key: &str) -> Option<String> {
@@ -399,7 +400,8 @@ mod tests {
                     kvs: vec![kv("k3", "x")],
                     count: 1,
                 }),
-                "txn if  then [get k2, delete k2, get k3, delete k3] else []: then [(absent), 0 deleted, x, 1 deleted]",
+                "txn if  then [get k2, delete k2, get k3, delete k3] else []: then [(absent), 0 \
+                 deleted, x, 1 deleted]",
             ),
             // An impossible response: `k5` is outside the range.
             (
@@ -426,7 +428,8 @@ mod tests {
             (
                 reads(true),
                 Some(both()),
-                "read serializably k* and k2* at revision 4: {k2 = a} and {}; range k* at revision 7: {k2 = a} (from 0); \
+                "read serializably k* and k2* at revision 4: {k2 = a} and {}; \
+                 range k* at revision 7: {k2 = a} (from 0); \
                  range k2* at revision 4: {} (from 0)",
             ),
             (

@@ -73,7 +73,8 @@ impl LockQueue {
         for ((revision, is_grant), usage, action) in steps {
             if let Some((token, by, earlier)) = highest.filter(|(token, ..)| usage.token < *token) {
                 let text = format!(
-                    "{} {action} {name} with stale token {} at revision {revision}, after {by} {earlier} it with token {token}",
+                    "{} {action} {name} with stale token {} at revision {revision}, after {by} \
+                     {earlier} it with token {token}",
                     usage.op, usage.token
                 );
                 return violation(
@@ -110,7 +111,8 @@ impl LockQueue {
             let (other, by) = *keys.entry(usage.token).or_insert((key, usage.op));
             if other != key {
                 let text = format!(
-                    "{by} and {} both acquired {name} with token {}, using the different keys {other} and {key}",
+                    "{by} and {} both acquired {name} with token {}, using the different keys \
+                     {other} and {key}",
                     usage.op, usage.token
                 );
                 return violation("two-holders", usage.at, &[by, usage.op], text);
@@ -152,7 +154,8 @@ impl LockQueue {
                 .filter(|rejected| rejected.returned_at < usage.invoked_at)
             {
                 let text = format!(
-                    "{} {action} {name} with token {}, although {} had already been rejected because that token was no longer valid",
+                    "{} {action} {name} with token {}, although {} had already been rejected \
+                     because that token was no longer valid",
                     usage.op, usage.token, rejected.op
                 );
                 return violation("returns", usage.at, &[rejected.op, usage.op], text);
@@ -185,7 +188,8 @@ impl LockQueue {
             }
             if let Some(latest) = latest.filter(|latest| latest.token > work.token) {
                 let text = format!(
-                    "{} {action} {name} with stale token {}, although it was invoked after {} had observed token {}",
+                    "{} {action} {name} with stale token {}, although it was invoked after {} \
+                     had observed token {}",
                     work.op, work.token, latest.op, latest.token
                 );
                 return violation("stale-work", work.at, &[latest.op, work.op], text);
@@ -211,7 +215,8 @@ impl LockQueue {
             }
             if let Some(latest) = latest.filter(|latest| latest.token > request.token) {
                 let text = format!(
-                    "{} returned an outdated leader of {name} with token {}, although {} had already observed token {}",
+                    "{} returned an outdated leader of {name} with token {}, although {} had \
+                     already observed token {}",
                     request.op, request.token, latest.op, latest.token
                 );
                 return violation("old-leader", request.at, &[latest.op, request.op], text);

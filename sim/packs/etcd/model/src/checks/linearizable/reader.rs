@@ -516,10 +516,14 @@ mod tests {
         undecided("{\"t\":1}\n");
         undecided(&format!("{head}{{\"t\":1,\"what\":\"end\"}}"));
         undecided(&format!(
-            "{head}{{\"t\":1,\"what\":{{\"invoke\":{{\"client\":1,\"op\":1,\"ask\":{{\"hello\":{{\"name\":\"a\"}}}}}}}}}}\n"
+            "{head}{{\"t\":1,\"what\":{{\"invoke\":{{\"client\":1,\"op\":1,\
+             \"ask\":{{\"hello\":{{\"name\":\"a\"}}}}}}}}}}\n"
         ));
         undecided(&format!(
-            "{head}{{\"t\":1,\"what\":{{\"invoke\":{{\"client\":1,\"op\":1,\"ask\":{{\"get\":{{\"key\":\"a\"}}}}}}}}}}\n{{\"t\":2,\"what\":{{\"ok\":{{\"op\":1,\"output\":{{\"got\":{{\"value\":\"x\"}}}},\"revision\":1}}}}}}\n"
+            "{head}{{\"t\":1,\"what\":{{\"invoke\":{{\"client\":1,\"op\":1,\
+             \"ask\":{{\"get\":{{\"key\":\"a\"}}}}}}}}}}\n\
+             {{\"t\":2,\"what\":{{\"ok\":{{\"op\":1,\
+             \"output\":{{\"got\":{{\"value\":\"x\"}}}},\"revision\":1}}}}}}\n"
         ));
     }
 }
