@@ -108,7 +108,7 @@ impl Outgoing {
                 if self
                     .stream
                     .poll_reset(&mut Context::from_waker(Waker::noop()))
-                    .is_data_ready()
+                    .is_ready()
                 {
                     return Poll::Ready(());
                 }
