@@ -1,25 +1,28 @@
-//! The bugs that can be planted in the cluster under test, by name.
+//! The bugs that can be planted in the cluster under test.
 //!
-//! A bug's site asks `E::bug(Bug::X)`. Each bug has a canary scenario `scenarios/canary/<name>.yaml`
-//! (a tidy test demands it): a harness that never fails proves nothing. The `openraft-...` at the end are no bugs: what openraft
-//! does by default, switched on in the same way to see what it costs (`docs/findings/openraft-defaults`).
+//! Faulty code is guarded by `E::bug(Bug::X)`. A test requires each bug to have a canary scenario,
+//! `scenarios/canary/<name>.yaml`, which shows that Squall detects the bug.
+//!
+//! The `openraft-*` entries are not bugs. Each restores an openraft default or selects an
+//! alternative setting, so that its cost can be measured (`docs/findings/openraft-defaults`).
 
 macro_rules! bugs {
     ($($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
-        /// A planted bug: real, from the history of Raft systems and etcd, off unless asked for.
+        /// A deliberate bug, off by default. Many are modelled on real bugs in etcd and other Raft
+        /// systems.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Bug { $($(#[doc = $about])* $variant,)* }
 
         impl Bug {
-            /// Every bug, in the order of their declaration.
+            /// All bugs, in declaration order.
             pub const ALL: &'static [Bug] = &[$(Bug::$variant,)*];
 
-            /// The name used on the command line and in canary files.
+            /// Returns the name used on the command line and in canary files.
             pub fn name(self) -> &'static str {
                 match self { $(Bug::$variant => $name,)* }
             }
 
-            /// What is broken, and where that was seen.
+            /// Returns a description of the bug, and of where such a bug has occurred.
             pub fn about(self) -> &'static str {
                 match self { $(Bug::$variant => concat!($($about),*).trim_ascii(),)* }
             }
@@ -28,186 +31,229 @@ macro_rules! bugs {
 }
 
 bugs! {
-    /// The vote is not on disk before the reply (Raft 5.1). Seen in several young Raft libraries.
+    /// A node grants its vote without saving it to disk (Raft 5.1). Seen in several young Raft
+    /// libraries.
     ForgetVote = "forget-vote",
-    /// A log append is acknowledged before `sync_data` (etcd #14370's family).
+    /// A log append is acknowledged before it is synced to disk (like etcd #14370).
     AckBeforeSync = "ack-before-sync",
-    /// Reads are served from local state without asking a quorum (early etcd, many others).
+    /// Linearizable reads are served from local state without contacting a quorum (early etcd, many
+    /// others).
     StaleRead = "stale-read",
-    /// Truncating a conflicting suffix does nothing.
+    /// A follower does not truncate log entries that conflict with the leader's.
     KeepConflictingSuffix = "keep-conflicting-suffix",
-    /// No checksum on the records of the write-ahead log (etcd's WAL history).
+    /// Recovery does not verify the checksums of write-ahead log records, so it accepts torn ones
+    /// (seen in etcd).
     WalAcceptsTornTail = "wal-accepts-torn-tail",
-    /// A disk that is full ends the node, rather than its writes (etcd before its space quota; many others).
+    /// A node exits when its disk is full, instead of waiting for space (etcd before its space
+    /// quota; many others).
     FullDiskIsFatal = "full-disk-is-fatal",
-    /// A file is created or renamed without syncing its directory (fsync folklore; ALICE, OSDI 2014).
+    /// Files are created and renamed without syncing their directory (ALICE, OSDI 2014).
     NoDirSync = "no-dir-sync",
-    /// A read is answered before the applied index reaches the read index (redisraft #22).
+    /// A read is served before the applied index reaches the read index (redisraft #22).
     ReadIndexNoWait = "read-index-no-wait",
-    /// A replication RPC may wait for ever (openraft's own fuzzer notes).
+    /// Replication RPCs have no deadline, so a dead connection stalls a follower forever
+    /// (openraft's fuzzer notes).
     RpcWithoutDeadline = "rpc-without-deadline",
-    /// A transaction's compares are evaluated after its first operation.
+    /// A transaction's compares are evaluated after its first write instead of before it.
     TxnNotAtomic = "txn-not-atomic",
-    /// Truncating a conflicting suffix eats one entry that does not conflict (willemt/raft #37).
+    /// Truncating a conflicting log suffix also removes the last matching entry (willemt/raft #37).
     TruncateOneTooMany = "truncate-one-too-many",
-    /// A log is cut off before the snapshot is there that takes its place (openraft 0.10, see docs/findings).
+    /// The log is truncated on disk before the snapshot that replaces it is durable (openraft 0.10,
+    /// see docs/findings).
     TruncateEagerly = "truncate-eagerly",
-    /// A leader that starts again leads on in its old term, without an election (openraft 0.10's default, see docs/findings).
+    /// A restarted leader resumes leading in its old term without an election (openraft 0.10's
+    /// default, see docs/findings).
     LeaderRestore = "leader-restore",
-    /// A candidate claims a longer log than it has (Raft 5.4.1: the up-to-date check is missing).
+    /// A candidate claims a longer log than it has, which defeats the up-to-date check (Raft
+    /// 5.4.1).
     CandidateLies = "candidate-lies",
-    /// A snapshot's applied index is read after its data was (etcd #13766, #14370).
+    /// A snapshot records a newer applied index than its data reflects (etcd #13766, #14370).
     AppliedAheadOfData = "applied-ahead-of-data",
-    /// Compaction drops versions that a reader may still ask for (etcd #18667's family).
+    /// Compaction drops versions up to 8 revisions past the requested one, which are still readable
+    /// (like etcd #18667).
     CompactTooMuch = "compact-too-much",
-    /// Each write of a transaction takes a revision of its own.
+    /// Each write in a transaction gets its own revision instead of sharing one.
     TxnRevisionPerOp = "txn-revision-per-op",
-    /// Leases are missing from the snapshot.
+    /// Snapshots omit leases.
     SnapshotWithoutLeases = "snapshot-without-leases",
-    /// A leader that was deposed and leads again goes by the ends that it knew (etcd #15247, #12528).
+    /// A re-elected leader keeps the lease deadlines from its earlier term, so it revokes renewed
+    /// leases (etcd #15247, #12528).
     DeposedLeaderRevokes = "deposed-leader-revokes",
-    /// Whenever a leader looks whether leases are over, it gives them their whole time again (etcd #9395, #13294).
+    /// Every expiry check resets all leases to their full TTL, so none ever expires (etcd #9395,
+    /// #13294).
     LeaseNeverExpires = "lease-never-expires",
-    /// Leases end by the wall clock.
+    /// Leases expire by the wall clock instead of the monotonic clock.
     LeaseByWallClock = "lease-by-wall-clock",
-    /// A lock is granted to somebody whose lease is gone (etcd #11456, Jepsen's etcd 3.4.3).
+    /// A lock is granted to a client whose lease has expired (etcd #11456, Jepsen's etcd 3.4.3).
     LockAfterExpiry = "lock-after-expiry",
-    /// A candidate leads when the one before it goes, without looking again (microsoft/etcd3 #176).
+    /// A candidate is elected as soon as its predecessor leaves, even if earlier candidates remain
+    /// (microsoft/etcd3 #176).
     CampaignWatchesOne = "campaign-watches-one",
-    /// Observe shows what this node knows, which may be a leader that resigned (etcd #18163).
+    /// Election Observe starts from local state, so it may report a leader that has resigned (etcd
+    /// #18163).
     ObserveOldLeader = "observe-old-leader",
-    /// Observe looks at the line now and then: whoever led or spoke in between is not shown.
+    /// Election Observe polls instead of following every change, so it misses leaders and
+    /// proclamations.
     ObservePolls = "observe-polls",
-    /// Whoever asks how long a lease has left is told how long it lives.
+    /// LeaseTimeToLive returns the granted TTL instead of the remaining time.
     LeftIsGranted = "left-is-granted",
-    /// At its start a node takes the last entry of its log for a torn one.
+    /// Recovery discards the last log entry as if it were torn.
     RecoverOneTooFew = "recover-one-too-few",
-    /// A watch that lags leaves events out (etcd #17529).
+    /// A watch that falls behind drops events (etcd #17529).
     WatchDropsSlow = "watch-drops-slow",
-    /// A watch that is taken up again skips a revision (etcd #15271, #17247).
+    /// A resumed watch starts one revision too late (etcd #15271, #17247).
     WatchResumeOffByOne = "watch-resume-off-by-one",
-    /// The events of one revision come in several answers.
+    /// A watch splits the events of one revision across several responses.
     WatchSplitsRevision = "watch-splits-revision",
-    /// A watch from a compacted revision begins later, without a word.
+    /// A watch from a compacted revision silently starts later instead of being cancelled.
     WatchIgnoresCompaction = "watch-ignores-compaction",
-    /// A watch that catches up does not tell what was before.
+    /// A watch omits `prev_kv` from past events while it catches up.
     WatchWithoutPrevious = "watch-without-previous",
-    /// Asked how far a watch has come, a node answers with its own revision, before it has told all (etcd #15220).
+    /// A watch progress response is sent before all events up to its revision (etcd #15220).
     WatchProgressOvertakes = "watch-progress-overtakes",
-    /// A watch that is taken up again begins one revision too early.
+    /// A resumed watch starts one revision too early and repeats events.
     WatchResumeRepeats = "watch-resume-repeats",
-    /// A key that is made anew keeps the create revision that it had before it was deleted.
+    /// A key that is deleted and created again keeps its old create revision.
     CreatedSurvivesDelete = "created-survives-delete",
-    /// A compare of a create revision holds whatever it was asked for: fencing tokens fence nothing (Jepsen's etcd 3.4.3).
+    /// Compares against a non-zero create revision always succeed, so fencing tokens have no effect
+    /// (Jepsen's etcd 3.4.3).
     NoFencing = "no-fencing",
-    /// A keep-alive of a lease that is gone grants it anew.
+    /// A keep-alive for an expired or revoked lease grants the lease again.
     LeaseRevives = "lease-revives",
-    /// The keys of a lease that ends go one by one, each at a revision of its own.
+    /// A lease's keys are deleted one per revision instead of atomically.
     LeaseKeysOneByOne = "lease-keys-one-by-one",
-    /// A resignation is answered before it is done.
+    /// Election Resign responds before the resignation takes effect.
     ResignAnsweredEarly = "resign-answered-early",
-    /// Members are listed from local state, whatever was asked for (etcd before 3.5).
+    /// A linearizable MemberList is served from local state (etcd before 3.5).
     MemberListLocal = "member-list-local",
-    /// A greeting is for whoever came last.
+    /// The greeting service shares state between requests, so it may greet another caller.
     GreetsAnother = "greets-another",
-    /// What a write does hangs on the clock of the node that applies it (etcd's consistency history).
+    /// A node skips some puts depending on its local clock, so replicas diverge (like etcd's
+    /// inconsistency bugs).
     ApplyByLocalClock = "apply-by-local-clock",
-    /// A deletion of a range takes the key at its end, too.
+    /// DeleteRange also deletes the key at `range_end`, which should be exclusive.
     DeleteRangeTakesEnd = "delete-range-takes-end",
-    /// A transaction that only reads is answered from local state, without asking a quorum.
+    /// A read-only transaction is served from local state without contacting a quorum.
     ReadTxnLocal = "read-txn-local",
-    /// A serializable read tells the revision that the node has after it read.
+    /// A serializable read's header reports a later revision than the one that was read.
     SerializableHeaderLate = "serializable-header-late",
-    /// A read of the past inside a transaction is answered as of now.
+    /// A read of a past revision inside a transaction returns current data.
     TxnReadsNow = "txn-reads-now",
-    /// A key that is written again under the same lease does not hang on it any more.
+    /// Overwriting a key with the same lease detaches the key from that lease.
     OverwriteDetaches = "overwrite-detaches",
-    /// A read at the very revision up to which was compacted is refused.
+    /// A read at exactly the compaction revision is rejected as compacted.
     FloorRefused = "floor-refused",
-    /// Compaction drops what can be read at the very revision up to which it compacts.
+    /// Compaction goes one revision too far and drops versions visible at the compaction revision.
     CompactOneTooMuch = "compact-one-too-much",
-    /// A watch that catches up leaves out nothing, whatever it was to leave out.
+    /// A watch ignores its put and delete filters while it catches up.
     WatchCatchesUpUnfiltered = "watch-catches-up-unfiltered",
-    /// A watch of one key is told of the keys, too, that begin with it.
+    /// A watch on a single key also receives events for keys with that prefix.
     WatchKeyAsPrefix = "watch-key-as-prefix",
-    /// A snapshot is installed though the node is ahead of it (camunda #6092, hashicorp/raft #85).
+    /// A node installs a snapshot that is older than its own state (camunda #6092, hashicorp/raft
+    /// #85).
     StaleSnapshotInstalls = "stale-snapshot-installs",
-    /// That a lease is over counts in a later term, too, in which it was given its whole time again.
+    /// A lease expiry from an earlier term is applied in a later term, which had reset the lease's
+    /// TTL.
     ExpiryOutlivesTerm = "expiry-outlives-term",
-    /// A request that is sent again in its session is applied again (Raft thesis 6.3; etcd #18424).
+    /// A request that is retried within a session is applied again (Raft thesis 6.3; etcd #18424).
     RetryAppliedTwice = "retry-applied-twice",
-    /// A snapshot has sessions, and not what they were answered (curvine #676, iotdb #11045).
+    /// Snapshots omit the cached responses of sessions, so retries are applied again (curvine #676,
+    /// iotdb #11045).
     SnapshotWithoutSessions = "snapshot-without-sessions",
-    /// What a closed session sends once more is applied.
+    /// Requests from a closed session are applied instead of rejected.
     ClosedSessionRuns = "closed-session-runs",
-    /// A group reads keys that have moved to another one (arangodb #12465).
+    /// A Raft group keeps serving reads for a shard that has moved to another group (arangodb
+    /// #12465).
     ShardOldOwnerServes = "shard-old-owner-serves",
-    /// What is written to a shard after it was copied, and before it is served elsewhere, is lost (MIT 6.5840, lab 5).
+    /// A shard's old group accepts writes after the shard was copied, and they are lost (MIT
+    /// 6.5840, lab 5).
     ShardHandoffLoses = "shard-handoff-loses",
-    /// What sessions were answered does not move with the shard (MIT 6.5840, lab 5).
+    /// The cached responses of sessions do not move with their shard, so retries are applied again
+    /// (MIT 6.5840, lab 5).
     ShardSessionsStay = "shard-sessions-stay",
-    /// A shard goes from where it was before it is durable where it goes (MadRaft, challenge 1).
+    /// A moving shard is deleted from its old group before it is durable in the new one (MadRaft,
+    /// challenge 1).
     ShardGcEarly = "shard-gc-early",
-    /// The index of a snapshot is taken for the epoch of the moves in it: whoever starts from it goes by what is stale.
+    /// Installing a snapshot replaces the epochs of moved shards with the snapshot's index, so the
+    /// node routes by wrong epochs.
     ShardEpochFromSnapshot = "shard-epoch-from-snapshot",
-    /// A replica that did not take a snapshot once is never sent another one.
+    /// After one failed snapshot transfer, the leader never sends that follower another snapshot.
     SnapshotNeverAgain = "snapshot-never-again",
-    /// The part of a snapshot that came before its sender gave up is taken for the whole (tonic 0.14, see docs/findings).
+    /// A snapshot whose transfer was cancelled is treated as complete (tonic 0.14, see
+    /// docs/findings).
     SnapshotCutShort = "snapshot-cut-short",
-    /// Each member has a line of its own for a lock, and grants it by that alone (OVSDB's locks in a cluster).
+    /// Each member has its own wait queue for a lock, so several clients can hold it at once
+    /// (OVSDB's locks in a cluster).
     LockPerMember = "lock-per-member",
-    /// Whichever member passes on a keep-alive says what time it is, and every lease is judged by that (PySyncObj's locks).
+    /// The leader expires all leases by the wall clock of any member that forwards a keep-alive
+    /// (PySyncObj's locks).
     OneClockRulesAllLocks = "one-clock-rules-all-locks",
-    /// A watch that goes on at a member that nobody watches is told everything again from the start (OVSDB's monitors).
+    /// A watch that resumes on a member with no other watches replays all retained history (OVSDB's
+    /// monitors).
     MonitorStartsOver = "monitor-starts-over",
-    /// A leader without its quorum goes on to answer reads until it is asked for a write, and nobody after that (OVSDB).
+    /// A leader without a quorum serves reads until it receives a write, and then stops responding
+    /// (OVSDB).
     SilentAfterWrite = "silent-after-write",
-    /// A leader that lost its quorum or its vote answers reads as before: it asks nobody whether it still leads (MongoDB SERVER-17975).
+    /// A leader serves reads without confirming that it still leads (MongoDB SERVER-17975).
     RetainedLeader = "retained-leader",
-    /// A member that was removed goes on, stands for election, and makes leaders step down (LogCabin #56, hashicorp/raft #476).
+    /// A removed member keeps running and starts elections, which force leaders to step down
+    /// (LogCabin #56, hashicorp/raft #476).
     RemovedCampaigns = "removed-campaigns",
-    /// A node that starts again applies the first entry behind its snapshot twice: it differs for good, and serves (etcd 3.5.0, #13766).
+    /// A restarted node applies the first entry after its snapshot twice, then serves diverged data
+    /// (etcd 3.5.0, #13766).
     DivergedButReady = "diverged-but-ready",
-    /// A leader hands over to whomever it is told, and then refuses all, naming one that is dead or has no vote (openraft 0.10).
+    /// A leader transfers leadership to a dead or non-voting member, then redirects every request
+    /// to it (openraft 0.10).
     FollowTheHint = "follow-the-hint",
-    /// How far the log is committed is durable before the entries are: who loses power between has committed what it has not (curvine #1368).
+    /// The commit index is synced before the entries, so after a power loss it can point past the
+    /// end of the log (curvine #1368).
     CommittedIdFirst = "committed-id-first",
-    /// A write that another member passes on waits at the leader until nobody else writes (OVSDB in a cluster).
+    /// The leader delays forwarded writes until no other writes arrive, which starves them (OVSDB
+    /// in a cluster).
     StarvedWrite = "starved-write",
-    /// An old answer of a follower counts as a new sign of life: a leader that is none any more answers reads (openraft 0.10's alphas).
+    /// A follower's old response counts as recent contact, so a deposed leader serves reads
+    /// (openraft 0.10's alphas).
     StaleContact = "stale-contact",
-    /// A heartbeat is abandoned after one heartbeat interval. On slower links, an idle leader loses its lease and rejects all writes.
+    /// A heartbeat is abandoned after one heartbeat interval. On slower links, an idle leader loses
+    /// its lease and rejects all writes.
     HeartbeatAbandoned = "heartbeat-abandoned",
-    /// A leader without a quorum keeps sending heartbeats, so the followers that it reaches reject every candidate (openraft #2080).
+    /// A leader without a quorum keeps sending heartbeats, so the followers that it reaches reject
+    /// every candidate (openraft #2080).
     MinorityLeader = "minority-leader",
     /// A leader whose disk is full keeps leading and rejects writes, although a quorum has space.
     FullLeaderStays = "full-leader-stays",
-    /// No bug, but what openraft does unless it is told otherwise: a candidate disturbs before it asks.
+    /// Not a bug, but openraft's default: no pre-vote, so a candidate that cannot win still
+    /// disrupts the cluster.
     OpenraftPreVote = "openraft-pre-vote",
-    /// No bug, but openraft's default: after an error a peer is sent nothing for 200 ms at a time.
+    /// Not a bug, but openraft's default: replication backs off for 200 ms after each error.
     OpenraftBackoff = "openraft-backoff",
-    /// No bug, but openraft's default: an entry goes to the others once the leader itself has synced it.
+    /// Not a bug, but openraft's default: the leader replicates an entry only after syncing it
+    /// locally.
     OpenraftBroadcast = "openraft-broadcast",
-    /// No bug, but openraft's defaults: a heartbeat each 50 ms, elections after 150 to 300 ms.
+    /// Not a bug, but openraft's defaults: a heartbeat every 50 ms, and an election timeout of 150
+    /// to 300 ms.
     OpenraftClocks = "openraft-clocks",
-    /// No bug, but openraft's default: a snapshot that takes more than 200 ms is given up.
+    /// Not a bug, but openraft's default: a snapshot transfer times out after 200 ms.
     OpenraftSnapshotTimeout = "openraft-snapshot-timeout",
-    /// No bug, but openraft's defaults: a snapshot each 5,000 entries, 1,000 entries are kept behind it.
+    /// Not a bug, but openraft's defaults: a snapshot every 5,000 entries, with 1,000 older entries
+    /// retained.
     OpenraftSnapshots = "openraft-snapshots",
-    /// No bug, but openraft's default: how far the log is committed is not kept on disk.
+    /// Not a bug, but openraft's default: the commit index is not saved to disk.
     OpenraftCommitted = "openraft-committed",
-    /// No bug, but openraft's default: one append at a time, and none before the last is answered.
+    /// Not a bug, but openraft's default: appends are not pipelined, so each waits for the previous
+    /// response.
     OpenraftSequential = "openraft-sequential",
-    /// No bug, but openraft's default: no member takes over when it is asked to.
+    /// Not a bug, but openraft's default: leadership transfer is not implemented.
     OpenraftTransfer = "openraft-transfer",
-    /// No bug, but a choice that openraft leaves to its user: a voter that is removed stays as a learner.
+    /// Not a bug, but an openraft option: a removed voter remains as a learner.
     OpenraftRetain = "openraft-retain",
-    /// No bug, but a choice that openraft leaves to its user: a follower may come back with less than it had.
+    /// Not a bug, but an openraft option: a follower may return with a shorter log than it
+    /// acknowledged.
     OpenraftLogReversion = "openraft-log-reversion",
 }
 
 impl Bug {
-    /// The bug of this name, if there is one.
+    /// Returns the bug with this name, if there is one.
     pub fn from_name(name: &str) -> Option<Bug> {
         Bug::ALL.iter().copied().find(|b| b.name() == name)
     }

@@ -1,28 +1,28 @@
-//! The named seams of the cluster under test, at which a fault may strike (etcd calls them failpoints, `gofail`).
+//! Named places in the cluster's code where a fault can be injected, like etcd's `gofail`.
 //!
-//! A site awaits `E::failpoint(Failpoint::X)`; outside a simulation that is nothing.
+//! Each place awaits `E::failpoint(Failpoint::X)`, which does nothing outside a simulation.
 
 macro_rules! failpoints {
     ($($(#[doc = $about:literal])* $variant:ident = $name:literal, $can_fail:literal;)*) => {
-        /// A seam.
+        /// A named place in the code where a fault can be injected.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Failpoint { $($(#[doc = $about])* $variant,)* }
 
         impl Failpoint {
-            /// Every seam, in the order of their declaration.
+            /// All failpoints, in declaration order.
             pub const ALL: &'static [Failpoint] = &[$(Failpoint::$variant,)*];
 
-            /// The name that scenarios use.
+            /// Returns the name that scenarios use.
             pub const fn name(self) -> &'static str {
                 match self { $(Failpoint::$variant => $name,)* }
             }
 
-            /// Where it is.
+            /// Returns a description of the place in the code.
             pub const fn about(self) -> &'static str {
                 match self { $(Failpoint::$variant => concat!($($about),*).trim_ascii(),)* }
             }
 
-            /// Whether what comes next can fail, so that `action: error` is possible.
+            /// Returns whether the code here can return an error, which `action: error` requires.
             pub const fn can_fail(self) -> bool {
                 match self { $(Failpoint::$variant => $can_fail,)* }
             }
@@ -31,35 +31,35 @@ macro_rules! failpoints {
 }
 
 failpoints! {
-    /// Records are written to the log, and not synced.
+    /// Records have been written to the log but not yet synced.
     BeforeLogSync = "before-log-sync", true;
-    /// The log is synced, and nobody was told.
+    /// The log has been synced, but the writes are not yet acknowledged.
     AfterLogSync = "after-log-sync", true;
-    /// A vote is about to be written.
+    /// A vote is about to be written to the log.
     BeforeVote = "before-vote", true;
-    /// A new log segment is durable, and has no name yet.
+    /// A new log segment is durable but not yet renamed to its final name.
     DuringLogRotation = "during-log-rotation", true;
     /// Committed entries are about to be applied.
     BeforeApply = "before-apply", false;
     /// A compaction is about to be applied.
     DuringCompaction = "during-compaction", false;
-    /// A snapshot is durable, and has no name yet.
+    /// A snapshot file is durable but not yet renamed to its final name.
     DuringSnapshotWrite = "during-snapshot-write", true;
-    /// A peer's snapshot was received and checked, and has not replaced the state.
+    /// A peer's snapshot has been received and verified but not yet installed.
     DuringSnapshotInstall = "during-snapshot-install", false;
-    /// A proposal is applied, and its client was not told.
+    /// A proposal has been applied, but its response is not yet sent.
     BeforeReply = "before-reply", false;
-    /// The leader found that a lease is over, and has not proposed its end.
+    /// The leader has found an expired lease but not yet proposed its revocation.
     BeforeLeaseEnd = "before-lease-end", false;
-    /// A watch has events to send.
+    /// A watch is about to send events.
     BeforeWatchSend = "before-watch-send", false;
-    /// A shard is to move, and is still served where it is.
+    /// A shard move has begun, and the old group still serves the shard.
     BeforeShardFreeze = "before-shard-freeze", true;
-    /// A shard that moves is served no more where it was, and not yet where it goes.
+    /// A moving shard is frozen in its old group but not yet installed in the new one.
     BeforeShardInstall = "before-shard-install", true;
-    /// A shard is where it was to go, and nobody is sent there.
+    /// A moving shard is installed in its new group, but requests are not yet routed there.
     BeforeShardMoved = "before-shard-moved", true;
-    /// A shard has moved, and what is left of it where it was is about to go.
+    /// A shard has moved, and its old copy is about to be deleted.
     BeforeShardCollect = "before-shard-collect", true;
 }
 

@@ -6,18 +6,22 @@
 //!                          └──read index──►  state machine: MVCC store, snapshots
 //! ```
 //!
-//! Everything is generic over an [`Env`](squall_env::Env): `squall-node` runs it on real sockets and
-//! files, the simulator on its own. It knows nothing of the simulator: what a node does is told to an
-//! [`Observer`], which the real server leaves empty.
+//! Start a member with [`Node::start`] and a [`NodeConfig`], and administer it through [`Admin`].
+//! [`Bug`] and [`Failpoint`] list the faults that a simulation can inject into it.
 //!
-//! **Architecture Invariant:** no madsim, no HashMap that is iterated, no clock but the Env's.
+//! Everything is generic over an [`Env`](squall_env::Env): `squall-node` runs it on real sockets
+//! and files, and the simulator on simulated ones. A node reports its state changes to an
+//! [`Observer`]. The real server uses [`NoObserver`].
+//!
+//! To stay deterministic, this crate must not use madsim, iterate over a `HashMap`, or read any
+//! clock but the `Env`'s.
 
 mod backup;
 mod bug;
-mod exchange;
 mod failpoint;
 mod identity;
 mod member;
+mod multiplexer;
 pub mod mvcc;
 mod node;
 mod observe;
@@ -38,10 +42,10 @@ pub use service::{epoch_header, epoch_of, session_header};
 pub use slot::{Slot, slot_of};
 pub use wal::LOG_DIR;
 
-/// What the services and messages of [`pb`] consist of: an encoded `FileDescriptorSet`.
+/// The encoded `FileDescriptorSet` for the services and messages in [`pb`].
 pub const DESCRIPTORS: &[u8] = include_bytes!("../proto/generated/descriptors.bin");
 
-/// Generated from `proto/`, by `cargo run -p squall-protogen`.
+/// Protobuf types, generated from `proto/` by `cargo run -p squall-protogen`.
 pub mod pb {
     #![allow(missing_docs, clippy::all)]
     /// etcd's key-value pairs.
@@ -62,7 +66,7 @@ pub mod pb {
     }
     /// gRPC's health protocol.
     pub mod grpc {
-        /// The package above the version.
+        /// The `grpc.health` package.
         pub mod health {
             /// Version 1.
             pub mod v1 {
@@ -70,29 +74,29 @@ pub mod pb {
             }
         }
     }
-    /// A greeting.
+    /// A minimal greeting service.
     pub mod myservice {
         include!("../proto/generated/myservice.rs");
     }
-    /// Our own.
+    /// Squall's own protocols.
     pub mod squall {
-        /// Raft between the nodes.
+        /// Raft RPCs between nodes.
         pub mod raft {
             include!("../proto/generated/squall.raft.rs");
         }
-        /// Log and disk.
+        /// Log commands and on-disk formats.
         pub mod internal {
             include!("../proto/generated/squall.internal.rs");
         }
-        /// What members ask of each other beside Raft.
+        /// RPCs between members other than Raft's, such as forwarded requests.
         pub mod peer {
             include!("../proto/generated/squall.peer.rs");
         }
-        /// Requests that take effect once.
+        /// Client sessions, which make retried requests take effect only once.
         pub mod session {
             include!("../proto/generated/squall.session.rs");
         }
-        /// What an engineer asks of a node.
+        /// Inspection of Raft state and management of shards.
         pub mod admin {
             include!("../proto/generated/squall.admin.rs");
         }

@@ -1,42 +1,44 @@
-//! A member's addresses, and how members know that they are of one cluster.
+//! Member addresses, and the headers that identify the cluster and Raft group of a peer request.
 //!
-//! A peer URL is `http://ADDRESS:PORT` (or `https://`). The membership in the
-//! log has them joined by commas; peers dial the first.
+//! A peer URL is `http://ADDRESS:PORT` (or `https://`). The membership in the log stores a member's
+//! URLs joined by commas, and peers dial the first.
 
 use squall_env::Env;
 use squall_rpc::{Channel, ChannelOptions};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tonic::{Request, Status};
 
-/// The header under which a member says of which cluster it is.
-const CLUSTER: &str = "squall-cluster";
+/// The header that carries the sender's cluster id.
+const CLUSTER_HEADER: &str = "squall-cluster";
 
-/// The header under which a member says which Raft group it speaks of; without it, it is group 0.
-const GROUP: &str = "squall-group";
+/// The header that names the Raft group of a request. Peer requests without it are for group 0.
+const GROUP_HEADER: &str = "squall-group";
 
-/// A channel by which members of a group speak.
-pub(crate) fn of_group<E: Env>(channel: Channel<E>, group: u64) -> Channel<E> {
+/// Returns a channel whose requests are addressed to this Raft group.
+pub(crate) fn with_group_header<E: Env>(channel: Channel<E>, group: u64) -> Channel<E> {
     match group {
         0 => channel,
         group => channel.with_header(
-            http::HeaderName::from_static(GROUP),
+            http::HeaderName::from_static(GROUP_HEADER),
             http::HeaderValue::from(group),
         ),
     }
 }
 
-/// Of which group a request says that it is.
-pub(crate) fn group_of<T>(request: &Request<T>) -> Result<Option<usize>, Status> {
-    let Some(value) = request.metadata().get(GROUP) else {
+/// Returns the Raft group that a request's metadata names, if any.
+pub(crate) fn requested_group<T>(request: &Request<T>) -> Result<Option<usize>, Status> {
+    let Some(value) = request.metadata().get(GROUP_HEADER) else {
         return Ok(None);
     };
     let number = value.to_str().ok().and_then(|value| value.parse().ok());
     number.map(Some).ok_or_else(|| {
-        Status::invalid_argument(format!("squall: {GROUP} is the number of a Raft group"))
+        Status::invalid_argument(format!(
+            "squall: {GROUP_HEADER} is the number of a Raft group"
+        ))
     })
 }
 
-/// What a member serves for each of its Raft groups, and picks by what the request says.
+/// One service instance for each Raft group, selected by the request's group header.
 pub(crate) struct ByGroup<S>(Arc<[S]>);
 
 impl<S> Clone for ByGroup<S> {
@@ -54,33 +56,38 @@ impl<S> ByGroup<S> {
         self.0.len() as u64
     }
 
-    /// That of this group, if there is one.
-    pub(crate) fn number(&self, group: u64) -> Option<&S> {
+    /// Returns the service of this group, if the group exists.
+    pub(crate) fn get(&self, group: u64) -> Option<&S> {
         self.0.get(group as usize)
     }
 
-    pub(crate) fn of<T>(&self, request: &Request<T>) -> Result<&S, Status> {
-        let group = self.0.get(group_of(request)?.unwrap_or(0));
+    pub(crate) fn for_request<T>(&self, request: &Request<T>) -> Result<&S, Status> {
+        let group = self.0.get(requested_group(request)?.unwrap_or(0));
         group.ok_or_else(|| {
-            Status::failed_precondition("squall: this member has no such Raft group: start all with the same number of shards")
+            Status::failed_precondition(
+                "squall: this member has no such Raft group: start all with the same number of \
+                 shards",
+            )
         })
     }
 }
 
-/// Gives each request to the service of its group. Written as `async_trait` writes it, which does not look into macros.
+/// Implements service methods that dispatch each request to its group's service.
+///
+/// The methods are written in expanded form, because `async_trait` does not see inside macros.
 macro_rules! by_group {
     ($($method:ident($request:ty) -> $reply:ty;)*) => {$(
         fn $method<'s, 'f>(
             &'s self,
             request: tonic::Request<$request>,
-        ) -> std::pin::Pin<Box<dyn Future<Output = Result<tonic::Response<$reply>, tonic::Status>> + Send + 'f>>
+        ) -> futures_util::future::BoxFuture<'f, Result<tonic::Response<$reply>, tonic::Status>>
         where
             's: 'f,
             Self: 'f,
         {
-            match self.of(&request) {
+            match self.for_request(&request) {
                 Ok(service) => service.$method(request),
-                Err(refused) => Box::pin(std::future::ready(Err(refused))),
+                Err(status) => Box::pin(std::future::ready(Err(status))),
             }
         }
     )*};
@@ -88,20 +95,22 @@ macro_rules! by_group {
 
 pub(crate) use by_group;
 
-/// How long one round trip to a peer may take. Operators of slow links raise the election timeout, and this follows it.
+/// Returns the timeout for one round trip to a peer. It follows the election timeout, which
+/// operators raise on slow links.
 pub(crate) fn round_trip_timeout(election_timeout: Duration) -> Duration {
     election_timeout.max(Duration::from_secs(1))
 }
 
-/// How a channel to another member behaves. `round_trip` limits dials and pings, and `deadline` calls that have none of their own.
+/// Returns the options for a channel to another member. `round_trip` limits dials and pings, and
+/// `deadline` is the default for calls.
 pub(crate) fn channel_options(
     cluster_id: u64,
     round_trip: Duration,
     deadline: Duration,
 ) -> ChannelOptions {
-    let ours =
-        http::HeaderValue::from_str(&format!("{cluster_id:x}")).expect("digits are a header value");
-    let header = Some((http::HeaderName::from_static(CLUSTER), ours));
+    let own_id = http::HeaderValue::from_str(&format!("{cluster_id:x}"))
+        .expect("hex digits are a valid header value");
+    let header = Some((http::HeaderName::from_static(CLUSTER_HEADER), own_id));
     ChannelOptions {
         default_deadline: Some(deadline),
         whole_answers: false,
@@ -112,28 +121,31 @@ pub(crate) fn channel_options(
     }
 }
 
-/// Refuses requests from another cluster. One that wants to join does not know the cluster's id yet,
-/// and says none.
-pub(crate) fn of_cluster(
+/// Returns a guard that rejects requests from another cluster.
+///
+/// Requests without a cluster id are accepted, because a joining member does not know the id yet.
+pub(crate) fn cluster_guard(
     cluster_id: u64,
 ) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + Clone + Send + Sync + 'static {
-    let ours = format!("{cluster_id:x}");
-    move |headers| match headers.get(CLUSTER) {
-        Some(theirs) if theirs.as_bytes() != ours.as_bytes() => Err(Status::failed_precondition(
-            "squall: this member is of another cluster: check the peers' addresses",
-        )),
+    let own_id = format!("{cluster_id:x}");
+    move |headers| match headers.get(CLUSTER_HEADER) {
+        Some(peer_id) if peer_id.as_bytes() != own_id.as_bytes() => {
+            Err(Status::failed_precondition(
+                "squall: this member is of another cluster: check the peers' addresses",
+            ))
+        }
         Some(_) | None => Ok(()),
     }
 }
 
-/// A request with a deadline.
-pub(crate) fn request<T>(message: T, deadline: Duration) -> Request<T> {
+/// Wraps a message in a request with this deadline.
+pub(crate) fn with_deadline<T>(message: T, deadline: Duration) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(deadline);
     request
 }
 
-/// The address of one URL.
+/// Parses a URL of the form `http://ADDRESS:PORT` or `https://ADDRESS:PORT`.
 pub fn url_addr(url: &str) -> Result<SocketAddr, String> {
     let bare = url
         .strip_prefix("http://")
@@ -146,7 +158,7 @@ pub fn url_addr(url: &str) -> Result<SocketAddr, String> {
     addr.ok_or_else(|| format!("{url:?} is no address: give http://ADDRESS:PORT"))
 }
 
-/// Where a member with these peer URLs is dialled.
+/// Returns the address of the first of these comma-separated peer URLs.
 pub(crate) fn peer_addr(urls: &str) -> Option<SocketAddr> {
     // A membership stored by release 1657bdb may hold `host:port` without a scheme.
     urls.split(',').next().and_then(|url| {
@@ -156,7 +168,9 @@ pub(crate) fn peer_addr(urls: &str) -> Option<SocketAddr> {
     })
 }
 
-/// A member's peer URLs, as Raft keeps them. Cheap to clone: a follower's core clones its leader's at every step.
+/// A member's peer URLs, as stored in the Raft membership.
+///
+/// Cloning is cheap, because openraft clones the leader's URLs at every step of a follower.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerUrls(std::sync::Arc<(String, Option<SocketAddr>)>);
 
@@ -167,12 +181,12 @@ impl PeerUrls {
         PeerUrls((urls, addr).into())
     }
 
-    /// The URLs, with commas between them.
+    /// Returns the URLs, joined by commas.
     pub(crate) fn urls(&self) -> &str {
         &self.0.0
     }
 
-    /// Where the member is dialled.
+    /// Returns the address to dial.
     pub(crate) fn addr(&self) -> Option<SocketAddr> {
         self.0.1
     }
@@ -183,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_says_how_it_is_dialled() {
+    fn url_addr_requires_a_scheme_an_address_and_a_port() {
         for url in [
             "http://127.0.0.1:80",
             "https://[::1]:2380/",
@@ -191,7 +205,7 @@ mod tests {
         ] {
             assert!(url_addr(url).is_ok(), "{url}");
         }
-        // etcd refuses them all.
+        // etcd rejects all of these too.
         for url in [
             "127.0.0.1:80",
             "localhost:80",

@@ -1,73 +1,77 @@
-//! What a node tells of itself, at every change, in order. For whoever tests it; the real server
-//! listens to nothing.
+//! The interface through which a node reports every state change, in order, to a test harness.
 
 use squall_rpc::Calls;
 use std::sync::Arc;
 
-/// A Raft server's state, as its saved vote says.
+/// A node's Raft role, derived from its saved vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RaftRole {
-    /// It follows (or has just started).
+    /// The node follows a leader, or has just started.
     Follower,
-    /// It asked for votes in its term.
+    /// The node has requested votes in its term.
     Candidate,
-    /// A quorum elected it.
+    /// A quorum has elected the node.
     Leader,
 }
 
-/// One log entry: where it is, and a hash of its payload.
+/// The position of a log entry and a hash of its payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogMark {
-    /// Its index; the first one is 0.
+    /// The log index, starting at 0.
     pub index: u64,
-    /// The term of the leader that made it.
+    /// The term of the leader that created the entry.
     pub term: u64,
     /// CRC-32C of the payload.
     pub hash: u32,
 }
 
-/// Listens to a node. Called synchronously from the node's own tasks.
+/// A receiver of a node's state changes. Methods are called synchronously from the node's tasks.
 pub trait Observer: Send + Sync + 'static {
-    /// Who listens to another of the node's Raft groups. This one listens to group 0.
+    /// Returns the observer for another of the node's Raft groups. `self` observes group 0.
     fn of_group(&self, group: u64) -> Arc<dyn Observer>;
-    /// The vote was saved, and is about to be used. `committed`: a quorum granted it.
+    /// Called after a vote is saved and before it is used. `committed` is true if a quorum granted
+    /// it.
     fn vote(&self, term: u64, voted_for: u64, committed: bool);
-    /// The server state changed.
+    /// Called when the node's role changes.
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>);
-    /// Entries were put into the log; at boot, what was recovered.
+    /// Called when entries are appended to the log, and at startup with the recovered entries.
     fn appended(&self, entries: &[LogMark]);
-    /// Everything in the log up to this index is durable. Said before anybody acts on it.
+    /// Called when the log is durable up to `index`, before Raft acts on that.
     fn synced(&self, index: u64);
-    /// An entry of the log is a membership: the voters, set by set, and the learners. Said right after the entry itself.
+    /// Called right after [`Observer::appended`] for each membership entry. `voters` has one set
+    /// for each configuration, so two during a joint change.
     fn membership(&self, index: u64, voters: &[Vec<u64>], learners: &[u64]);
-    /// Everything after this index went from the log (`None`: everything).
+    /// Called when all entries after index `after` are removed. `None` means the whole log.
     fn truncated(&self, after: Option<u64>);
-    /// Everything up to this index was dropped from the log's head.
+    /// Called when all entries up to `index` are purged from the start of the log.
     fn purged(&self, index: u64, term: u64);
-    /// Everything up to here is committed, as far as this node knows.
+    /// Called when the node learns that the log is committed up to `index`.
     fn committed(&self, index: u64, term: u64);
-    /// These entries were applied; `state[i]` is the running state hash after `first + i`.
+    /// Called after entries are applied. `state[i]` is the running state hash after entry `first +
+    /// i`.
     fn applied(&self, first: u64, state: &[u32]);
-    /// What was written over before this revision is forgotten: said at the start, and when a compaction was applied.
+    /// Called with the store's compaction revision, at startup and after each compaction.
     fn compacted(&self, revision: u64);
-    /// A snapshot up to here was written.
+    /// Called after a snapshot that ends at `index` is written.
     fn snapshot_built(&self, index: u64, term: u64);
-    /// A snapshot up to here replaced the state.
+    /// Called after a snapshot that ends at `index` replaces the state. `state` is the new state
+    /// hash.
     fn snapshot_installed(&self, index: u64, term: u64, state: u32);
-    /// The state was restored at boot.
+    /// Called at startup when the state is restored from a snapshot that ends at `index`.
     fn restored(&self, index: u64, term: u64, state: u32);
-    /// A slot of the data has come to this group with this epoch, or left it; and a hash over what it holds.
+    /// Called when a slot arrives in this group (`here`) or leaves it. `holds` is a hash of the
+    /// slot's data.
     fn slot(&self, slot: u16, epoch: u64, here: bool, holds: u32);
-    /// The membership of this index is applied: who votes (in a joint one, in either part), and who only
-    /// learns.
+    /// Called when the membership entry at `index` is applied. During a joint change, `voters` is
+    /// the union of both configurations.
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]);
-    /// Who is told of the calls of clients.
+    /// Returns the hook that is notified of clients' gRPC calls.
     fn calls(&self) -> Calls {
         Calls::default()
     }
 }
 
-/// Listens to nothing.
+/// An observer that ignores everything.
 pub struct NoObserver;
 
 impl Observer for NoObserver {

@@ -1,12 +1,12 @@
-//! How this service refuses: etcd's sentences.
+//! The gRPC statuses with which this service and etcd reject a request.
 
 use squall_rpc::Refusals;
 use tonic::Code;
 
-/// How this service refuses, and etcd does.
+/// The rules by which a client classifies the error statuses of this service and of etcd.
 pub const REFUSALS: Refusals = Refusals {
     before_proposing: BEFORE_PROPOSING,
-    for_good: &[(Code::FailedPrecondition, ONE_SHARD)],
+    for_good: &[(Code::FailedPrecondition, CROSS_SHARD_PREFIX)],
     own: "etcdserver:",
     everywhere: |status| {
         matches!(
@@ -17,29 +17,30 @@ pub const REFUSALS: Refusals = Refusals {
     },
 };
 
-/// How the refusal begins of a request whose keys are of several shards.
-pub(crate) const ONE_SHARD: &str = "squall: a request is about one shard, and";
+/// The start of the error message for a request whose keys span several shards.
+pub(crate) const CROSS_SHARD_PREFIX: &str = "squall: a request is about one shard, and";
 
-/// Why a watch is cancelled whose keys have moved to another Raft group: its client watches again.
+/// The cancel reason of a watch whose keys have moved to another Raft group. The client should
+/// create the watch again.
 pub const WATCH_MOVED: &str = "squall: the shard has moved: watch again";
 
-/// The messages by which it says that it did not propose a request.
+/// The statuses that guarantee that a request had no effect.
 const BEFORE_PROPOSING: &[(Code, &str)] = &[
     // api/v3rpc/rpctypes: ErrGRPCNotLeader. The request was not put into any log.
     (Code::FailedPrecondition, "etcdserver: not leader"),
-    // ErrGRPCNoLeader. The same, where no leader is known.
+    // ErrGRPCNoLeader. Likewise, when no leader is known.
     (Code::Unavailable, "etcdserver: no leader"),
-    // ErrGRPCTooManyRequests: refused at the door.
+    // ErrGRPCTooManyRequests: rejected before it was proposed.
     (Code::ResourceExhausted, "etcdserver: too many requests"),
-    // ErrGRPCNoSpace: the leader's disk is full, and it turns new writes away.
+    // ErrGRPCNoSpace: the leader's disk is full, so it rejects new writes.
     (
         Code::ResourceExhausted,
         "etcdserver: mvcc: database space exceeded",
     ),
-    // ErrGRPCUnhealthy: a change of the members that could not be committed is not proposed.
+    // ErrGRPCUnhealthy: a membership change that could not be committed is not proposed.
     (Code::Unavailable, "etcdserver: unhealthy cluster"),
-    // Ours: applied where the keys are no more, and not done.
+    // Not from etcd: the request reached a group that no longer owns its keys.
     (Code::Unavailable, "squall: the shard has moved"),
-    // ErrGRPCRequestTooLarge: refused at the door.
+    // ErrGRPCRequestTooLarge: rejected before it was proposed.
     (Code::InvalidArgument, "etcdserver: request is too large"),
 ];

@@ -1,27 +1,31 @@
-//! Which keys stay together: the unit in which data is spread over Raft groups, and moves between them.
+//! Hash slots, the unit in which keys are assigned to Raft groups and moved between them. Clients
+//! and scenarios call a slot a *shard*.
 //!
-//! A key's *routing key* is its leading `{tag}`, if it begins with one; else what it has up to its first `/`, with it; else all of it. The
-//! *slot* is a hash of the routing key. So `{alice}/mail` and `{alice}/todo` are always in one slot, and so are `a/1` and `a/2`.
+//! A key's slot is a hash of its *routing key*. That is its leading `{tag}` if it has one, or else
+//! its prefix up to and including the first `/`, or else the whole key. So `{alice}/mail` and
+//! `{alice}/todo` always share a slot, and so do `a/1` and `a/2`.
 
 use crate::{
     pb::etcdserverpb::{Compare, TxnRequest, request_op::Request},
-    refusals::ONE_SHARD,
+    refusals::CROSS_SHARD_PREFIX,
 };
 use tonic::Status;
 
-/// How many slots there are.
+/// The number of slots.
 pub const SLOTS: u16 = 64;
 
-/// A slot.
+/// The number of a hash slot, from 0 to 63.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slot(pub u16);
 
-/// The group that has a slot before it ever moved, of groups 1 to `last`: each has as many slots next to each other as any other.
-pub(crate) fn first_owner(Slot(slot): Slot, last: u64) -> u64 {
+/// Returns the group that owns a slot until it first moves. Groups 1 to `last` each start with an
+/// equal, contiguous range of slots.
+pub(crate) fn initial_owner(Slot(slot): Slot, last: u64) -> u64 {
     1 + u64::from(slot) * last / u64::from(SLOTS)
 }
 
-/// The part of a key that decides, and whether every key that begins with it has the same.
+/// Returns the routing key, and whether it ends in a delimiter. If it does, every key with that
+/// prefix has the same routing key.
 fn routing_key(key: &[u8]) -> (&[u8], bool) {
     let upto = |byte: u8| key.iter().position(|b| *b == byte);
     let end = if key.first() == Some(&b'{') {
@@ -35,33 +39,35 @@ fn routing_key(key: &[u8]) -> (&[u8], bool) {
     }
 }
 
-/// The slot of a key.
+/// Returns the slot of a key.
 pub fn slot_of(key: &[u8]) -> Slot {
     Slot((crc32c::crc32c(routing_key(key).0) % u32::from(SLOTS)) as u16)
 }
 
-/// The slot of an etcd range (no end: one key; an end of one zero byte: all from the key on); `None` if it may have keys of several.
+/// Returns the slot of an etcd key range, or `None` if the range may span several slots.
+///
+/// An empty `range_end` means only `key`, and `"\0"` means all keys from `key` on.
 pub fn slot_of_range(key: &[u8], range_end: &[u8]) -> Option<Slot> {
-    let (routing, is_whole) = routing_key(key);
-    let only_itself = range_end.is_empty()
+    let (routing, is_terminated) = routing_key(key);
+    let at_most_one_key = range_end.is_empty()
         || range_end <= key && range_end != [0]
         || range_end.strip_prefix(key) == Some(&[0]);
-    // What begins with a whole routing key, which ends with `/` or `}`, ends before the same with the next byte.
+    // Keys with this routing key sort before the same prefix with its last byte incremented.
     let within = |routing: &[u8]| match routing.split_last() {
         Some((last, rest)) => range_end != [0] && range_end <= &[rest, &[last + 1]].concat()[..],
         None => false,
     };
-    (only_itself || is_whole && within(routing)).then(|| slot_of(key))
+    (at_most_one_key || is_terminated && within(routing)).then(|| slot_of(key))
 }
 
-/// Collects the slot of everything that a request is about.
+/// A check that all keys of a request are in the same slot.
 #[derive(Default)]
-pub(crate) struct OneSlot<'r> {
+pub(crate) struct SingleSlot<'r> {
     first: Option<(Slot, &'r [u8])>,
 }
 
-/// A key or a range, for people.
-fn show(key: &[u8], range_end: &[u8]) -> String {
+/// Formats a key or range for an error message.
+fn describe_range(key: &[u8], range_end: &[u8]) -> String {
     let text = |bytes: &[u8]| bytes.escape_ascii().to_string();
     match range_end {
         [] => format!("{:?}", text(key)),
@@ -70,37 +76,42 @@ fn show(key: &[u8], range_end: &[u8]) -> String {
     }
 }
 
-const TOGETHER: &str =
+const ROUTING_HINT: &str =
     "keys stay together that have one leading {tag}, or the same beginning up to their first /";
 
-fn refusal(keys: String) -> Status {
-    Status::failed_precondition(format!("{ONE_SHARD} {keys}: {TOGETHER}"))
+fn cross_shard_error(keys: String) -> Status {
+    Status::failed_precondition(format!("{CROSS_SHARD_PREFIX} {keys}: {ROUTING_HINT}"))
 }
 
-impl<'r> OneSlot<'r> {
-    /// Adds a range.
+impl<'r> SingleSlot<'r> {
+    /// Adds a key range.
     ///
     /// # Errors
-    /// Where it reaches several slots, or another one than what was added before.
+    /// Fails if the range spans several slots, or is in a different slot than earlier ones.
     pub(crate) fn add(&mut self, key: &'r [u8], range_end: &'r [u8]) -> Result<(), Status> {
         let Some(slot) = slot_of_range(key, range_end) else {
-            let range = show(key, range_end);
-            return Err(refusal(format!("{range} may have keys of several")));
+            let range = describe_range(key, range_end);
+            return Err(cross_shard_error(format!(
+                "{range} may have keys of several"
+            )));
         };
-        let (known, other) = *self.first.get_or_insert((slot, key));
-        if known == slot {
+        let (first_slot, first_key) = *self.first.get_or_insert((slot, key));
+        if first_slot == slot {
             return Ok(());
         }
-        let (one, another) = (show(other, &[]), show(key, range_end));
-        Err(refusal(format!(
+        let (one, another) = (
+            describe_range(first_key, &[]),
+            describe_range(key, range_end),
+        );
+        Err(cross_shard_error(format!(
             "{one} and {another} are of different ones"
         )))
     }
 
-    /// Adds all that a transaction may look at or change.
+    /// Adds every key range that a transaction may read or write.
     ///
     /// # Errors
-    /// As [`OneSlot::add`].
+    /// Fails like [`SingleSlot::add`].
     pub(crate) fn add_txn(&mut self, txn: &'r TxnRequest) -> Result<(), Status> {
         txn.compare
             .iter()
@@ -119,7 +130,7 @@ impl<'r> OneSlot<'r> {
             })
     }
 
-    /// The slot; `None` where nothing was added.
+    /// Returns the common slot, or `None` if nothing was added.
     pub(crate) fn slot(&self) -> Option<Slot> {
         self.first.map(|(slot, _)| slot)
     }
@@ -130,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_stay_together_by_their_tag_or_their_first_part() {
+    fn routes_keys_by_tag_or_first_segment() {
         let together =
             |a: &str, b: &str| routing_key(a.as_bytes()).0 == routing_key(b.as_bytes()).0;
         assert!(
@@ -144,12 +155,12 @@ mod tests {
                 && !together("ab", "a")
                 && !together("a", "a/1")
         );
-        // A tag that does not end is none, and a slash in one ends nothing.
+        // A slash does not end a tag, and an unclosed tag makes the whole key the routing key.
         assert!(together("{a/b}1", "{a/b}2") && !together("{a/1", "{a/2"));
     }
 
     #[test]
-    fn a_range_is_of_one_slot_if_no_key_of_another_can_ever_be_in_it() {
+    fn range_has_a_slot_only_if_all_its_keys_share_it() {
         let one = |key: &str, end: &str| slot_of_range(key.as_bytes(), end.as_bytes()).is_some();
         assert!(
             one("a/", "a0")
@@ -160,7 +171,7 @@ mod tests {
         );
         assert!(
             one("a", "") && one("a", "a\0") && one("b", "a"),
-            "a single key, or nothing"
+            "a single key or an empty range has a slot"
         );
         assert!(
             !one("a", "b")
@@ -169,7 +180,7 @@ mod tests {
                 && !one("{t", "{u")
                 && !one("a", "a0")
         );
-        // By trying: whatever lies in such a range has its slot.
+        // Check exhaustively that every key inside such a range has the range's slot.
         const PARTS: [&str; 9] = ["", "a", "b", "/", "{", "}", "0", "\0", "~"];
         let keys: Vec<String> = PARTS
             .iter()
@@ -179,7 +190,7 @@ mod tests {
                     .flat_map(move |b| PARTS.iter().map(move |c| format!("{a}{b}{c}")))
             })
             .collect();
-        let mut of_several = 0;
+        let mut checked = 0;
         for key in keys.iter().filter(|key| !key.is_empty()) {
             for end in keys.iter().filter(|end| *end > key) {
                 let Some(slot) = slot_of_range(key.as_bytes(), end.as_bytes()) else {
@@ -191,16 +202,16 @@ mod tests {
                         slot,
                         "{inside:?} in {key:?}..{end:?}"
                     );
-                    of_several += u32::from(inside != key);
+                    checked += u32::from(inside != key);
                 }
             }
         }
-        assert!(of_several > 1_000, "{of_several}");
+        assert!(checked > 1_000, "{checked}");
     }
 
     #[test]
-    fn what_is_refused_names_the_keys() {
-        let mut all = OneSlot::default();
+    fn cross_shard_error_names_the_keys() {
+        let mut all = SingleSlot::default();
         all.add(b"a/1", b"").unwrap();
         all.add(b"a/", b"a0").unwrap();
         assert_eq!(all.slot(), Some(slot_of(b"a/9")));

@@ -1,67 +1,69 @@
-//! Writes files of bbolt, etcd's store on the disk.
+//! Writes files in the format of bbolt, etcd's on-disk store.
 //!
 //! ```text
-//!   page 0, 1    meta: where the root is, how many pages there are, a checksum
-//!   then         each bucket's tree: leaves in order of key, then branches, level by level
-//!   last         the root: a leaf with the buckets' names, and where their trees begin
+//!   page 0, 1    meta: the root page, the page count and a checksum
+//!   then         each bucket's tree: leaves in key order, then branches, level by level
+//!   last         the root: a leaf with each bucket's name and root page
 //! ```
 //!
-//! A page has 4096 bytes; one with a larger entry goes on over those that follow. The beginning tells of the end, so pages are first planned by
-//! the lengths of what goes into them, then made one at a time, as they are asked for.
+//! A page has 4096 bytes, and a larger entry overflows into the following pages. The meta pages
+//! refer to the end of the file, so the layout is first planned from the entries' lengths. Pages
+//! are then generated on demand.
 
 use std::ops::Range;
 
-/// What a bucket holds, in order of key.
+/// The contents of a bucket, in key order.
 pub(crate) trait Entries: Send {
-    /// How many there are.
+    /// Returns the number of entries.
     fn count(&self) -> usize;
-    /// The key of one of them.
-    fn key(&self, at: usize) -> Vec<u8>;
-    /// How long its value is.
-    fn value_length(&self, at: usize) -> usize;
-    /// Appends its value.
-    fn value(&self, at: usize, to: &mut Vec<u8>);
+    /// Returns the key of the entry at `index`.
+    fn key(&self, index: usize) -> Vec<u8>;
+    /// Returns the length of the value at `index`, in bytes.
+    fn value_length(&self, index: usize) -> usize;
+    /// Appends the value at `index` to `to`.
+    fn value(&self, index: usize, to: &mut Vec<u8>);
 }
 
-/// Keys and values, for buckets that have few.
+/// Key-value pairs in memory, for small buckets.
 impl Entries for Vec<(Vec<u8>, Vec<u8>)> {
     fn count(&self) -> usize {
         self.len()
     }
 
-    fn key(&self, at: usize) -> Vec<u8> {
-        self[at].0.clone()
+    fn key(&self, index: usize) -> Vec<u8> {
+        self[index].0.clone()
     }
 
-    fn value_length(&self, at: usize) -> usize {
-        self[at].1.len()
+    fn value_length(&self, index: usize) -> usize {
+        self[index].1.len()
     }
 
-    fn value(&self, at: usize, to: &mut Vec<u8>) {
-        to.extend_from_slice(&self[at].1);
+    fn value(&self, index: usize, to: &mut Vec<u8>) {
+        to.extend_from_slice(&self[index].1);
     }
 }
 
 const PAGE: usize = 4096;
-/// Before what a page holds: its number, what it is, how many entries it has, how many pages it goes on over.
+/// The size of a page header: page number, flags, entry count and overflow page count.
 const PAGE_HEADER: usize = 16;
-/// For each entry, before the keys and values: where those are, and how long.
+/// The size of the descriptor that gives the position and length of one entry's key and value.
 const ELEMENT: usize = 16;
-/// How many pages a branch has below it, at most. With keys as short as etcd's they fit into one page.
+/// The maximum number of children of a branch. With etcd's short keys, they fit in one page.
 const CHILDREN: usize = 100;
 
 const BRANCH: u16 = 1;
 const LEAF: u16 = 2;
 const META: u16 = 4;
-/// The flag of an entry that is a bucket.
+/// The flag that marks an entry as a bucket.
 const IS_BUCKET: u32 = 1;
 
 const MAGIC: u32 = 0xed0c_daed;
 const VERSION: u32 = 2;
-/// In the place of the list of free pages: there is none, whoever opens the file looks for them. (As etcd's.)
+/// The freelist page number that means "not stored", as in etcd. bbolt then finds the free pages
+/// when it opens the file.
 const NO_FREELIST: u64 = u64::MAX;
 
-/// A page that has another above it: its first entry, and its number.
+/// A branch's reference to a child: the index of the child's first entry, and its page number.
 #[derive(Clone, Copy)]
 struct Child {
     first: usize,
@@ -80,24 +82,24 @@ struct Page {
 
 /// A file, as an iterator of its pages.
 pub(crate) struct File {
-    /// The last is the root.
+    /// The buckets, followed by the root bucket that lists them.
     buckets: Vec<Box<dyn Entries>>,
     root: u64,
-    /// How many there are in all.
+    /// The total number of pages.
     end: u64,
     pages: std::vec::IntoIter<Page>,
-    /// The number of the next one.
+    /// The number of the next page to generate.
     next: u64,
 }
 
-/// Pages that are planned, and the number after the last of them.
+/// The pages planned so far, and the next free page number.
 struct Plan {
     pages: Vec<Page>,
     end: u64,
 }
 
 impl Plan {
-    /// Adds a page whose content has this length.
+    /// Adds a page with `length` bytes of content.
     fn add(&mut self, bucket: usize, first: usize, length: usize, content: Content) -> Child {
         let page = self.end;
         self.pages.push(Page { bucket, content });
@@ -105,21 +107,21 @@ impl Plan {
         Child { first, page }
     }
 
-    /// Adds the tree of a bucket; answers the page where it begins.
+    /// Adds the tree of a bucket, and returns its root page.
     fn tree(&mut self, bucket: usize, entries: &dyn Entries) -> u64 {
         let mut level = Vec::new();
         let (mut first, mut length) = (0, 0);
-        for at in 0..entries.count() {
-            let entry = ELEMENT + entries.key(at).len() + entries.value_length(at);
-            if at > first && PAGE_HEADER + length + entry > PAGE {
-                level.push(self.add(bucket, first, length, Content::Leaf(first..at)));
-                (first, length) = (at, 0);
+        for index in 0..entries.count() {
+            let entry = ELEMENT + entries.key(index).len() + entries.value_length(index);
+            if index > first && PAGE_HEADER + length + entry > PAGE {
+                level.push(self.add(bucket, first, length, Content::Leaf(first..index)));
+                (first, length) = (index, 0);
             }
             length += entry;
         }
         level.push(self.add(bucket, first, length, Content::Leaf(first..entries.count())));
         while level.len() > 1 {
-            // Evenly: bbolt wants no branch with a single page below it.
+            // Distribute the children evenly, because bbolt rejects a branch with only one child.
             let (all, branches) = (level.len(), level.len().div_ceil(CHILDREN));
             let below =
                 (0..branches).map(|i| level[i * all / branches..(i + 1) * all / branches].to_vec());
@@ -137,12 +139,13 @@ impl Plan {
 }
 
 impl File {
-    /// How long a page is.
+    /// The page size in bytes.
     pub(crate) const PAGE: u64 = PAGE as u64;
-    /// The length of a file with all of etcd's ten buckets and nothing in them: a page each, the root, and two before.
+    /// The length of a file with etcd's ten buckets, all empty: one page each, the root and two
+    /// meta pages.
     pub(crate) const EMPTY: u64 = 13 * Self::PAGE;
 
-    /// With these buckets, in order of name.
+    /// Plans a file with these buckets, which must be sorted by name.
     pub(crate) fn new(buckets: Vec<(&str, Box<dyn Entries>)>) -> File {
         let mut plan = Plan {
             pages: vec![],
@@ -152,7 +155,7 @@ impl File {
         let mut all = Vec::new();
         for (name, entries) in buckets {
             let page = plan.tree(all.len(), &*entries);
-            // Its tree, and a number that whoever writes may count up.
+            // A bucket's value is its root page and its sequence counter.
             names.push((
                 name.as_bytes().to_vec(),
                 [page, 0].map(u64::to_le_bytes).concat(),
@@ -170,18 +173,19 @@ impl File {
         }
     }
 
-    /// Its length in bytes.
+    /// Returns the length of the file in bytes.
     pub(crate) fn length(&self) -> u64 {
         self.end * PAGE as u64
     }
 
-    /// There are two, so that one is whole while the other is written. The newer one counts.
+    /// Builds a meta page. bbolt has two, so that one is intact while the other is written, and
+    /// uses the newer one.
     fn meta(&self, number: u64) -> Vec<u8> {
         let mut page = header(number, META, 0);
         [MAGIC, VERSION, PAGE as u32, 0]
             .iter()
             .for_each(|n| page.extend(n.to_le_bytes()));
-        // The root, a number as that of each bucket, free pages, all pages, and the transaction that wrote this.
+        // The root page, its sequence counter, the freelist, the page count and the transaction id.
         [self.root, 0, NO_FREELIST, self.end, number]
             .iter()
             .for_each(|n| page.extend(n.to_le_bytes()));
@@ -200,11 +204,11 @@ impl File {
                     0
                 };
                 let mut page = header(number, LEAF, range.len());
-                for (i, at) in range.enumerate() {
+                for (i, index) in range.enumerate() {
                     let (element, data) = (PAGE_HEADER + i * ELEMENT, page.len());
-                    let key = entries.key(at);
+                    let key = entries.key(index);
                     page.extend_from_slice(&key);
-                    entries.value(at, &mut page);
+                    entries.value(index, &mut page);
                     let numbers = [
                         flags,
                         (data - element) as u32,
@@ -233,7 +237,7 @@ impl File {
     }
 }
 
-/// The pages in their order; one that goes on over others as one piece.
+/// Yields the pages in order. A page and its overflow pages form one item.
 impl Iterator for File {
     type Item = Vec<u8>;
 
@@ -253,7 +257,7 @@ impl Iterator for File {
     }
 }
 
-/// The beginning of a page, with room for its elements.
+/// Returns a page header, followed by zeroed space for `count` entry descriptors.
 fn header(number: u64, flags: u16, count: usize) -> Vec<u8> {
     let mut page = Vec::with_capacity(PAGE);
     page.extend(number.to_le_bytes());
@@ -263,7 +267,7 @@ fn header(number: u64, flags: u16, count: usize) -> Vec<u8> {
     page
 }
 
-/// FNV-1a, of 64 bits.
+/// Computes the 64-bit FNV-1a hash.
 fn fnv(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
         (sum ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
@@ -276,42 +280,46 @@ mod tests {
 
     type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
-    /// Reads files as their format is described, and counts how often each page is met.
+    /// An independent reader of the bbolt format, which counts the visits to each page.
     struct Reader {
         file: Vec<u8>,
-        met: Vec<usize>,
+        visits: Vec<usize>,
         branches: usize,
     }
 
     impl Reader {
-        fn number(&self, at: usize, length: usize) -> usize {
-            self.file[at..at + length]
+        fn number(&self, offset: usize, length: usize) -> usize {
+            self.file[offset..offset + length]
                 .iter()
                 .rev()
                 .fold(0, |number, byte| number << 8 | usize::from(*byte))
         }
 
-        /// Everything under a page, with the flag that it has.
+        /// Returns the flags, key and value of every entry under a page.
         fn read(&mut self, page: usize) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
-            let at = page * PAGE;
-            assert_eq!(self.number(at, 8), page, "a page knows its number");
-            let (kind, count, more) = (
-                self.number(at + 8, 2),
-                self.number(at + 10, 2),
-                self.number(at + 12, 4),
+            let index = page * PAGE;
+            assert_eq!(
+                self.number(index, 8),
+                page,
+                "wrong page number in the header"
             );
-            self.met[page..=page + more]
+            let (kind, count, more) = (
+                self.number(index + 8, 2),
+                self.number(index + 10, 2),
+                self.number(index + 12, 4),
+            );
+            self.visits[page..=page + more]
                 .iter_mut()
-                .for_each(|met| *met += 1);
-            let elements = (0..count).map(|i| at + PAGE_HEADER + i * ELEMENT);
+                .for_each(|visits| *visits += 1);
+            let elements = (0..count).map(|i| index + PAGE_HEADER + i * ELEMENT);
             if kind == usize::from(LEAF) {
                 let entry = |element: usize| {
                     let [flag, from, key, value] =
                         [0, 4, 8, 12].map(|field| self.number(element + field, 4));
                     let from = element + from;
                     assert!(
-                        from + key + value <= at + (more + 1) * PAGE,
-                        "it ends within its pages"
+                        from + key + value <= index + (more + 1) * PAGE,
+                        "an entry extends past its overflow pages"
                     );
                     (
                         flag,
@@ -333,7 +341,7 @@ mod tests {
                 assert_eq!(
                     below[0].1,
                     self.file[from..from + key],
-                    "a branch has the first key of what is below"
+                    "a branch key must equal its child's first key"
                 );
                 all.extend(below);
             }
@@ -341,8 +349,9 @@ mod tests {
         }
     }
 
-    /// What a file of these buckets is read as, and how many branches it has.
-    fn written_and_read(buckets: &[(&str, Pairs)]) -> usize {
+    /// Writes these buckets, checks that they read back unchanged, and returns the number of branch
+    /// pages.
+    fn round_trip(buckets: &[(&str, Pairs)]) -> usize {
         let file = File::new(
             buckets
                 .iter()
@@ -353,21 +362,21 @@ mod tests {
         let file: Vec<u8> = file.flatten().collect();
         assert_eq!(file.len(), length);
         let mut reader = Reader {
-            met: vec![0; file.len() / PAGE],
+            visits: vec![0; file.len() / PAGE],
             file,
             branches: 0,
         };
-        let metas = [0, PAGE].map(|at| {
+        let metas = [0, PAGE].map(|index| {
             assert_eq!(
-                reader.number(at + PAGE_HEADER + 56, 8) as u64,
-                fnv(&reader.file[at + PAGE_HEADER..][..56])
+                reader.number(index + PAGE_HEADER + 56, 8) as u64,
+                fnv(&reader.file[index + PAGE_HEADER..][..56])
             );
             assert_eq!(
-                reader.number(at + PAGE_HEADER + 40, 8),
+                reader.number(index + PAGE_HEADER + 40, 8),
                 length / PAGE,
-                "how many pages there are"
+                "wrong page count in the meta page"
             );
-            reader.number(at + PAGE_HEADER + 16, 8)
+            reader.number(index + PAGE_HEADER + 16, 8)
         });
         assert_eq!(metas[0], metas[1]);
         let names = reader.read(metas[0]);
@@ -383,8 +392,8 @@ mod tests {
             assert!(read == *pairs, "{expected}");
         }
         assert!(
-            reader.met[2..].iter().all(|met| *met == 1),
-            "every page is used, and once"
+            reader.visits[2..].iter().all(|visits| *visits == 1),
+            "every page must be used exactly once"
         );
         reader.branches
     }
@@ -396,18 +405,25 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_can_be_read() {
-        assert_eq!(written_and_read(&[]), 0);
+    fn buckets_round_trip() {
+        assert_eq!(round_trip(&[]), 0);
         assert_eq!(
-            written_and_read(&[("a", vec![]), ("b", pairs(1, |_| 0)), ("c", vec![])]),
+            round_trip(&[("a", vec![]), ("b", pairs(1, |_| 0)), ("c", vec![])]),
             0
         );
-        // At the edge of a page: with one byte more it goes on over a second one.
-        let room = PAGE - PAGE_HEADER - ELEMENT - 8;
-        for length in [room - 1, room, room + 1, PAGE, 3 * PAGE, 1 << 20] {
-            assert_eq!(written_and_read(&[("a", pairs(1, |_| length))]), 0);
+        // Test around the page boundary, where one more byte needs an overflow page.
+        let capacity = PAGE - PAGE_HEADER - ELEMENT - 8;
+        for length in [
+            capacity - 1,
+            capacity,
+            capacity + 1,
+            PAGE,
+            3 * PAGE,
+            1 << 20,
+        ] {
+            assert_eq!(round_trip(&[("a", pairs(1, |_| length))]), 0);
             assert_eq!(
-                written_and_read(&[
+                round_trip(&[
                     ("a", pairs(3, |i| if i == 1 { length } else { 10 })),
                     ("b", pairs(2, |_| 1))
                 ]),
@@ -417,10 +433,10 @@ mod tests {
     }
 
     #[test]
-    fn there_are_as_many_branches_as_it_takes() {
-        // Two to a page.
+    fn branch_count_follows_leaf_count() {
+        // Two entries fit in a page.
         let large = |pages: usize| {
-            written_and_read(&[
+            round_trip(&[
                 ("a", pairs(2 * pages as u64, |_| 1900)),
                 ("b", pairs(5, |_| 5)),
             ])
@@ -429,21 +445,18 @@ mod tests {
             [1, 2, CHILDREN, CHILDREN + 1, 2 * CHILDREN + 1].map(large),
             [0, 1, 1, 3, 4]
         );
-        assert_eq!(
-            written_and_read(&[("a", pairs(20_500, |_| 1900))]),
-            103 + 2 + 1
-        );
-        assert!(written_and_read(&[("a", pairs(50_000, |i| (i % 300) as usize))]) > 10);
-        // Keys so long that a branch goes on over several pages.
+        assert_eq!(round_trip(&[("a", pairs(20_500, |_| 1900))]), 103 + 2 + 1);
+        assert!(round_trip(&[("a", pairs(50_000, |i| (i % 300) as usize))]) > 10);
+        // These keys are so long that a branch overflows its page.
         let long = (100..300)
             .map(|i: u64| (format!("{i}{}", "x".repeat(2500)).into_bytes(), vec![]))
             .collect();
-        assert_eq!(written_and_read(&[("a", long)]), 3);
+        assert_eq!(round_trip(&[("a", long)]), 3);
     }
 
     #[test]
-    fn the_checksum_is_that_of_a_real_file() {
-        // Of an etcd 3.5.1, after its 17th transaction.
+    fn meta_checksum_matches_etcd() {
+        // The expected value comes from etcd 3.5.1, after its 17th transaction.
         let file = File {
             buckets: vec![],
             root: 4,

@@ -1,7 +1,8 @@
-//! A store as a file of etcd's: `etcdctl snapshot restore` makes of it what an etcd starts from.
+//! Exports a store as an etcd database file, which `etcdctl snapshot restore` accepts.
 //!
-//! It has what clients see: every version of the keys since the last compaction, that compaction, and the leases. What etcd notes of its log and
-//! of its members is left out, for restoring begins a new log with new members; so are users and alarms, of which we have none.
+//! The file has everything that clients see: all key versions since the last compaction, the
+//! compaction revision and the leases. It omits etcd's log and member metadata, because a restore
+//! creates both afresh. It also omits users and alarms, which this service does not have.
 
 mod bolt;
 
@@ -13,7 +14,7 @@ use bolt::{Entries, File};
 use bytes::Bytes;
 use prost::Message;
 
-/// etcd's `leasepb.Lease`, but for what is left of the time to live: whoever restores a lease renews it.
+/// etcd's `leasepb.Lease` without the remaining TTL, so a restore renews the lease.
 #[derive(Clone, PartialEq, Message)]
 struct Lease {
     #[prost(int64, tag = "1")]
@@ -22,13 +23,13 @@ struct Lease {
     ttl: i64,
 }
 
-/// The versions of all keys, as they were made.
+/// All versions of all keys, in the order in which they were written.
 struct History(Vec<(Bytes, Version)>);
 
 impl History {
-    /// As etcd has it: of a deletion, the key alone.
-    fn key_value(&self, at: usize) -> KeyValue {
-        let (key, version) = &self.0[at];
+    /// Returns a version as etcd stores it. A deletion has only its key.
+    fn key_value(&self, index: usize) -> KeyValue {
+        let (key, version) = &self.0[index];
         if version.value.is_some() {
             version.to_kv(key, false)
         } else {
@@ -45,8 +46,8 @@ impl Entries for History {
         self.0.len()
     }
 
-    fn key(&self, at: usize) -> Vec<u8> {
-        let version = &self.0[at].1;
+    fn key(&self, index: usize) -> Vec<u8> {
+        let version = &self.0[index].1;
         let mut key = revision_key(version.mod_revision, version.sub);
         if version.value.is_none() {
             key.push(b't');
@@ -54,16 +55,18 @@ impl Entries for History {
         key
     }
 
-    fn value_length(&self, at: usize) -> usize {
-        self.key_value(at).encoded_len()
+    fn value_length(&self, index: usize) -> usize {
+        self.key_value(index).encoded_len()
     }
 
-    fn value(&self, at: usize, to: &mut Vec<u8>) {
-        self.key_value(at).encode(to).expect("a vector has room");
+    fn value(&self, index: usize, to: &mut Vec<u8>) {
+        self.key_value(index)
+            .encode(to)
+            .expect("encoding into a Vec cannot fail");
     }
 }
 
-/// How etcd writes a revision, and which of its changes is meant.
+/// Encodes a revision and sub-revision as a key of etcd's `key` bucket.
 fn revision_key(revision: i64, sub: u32) -> Vec<u8> {
     [
         &revision.to_be_bytes()[..],
@@ -73,7 +76,7 @@ fn revision_key(revision: i64, sub: u32) -> Vec<u8> {
     .concat()
 }
 
-/// What goes into a file. It is taken at one moment; to put it in order takes longer.
+/// A point-in-time copy of a store. Taking it is quick, and the slower sorting happens later.
 pub(crate) struct Backup {
     history: Vec<(Bytes, Version)>,
     leases: Vec<Lease>,
@@ -81,7 +84,7 @@ pub(crate) struct Backup {
 }
 
 impl Backup {
-    /// Everything that is in a store now. The values are shared with it.
+    /// Copies the current contents of a store. Values are shared rather than duplicated.
     pub(crate) fn of(store: &Store) -> Backup {
         Backup {
             history: store
@@ -100,17 +103,18 @@ impl Backup {
         }
     }
 
-    /// About how long the file of this store would be. To plan it would take as long as to go through all of it.
-    pub(crate) fn length_about(store: &Store) -> u64 {
+    /// Estimates the file length in bytes. The exact length would require a pass over the whole
+    /// store.
+    pub(crate) fn estimated_length(store: &Store) -> u64 {
         File::EMPTY + (store.size() as u64).next_multiple_of(File::PAGE)
     }
 
-    /// The file.
+    /// Plans the bbolt file.
     pub(crate) fn into_file(self) -> File {
         File::new(self.buckets())
     }
 
-    /// All that etcd wants to find, in order of name.
+    /// Returns all the buckets that etcd expects, sorted by name.
     fn buckets(self) -> Vec<(&'static str, Box<dyn Entries>)> {
         let Backup {
             mut history,
@@ -122,11 +126,11 @@ impl Backup {
             .iter()
             .map(|lease| (lease.id.to_be_bytes().to_vec(), lease.encode_to_vec()))
             .collect();
-        // Ids below zero come last there.
+        // Sorting by the encoded id puts negative ids last, as in etcd.
         leases.sort();
         let mut meta = Vec::new();
         if compacted > 0 {
-            // Begun, and done.
+            // Record the compaction as both scheduled and finished.
             let floor = revision_key(compacted, 0);
             meta = vec![
                 (b"finishedCompactRev".to_vec(), floor.clone()),
@@ -161,7 +165,7 @@ mod tests {
     };
     use squall_env::real::TokioEnv;
 
-    /// What is in the bucket of this name.
+    /// Returns the entries of the named bucket.
     fn entries(store: &Store, name: &str) -> Vec<(Vec<u8>, Vec<u8>)> {
         let buckets = Backup::of(store).buckets();
         assert!(buckets.is_sorted_by(|(one, _), (next, _)| one < next));
@@ -169,17 +173,17 @@ mod tests {
             .into_iter()
             .find(|(bucket, _)| *bucket == name)
             .unwrap();
-        let entry = |at| {
+        let entry = |index| {
             let mut value = Vec::new();
-            entries.value(at, &mut value);
-            assert_eq!(value.len(), entries.value_length(at));
-            (entries.key(at), value)
+            entries.value(index, &mut value);
+            assert_eq!(value.len(), entries.value_length(index));
+            (entries.key(index), value)
         };
         (0..entries.count()).map(entry).collect()
     }
 
     #[test]
-    fn the_same_requests_leave_what_they_left_in_a_real_etcd() {
+    fn bucket_contents_match_etcd() {
         const LEASE: i64 = 0x13b0_a2a2_e50e_d905;
         let mut store = Store::default();
         let put = |key: &'static str, value: &'static str, lease| {
@@ -216,8 +220,8 @@ mod tests {
         for request in &requests {
             apply::<TokioEnv>(&mut store, request, 1).result.unwrap();
         }
-        // Read from the disk of an etcd 3.5.1.
-        let left: [(&[u8], &[u8]); 5] = [
+        // These bytes were read from the database of etcd 3.5.1.
+        let expected: [(&[u8], &[u8]); 5] = [
             (
                 b"\0\0\0\0\0\0\0\x03_\0\0\0\0\0\0\0\0",
                 b"\n\x01b\x10\x03\x18\x03 \x01*\x0120\x85\xb2\xbb\xa8\xae\xd4\xa8\xd8\x13",
@@ -238,7 +242,7 @@ mod tests {
         ];
         assert_eq!(
             entries(&store, "key"),
-            left.map(|(key, value)| (key.to_vec(), value.to_vec()))
+            expected.map(|(key, value)| (key.to_vec(), value.to_vec()))
         );
         let lease = (
             LEASE.to_be_bytes().to_vec(),
@@ -252,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn the_length_is_known_about_without_the_file() {
+    fn estimated_length_is_within_a_factor_of_two() {
         let lengths = |count: i32, value: usize| {
             let mut store = Store::default();
             for i in 0..count {
@@ -266,12 +270,12 @@ mod tests {
                     .unwrap();
             }
             (
-                Backup::length_about(&store),
+                Backup::estimated_length(&store),
                 Backup::of(&store).into_file().length(),
             )
         };
-        let (about, exact) = lengths(0, 0);
-        assert_eq!(about, exact);
+        let (estimate, exact) = lengths(0, 0);
+        assert_eq!(estimate, exact);
         for (count, value) in [
             (1, 1),
             (300, 0),
@@ -280,16 +284,16 @@ mod tests {
             (500, 3000),
             (20, 100_000),
         ] {
-            let (about, exact) = lengths(count, value);
+            let (estimate, exact) = lengths(count, value);
             assert!(
-                about * 2 > exact && about < exact * 2,
-                "{count} of {value} bytes: {about}, and it is {exact}"
+                estimate * 2 > exact && estimate < exact * 2,
+                "{count} values of {value} bytes: estimated {estimate}, actual {exact}"
             );
         }
     }
 
     #[test]
-    fn all_is_in_order() {
+    fn buckets_are_sorted_by_key() {
         let mut store = Store::default();
         assert!(entries(&store, "key").is_empty() && entries(&store, "meta").is_empty());
         for id in [-9, 7, i64::MAX] {

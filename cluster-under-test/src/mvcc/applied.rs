@@ -1,4 +1,4 @@
-//! What a command answers.
+//! The result of applying a command.
 
 use super::RequestError;
 use crate::pb::{
@@ -9,38 +9,38 @@ use crate::pb::{
     internal::{self, MemberInfo, applied},
 };
 
-/// What a command answers, without its header, and the store's revision after it.
+/// The result of a command, without a response header, and the store's revision afterwards.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
-    /// The answer, or why nothing was done.
+    /// The response, or the reason that the command had no effect.
     pub result: Result<AppliedResponse, RequestError>,
     /// The store's revision after the command.
     pub revision: i64,
 }
 
-/// An answer of one of the modifying requests.
+/// The response to a successfully applied command.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AppliedResponse {
-    /// To a put.
+    /// The response to a put.
     Put(PutResponse),
-    /// To a delete.
+    /// The response to a range deletion.
     DeleteRange(DeleteRangeResponse),
-    /// To a transaction.
+    /// The response to a transaction.
     Txn(TxnResponse),
-    /// To a compaction.
+    /// The response to a compaction.
     Compact(CompactionResponse),
-    /// To the grant of a lease.
+    /// The response to a lease grant.
     LeaseGrant(LeaseGrantResponse),
-    /// To its revocation.
+    /// The response to a lease revocation or expiry. Lease and slot steps also return this.
     LeaseRevoke(LeaseRevokeResponse),
-    /// To what a member tells of itself.
+    /// A member's attributes after an update.
     Member(MemberInfo),
-    /// To the opening of a session: its number.
+    /// The id of a session that was opened or joined.
     SessionOpen(u64),
 }
 
 impl Applied {
-    /// For the wire.
+    /// Converts the result to its protobuf form.
     pub fn to_wire(self) -> internal::Applied {
         let result = match self.result {
             Ok(AppliedResponse::Put(put)) => applied::Result::Put(put),
@@ -59,7 +59,8 @@ impl Applied {
         }
     }
 
-    /// From the wire. `None`: from another version of this program.
+    /// Converts a result from its protobuf form. Returns `None` for a result or error that this
+    /// version does not know.
     pub fn from_wire(wire: internal::Applied) -> Option<Applied> {
         let result = match wire.result? {
             applied::Result::Put(put) => Ok(AppliedResponse::Put(put)),

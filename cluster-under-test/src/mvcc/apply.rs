@@ -1,32 +1,32 @@
-//! Applying a command: one revision at most.
+//! Applies a command to the store. A command creates at most one revision.
 
 use super::{
     Store,
     applied::{Applied, AppliedResponse},
     bugs::Bugs,
-    change::Change,
+    write_batch::WriteBatch,
 };
 use crate::pb::internal::{LeaseMeant, command};
 use squall_env::Env;
 
-/// Applies a command; `term` is that of its log entry.
+/// Applies a command. `term` is the term of its log entry.
 pub fn apply<E: Env>(store: &mut Store, request: &command::Request, term: u64) -> Applied {
-    apply_meant::<E>(store, request, &[], term)
+    apply_with_grants::<E>(store, request, &[], term)
 }
 
-/// The same, of a request that says which grants it means by the ids of leases.
-pub(super) fn apply_meant<E: Env>(
+/// Like [`apply`], but puts require their leases to have the given grant numbers.
+pub(super) fn apply_with_grants<E: Env>(
     store: &mut Store,
     request: &command::Request,
-    meant: &[LeaseMeant],
+    expected_grants: &[LeaseMeant],
     term: u64,
 ) -> Applied {
-    let mut change = Change {
+    let mut change = WriteBatch {
         revision: store.revision + 1,
         store,
         changed: false,
-        bugs: Bugs::of::<E>(),
-        meant,
+        bugs: Bugs::enabled::<E>(),
+        expected_grants,
     };
     let result = match request {
         command::Request::Put(put) => change.put(put).map(AppliedResponse::Put),
@@ -44,7 +44,9 @@ pub(super) fn apply_meant<E: Env>(
         command::Request::LeaseExpiry(over) => {
             change.expire(over, term).map(AppliedResponse::LeaseRevoke)
         }
-        command::Request::Member(member) => Ok(AppliedResponse::Member(change.member(member))),
+        command::Request::Member(member) => {
+            Ok(AppliedResponse::Member(change.update_member(member)))
+        }
         command::Request::SessionOpen(open) => {
             Ok(AppliedResponse::SessionOpen(change.open_session(open.most)))
         }

@@ -1,39 +1,39 @@
-//! The planted bugs of the replicated store, which does not know its Env.
+//! Switches for the store's planted bugs, because the store is not generic over an `Env`.
 
 use crate::Bug;
 use squall_env::Env;
 
-/// The planted bugs of this place.
+/// The planted bugs that affect one command.
 pub(super) struct Bugs {
-    /// Compares see what the transaction itself has done.
+    /// Compares see the transaction's own first write.
     pub(super) not_atomic: bool,
-    /// Each write of a transaction takes a revision.
+    /// Each write in a transaction gets its own revision.
     pub(super) revision_per_op: bool,
-    /// Versions are dropped up to this far above the floor.
+    /// The number of revisions by which compaction overshoots.
     pub(super) compact_beyond: i64,
-    /// Keys keep their create revision beyond their deletion.
+    /// A recreated key keeps its old create revision.
     pub(super) created_survives: bool,
-    /// Compares of create revisions hold.
+    /// Compares against a non-zero create revision always succeed.
     pub(super) no_fencing: bool,
-    /// A lease's keys go one by one.
+    /// A lease's keys are deleted one per revision.
     pub(super) lease_keys_one_by_one: bool,
-    /// This put is not done, by this node's clock.
+    /// Puts are skipped, because of the current reading of the local clock.
     pub(super) by_local_clock: bool,
-    /// Deletions of ranges take their ends.
-    pub(super) takes_end: bool,
-    /// Reads of the past in transactions are of now.
+    /// A range deletion includes `range_end`.
+    pub(super) delete_includes_end: bool,
+    /// Reads of past revisions in a transaction return current data.
     pub(super) reads_now: bool,
-    /// A key that is written again under its lease leaves it.
+    /// Overwriting a key with the same lease detaches it.
     pub(super) overwrite_detaches: bool,
-    /// A lease is over in whatever term.
-    pub(super) any_term: bool,
-    /// Answers of sessions do not move.
+    /// A lease expiry applies regardless of its term.
+    pub(super) expire_in_any_term: bool,
+    /// Cached session responses do not move with their slot.
     pub(super) sessions_stay: bool,
 }
 
 impl Bugs {
-    /// Those that are switched on.
-    pub(super) fn of<E: Env>() -> Bugs {
+    /// Returns the bugs that are enabled in `E`.
+    pub(super) fn enabled<E: Env>() -> Bugs {
         Bugs {
             not_atomic: E::bug(Bug::TxnNotAtomic),
             revision_per_op: E::bug(Bug::TxnRevisionPerOp),
@@ -47,10 +47,10 @@ impl Bugs {
             lease_keys_one_by_one: E::bug(Bug::LeaseKeysOneByOne),
             by_local_clock: E::bug(Bug::ApplyByLocalClock)
                 && (E::now().0 / 1_000_000).is_multiple_of(8),
-            takes_end: E::bug(Bug::DeleteRangeTakesEnd),
+            delete_includes_end: E::bug(Bug::DeleteRangeTakesEnd),
             reads_now: E::bug(Bug::TxnReadsNow),
             overwrite_detaches: E::bug(Bug::OverwriteDetaches),
-            any_term: E::bug(Bug::ExpiryOutlivesTerm),
+            expire_in_any_term: E::bug(Bug::ExpiryOutlivesTerm),
             sessions_stay: E::bug(Bug::ShardSessionsStay),
         }
     }

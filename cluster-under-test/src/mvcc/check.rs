@@ -1,4 +1,4 @@
-//! What is refused before anything is proposed. The texts are etcd's: clients match on them.
+//! Request validation and request errors. The messages are etcd's, because clients match on them.
 
 use crate::pb::{
     etcdserverpb::{RangeRequest, RequestOp, TxnRequest, request_op::Request},
@@ -8,73 +8,77 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use tonic::Status;
 
-/// The most operations in one branch of a transaction (etcd: `--max-txn-ops`).
+/// The maximum number of operations in one branch of a transaction (etcd's `--max-txn-ops`).
 const TXN_OPS_MAX: usize = 128;
 
-/// Transactions nest no deeper: what is proposed must be decodable by every node, and protobuf's
-/// decoder stops at a hundred levels.
+/// The maximum nesting depth of transactions. Every node must be able to decode a proposal, and the
+/// protobuf decoder stops at 100 levels.
 const TXN_DEPTH_MAX: usize = 32;
 
-/// The longest time to live of a lease, in seconds (etcd: `MaxLeaseTTL`).
+/// The maximum TTL of a lease, in seconds (etcd's `MaxLeaseTTL`).
 const LEASE_TTL_MAX: i64 = 9_000_000_000;
 
-/// Why a request is refused. Every one is definite: it did nothing. (That a session is not there says nothing of what it sent before.)
+/// The reason that a request was rejected.
+///
+/// A rejected request had no effect. After a session error, an earlier attempt of the same request
+/// may still have been applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
-    /// No key.
+    /// The key is empty.
     #[error("etcdserver: key is not provided")]
     EmptyKey,
-    /// `ignore_value` with a value.
+    /// A put has both `ignore_value` and a value.
     #[error("etcdserver: value is provided")]
     ValueProvided,
-    /// `ignore_lease` with a lease.
+    /// A put has both `ignore_lease` and a lease.
     #[error("etcdserver: lease is provided")]
     LeaseProvided,
-    /// Two puts on one key, or a put on a key that is deleted, in one branch.
+    /// One branch of a transaction puts a key twice, or both puts and deletes it.
     #[error("etcdserver: duplicate key given in txn request")]
     DuplicateKey,
-    /// Over the limit.
+    /// A transaction has too many operations or is nested too deeply.
     #[error("etcdserver: too many operations in txn request")]
     TooManyOps,
-    /// `ignore_value` or `ignore_lease` on a key that is absent.
+    /// A put has `ignore_value` or `ignore_lease`, but the key does not exist.
     #[error("etcdserver: key not found")]
     KeyNotFound,
-    /// Below the compaction floor.
+    /// The requested revision has been compacted.
     #[error("etcdserver: mvcc: required revision has been compacted")]
     Compacted,
-    /// Above the current revision.
+    /// The requested revision is later than the current one.
     #[error("etcdserver: mvcc: required revision is a future revision")]
     FutureRevision,
-    /// The lease is not there.
+    /// The lease does not exist.
     #[error("etcdserver: requested lease not found")]
     LeaseNotFound,
-    /// A lease of this id is there already.
+    /// A lease with this id already exists.
     #[error("etcdserver: lease already exists")]
     LeaseExists,
-    /// Over the limit.
+    /// The lease's TTL exceeds the maximum.
     #[error("etcdserver: too large lease TTL")]
     LeaseTtlTooLarge,
-    /// The session was closed, or there never was one.
+    /// The session was evicted or never opened.
     #[error("squall: session not found: it was closed for want of use, or never opened")]
     SessionNotFound,
-    /// The client said that it has the answer.
+    /// The client has already acknowledged the response to this request.
     #[error("squall: this request of the session is answered, its client said")]
     SessionPast,
-    /// Over the limit.
+    /// The session has too many unacknowledged responses.
     #[error(
-        "squall: too many requests of the session stand open: say up to which number they are answered"
+        "squall: too many requests of the session stand open: say up to which number they are \
+         answered"
     )]
     SessionFull,
-    /// These keys are another group's by now.
+    /// The keys now belong to another Raft group.
     #[error("squall: the shard has moved")]
     ShardMoved,
-    /// It is on its way already, or there.
+    /// The shard is already moving, or is already in the target group.
     #[error("squall: the shard moves already, or is there")]
     ShardMoving,
 }
 
 impl RequestError {
-    /// Every one of them.
+    /// All variants.
     const ALL: [RequestError; 16] = [
         RequestError::EmptyKey,
         RequestError::ValueProvided,
@@ -94,7 +98,7 @@ impl RequestError {
         RequestError::ShardMoving,
     ];
 
-    /// The one whose text this is.
+    /// Returns the error with this message, if there is one.
     pub fn by_text(text: &str) -> Option<RequestError> {
         Self::ALL
             .into_iter()
@@ -126,7 +130,7 @@ impl From<RequestError> for Status {
     }
 }
 
-/// Checks a read.
+/// Validates a range request.
 pub fn check_range(request: &RangeRequest) -> Result<(), RequestError> {
     if request.key.is_empty() {
         Err(RequestError::EmptyKey)
@@ -135,7 +139,7 @@ pub fn check_range(request: &RangeRequest) -> Result<(), RequestError> {
     }
 }
 
-/// Checks a command before it is proposed.
+/// Validates a command before it is proposed.
 pub fn check_command(request: &command::Request) -> Result<(), RequestError> {
     match request {
         command::Request::Put(put) => {
@@ -167,15 +171,16 @@ pub fn check_command(request: &command::Request) -> Result<(), RequestError> {
         | command::Request::SessionJoin(_)
         | command::Request::SessionOpen(_) => Ok(()),
         command::Request::Txn(txn) => {
-            // In etcd's order: the first mistake is the one that is told.
+            // Check in etcd's order, so that the same error is reported first.
             check_txn(txn, TXN_OPS_MAX, TXN_DEPTH_MAX)?;
-            writes_once(&txn.success)?;
-            writes_once(&txn.failure).map(drop)
+            check_duplicate_writes(&txn.success)?;
+            check_duplicate_writes(&txn.failure).map(drop)
         }
     }
 }
 
-/// As etcd does, a nested transaction gets what its parent left of the limit.
+/// Validates a transaction. As in etcd, a nested transaction may use only the part of the operation
+/// limit that its parent leaves.
 fn check_txn(txn: &TxnRequest, ops_left: usize, depth_left: usize) -> Result<(), RequestError> {
     let ops = txn
         .compare
@@ -204,12 +209,12 @@ fn check_op(op: &RequestOp, ops_left: usize, depth_left: usize) -> Result<(), Re
             check_command(&command::Request::DeleteRange(delete.clone()))
         }
         Some(Request::RequestTxn(txn)) => check_txn(txn, ops_left, depth_left),
-        // etcd: an empty operation is an unknown one.
+        // etcd returns this error for an empty operation.
         None => Err(RequestError::KeyNotFound),
     }
 }
 
-/// What a branch may write, on any path through it.
+/// The writes that a branch may perform, on any path through it.
 #[derive(Default)]
 struct Writes {
     puts: BTreeSet<Bytes>,
@@ -224,7 +229,8 @@ impl Writes {
     }
 }
 
-/// As etcd's check has it: "\0" is no "from the key on" here, so that such a delete stands beside any put.
+/// Returns whether `key` is in the range. Like etcd's validation, this does not treat an `end` of
+/// `"\0"` as unbounded, so such a deletion conflicts with no put.
 fn in_range(key: &[u8], start: &[u8], end: &[u8]) -> bool {
     match end {
         [] => key == start,
@@ -232,10 +238,12 @@ fn in_range(key: &[u8], start: &[u8], end: &[u8]) -> bool {
     }
 }
 
-/// No key is put twice, nor put and deleted, on one path. The two branches of a nested transaction
-/// exclude each other, so they may put the same keys. etcd's `checkIntervals` lets one case through, and
-/// so does this: a put in a nested transaction and a delete in a later one beside it.
-fn writes_once(ops: &[RequestOp]) -> Result<Writes, RequestError> {
+/// Checks that no path puts a key twice, or both puts and deletes it.
+///
+/// The two branches of a nested transaction are exclusive, so they may put the same keys. Like
+/// etcd's `checkIntervals`, this accepts a put in a nested transaction followed by a deletion in a
+/// later sibling.
+fn check_duplicate_writes(ops: &[RequestOp]) -> Result<Writes, RequestError> {
     let requests = || ops.iter().filter_map(|op| op.request.as_ref());
     let mut all = Writes::default();
     for request in requests() {
@@ -248,7 +256,10 @@ fn writes_once(ops: &[RequestOp]) -> Result<Writes, RequestError> {
         let Request::RequestTxn(txn) = request else {
             continue;
         };
-        let (then, other) = (writes_once(&txn.success)?, writes_once(&txn.failure)?);
+        let (then, other) = (
+            check_duplicate_writes(&txn.success)?,
+            check_duplicate_writes(&txn.failure)?,
+        );
         if then
             .puts
             .union(&other.puts)

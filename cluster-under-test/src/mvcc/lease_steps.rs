@@ -1,14 +1,14 @@
-//! The steps of a lease whose keys are in other groups ([`super::spread`]).
+//! Applies the steps of leases whose keys are in other Raft groups ([`super::remote_leases`]).
 
-use super::{RequestError, change::Change, store::Lease};
+use super::{RequestError, store::Lease, write_batch::WriteBatch};
 use crate::pb::{
     etcdserverpb::LeaseRevokeResponse,
     internal::{LeaseStep, lease_step::Step},
 };
 use std::collections::BTreeSet;
 
-impl Change<'_> {
-    /// One step of a lease that reaches over groups.
+impl WriteBatch<'_> {
+    /// Applies one step of the cross-group lease protocol.
     pub(super) fn lease_step(
         &mut self,
         step: &LeaseStep,
@@ -20,13 +20,13 @@ impl Change<'_> {
             group,
             ..
         } = *step;
-        let here = self.store.leases.get(&id).map(|lease| lease.grant);
+        let local_grant = self.store.leases.get(&id).map(|lease| lease.grant);
         match step.step() {
-            Step::Note if here == Some(grant) => self.store.spread.note(grant, group),
+            Step::Note if local_grant == Some(grant) => self.store.remote_leases.note(grant, group),
             Step::Attach if self.attach(id, grant, ttl)? => {}
             Step::Note | Step::Attach => return Err(RequestError::LeaseNotFound),
-            Step::End => self.end(id, grant)?,
-            Step::Ended => self.store.spread.ended(grant),
+            Step::End => self.end_grant(id, grant)?,
+            Step::Ended => self.store.remote_leases.finish_ending(grant),
         }
         for n in [id as u64, grant, group, step.step as u64] {
             self.store.fold(&n.to_le_bytes());
@@ -34,12 +34,12 @@ impl Change<'_> {
         Ok(LeaseRevokeResponse::default())
     }
 
-    /// A lease may have keys here from now on; `false`: it is over.
+    /// Allows keys in this store to be attached to the lease. Returns false if the grant has ended.
     pub(super) fn attach(&mut self, id: i64, grant: u64, ttl: i64) -> Result<bool, RequestError> {
-        let here = self.store.leases.get(&id).map(|lease| lease.grant);
-        if here < Some(grant) && !self.store.spread.is_over(grant) {
-            // An older grant of the id is over, or there would be no newer one.
-            here.map_or(Ok(()), |old| self.end(id, old))?;
+        let local_grant = self.store.leases.get(&id).map(|lease| lease.grant);
+        if local_grant < Some(grant) && !self.store.remote_leases.has_ended(grant) {
+            // A newer grant of the same id implies that the older one has ended.
+            local_grant.map_or(Ok(()), |old| self.end_grant(id, old))?;
             self.store.leases.insert(
                 id,
                 Lease {
@@ -50,12 +50,12 @@ impl Change<'_> {
             );
             return Ok(true);
         }
-        Ok(here == Some(grant))
+        Ok(local_grant == Some(grant))
     }
 
-    /// A grant is over here, whether it had keys or not.
-    fn end(&mut self, id: i64, grant: u64) -> Result<(), RequestError> {
-        self.store.spread.end(grant);
+    /// Marks a grant as ended in this store, and deletes its keys if it has any.
+    fn end_grant(&mut self, id: i64, grant: u64) -> Result<(), RequestError> {
+        self.store.remote_leases.end(grant);
         match self.store.leases.get(&id) {
             Some(lease) if lease.grant == grant => self.revoke(id).map(drop),
             _ => Ok(()),

@@ -1,4 +1,4 @@
-//! Reading.
+//! Range reads.
 
 use super::{RequestError, Store, Version};
 use crate::pb::etcdserverpb::{
@@ -7,14 +7,15 @@ use crate::pb::etcdserverpb::{
 };
 use bytes::Bytes;
 
-/// Answers a range request, without its header. `revision` 0 in the request means now.
+/// Executes a range request, and returns the response without a header. Revision 0 means the
+/// current revision.
 pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, RequestError> {
     let at = match request.revision {
-        asked if asked > store.revision => return Err(RequestError::FutureRevision),
-        asked if asked > 0 && asked < store.floor_at(&request.key) => {
+        requested if requested > store.revision => return Err(RequestError::FutureRevision),
+        requested if requested > 0 && requested < store.floor_at(&request.key) => {
             return Err(RequestError::Compacted);
         }
-        asked if asked > 0 => asked,
+        requested if requested > 0 => requested,
         _ => store.revision,
     };
     let live = store.scan(&request.key, &request.range_end, at);
@@ -40,8 +41,8 @@ pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, Req
         )
     });
     let limit = usize::try_from(request.limit).unwrap_or(0);
-    // As etcd does: without an order and filters, no more is fetched than the limit and one, in order of
-    // key, and only that is sorted.
+    // Like etcd, without a sort order or filters, take only the first `limit + 1` keys before
+    // sorting.
     let filters = [
         request.min_mod_revision,
         request.max_mod_revision,
@@ -70,7 +71,7 @@ pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, Req
 
 fn sort(found: &mut [(&Bytes, &Version)], target: SortTarget, order: SortOrder) {
     let order = match (target, order) {
-        // Already in order of key. etcd: a target other than the key, with no order, ascends.
+        // The results are already in key order. In etcd, other targets ascend by default.
         (SortTarget::Key, SortOrder::None) => return,
         (_, SortOrder::None) => SortOrder::Ascend,
         (_, order) => order,

@@ -1,9 +1,10 @@
-//! Client sessions: a request that comes again is applied once, and answered as it was the first time (Ongaro's thesis on Raft, 6.3).
+//! Client sessions, which apply a retried request only once (Ongaro's Raft thesis, 6.3).
 //!
-//! A session keeps the answers that its client may still ask for. How many sessions are kept is said in the log, by the request that opens
-//! one; those that were used longest ago are closed first. So no clock decides, and every replica has the same.
+//! A session caches the responses that its client has not acknowledged. The command that opens a
+//! session carries the session limit, and the least recently used sessions are evicted. No clock is
+//! involved, so all replicas agree.
 //!
-//! What a closed session sends is refused, and never applied: its first try may have been.
+//! Requests from an evicted session are rejected, because an earlier attempt may have been applied.
 
 use super::{Applied, RequestError};
 use crate::{
@@ -14,47 +15,47 @@ use bytes::Bytes;
 use prost::Message as _;
 use std::collections::BTreeMap;
 
-/// How many answers a session keeps. Whoever lets more stand open is refused.
-pub(super) const ANSWERS_MAX: usize = 128;
+/// The maximum number of unacknowledged responses in a session. Further requests are rejected.
+pub(super) const RESPONSES_MAX: usize = 128;
 
 /// An open session.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Session {
-    /// When it was used last, counted in uses.
-    used: u64,
-    /// Requests below this number are answered, for all that their client wants to know.
-    answered: u64,
-    /// By the number of the request.
-    answers: BTreeMap<u64, Answer>,
+    /// The value of [`Sessions::uses`] when this session was last used.
+    last_used: u64,
+    /// The client no longer needs the responses to requests below this sequence number.
+    acknowledged: u64,
+    /// The cached responses, by sequence number.
+    responses: BTreeMap<u64, CachedResponse>,
 }
 
-/// What a request was answered.
+/// The saved response to one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Answer {
-    /// An encoded one.
+struct CachedResponse {
+    /// The encoded `internal::Applied`.
     applied: Bytes,
-    /// The slot that it is about, if it was said.
+    /// The slot of the request's keys, if the command named one.
     slot: Option<Slot>,
 }
 
-fn to_wire((sequence, answer): (&u64, &Answer)) -> internal::SessionAnswer {
-    let slot_and_one = answer.slot.map_or(0, |slot| u32::from(slot.0) + 1);
+fn to_wire((sequence, response): (&u64, &CachedResponse)) -> internal::SessionAnswer {
+    let slot_and_one = response.slot.map_or(0, |slot| u32::from(slot.0) + 1);
     internal::SessionAnswer {
         sequence: *sequence,
-        applied: answer.applied.clone(),
+        applied: response.applied.clone(),
         slot_and_one,
     }
 }
 
-fn from_wire(answer: internal::SessionAnswer) -> (u64, Answer) {
-    let slot = answer
+fn from_wire(response: internal::SessionAnswer) -> (u64, CachedResponse) {
+    let slot = response
         .slot_and_one
         .checked_sub(1)
         .map(|slot| Slot(slot as u16));
     (
-        answer.sequence,
-        Answer {
-            applied: answer.applied,
+        response.sequence,
+        CachedResponse {
+            applied: response.applied,
             slot,
         },
     )
@@ -64,74 +65,85 @@ fn from_wire(answer: internal::SessionAnswer) -> (u64, Answer) {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Sessions {
     open: BTreeMap<u64, Session>,
-    /// How many were opened, and how often any was used.
+    /// The highest session id so far.
     opened: u64,
+    /// A logical clock that advances whenever any session is used.
     uses: u64,
 }
 
 impl Sessions {
-    /// Opens one, and closes those that are too many.
-    pub(super) fn open(&mut self, most: u64) -> u64 {
+    /// Opens a session and returns its id. Evicts sessions beyond `max_sessions`.
+    pub(super) fn open(&mut self, max_sessions: u64) -> u64 {
         self.opened += 1;
-        self.join(self.opened, most);
+        self.join(self.opened, max_sessions);
         self.opened
     }
 
-    /// The same, of one that is opened elsewhere and comes here once.
-    pub(super) fn join(&mut self, id: u64, most: u64) {
+    /// Adds a session that another group has opened. Evicts sessions beyond `max_sessions`.
+    pub(super) fn join(&mut self, id: u64, max_sessions: u64) {
         self.uses += 1;
         self.opened = self.opened.max(id);
         self.open.insert(
             id,
             Session {
-                used: self.uses,
-                answered: 1,
+                last_used: self.uses,
+                acknowledged: 1,
                 ..Session::default()
             },
         );
-        while self.open.len() as u64 > most.max(1) {
+        while self.open.len() as u64 > max_sessions.max(1) {
             let oldest = self
                 .open
                 .iter()
-                .min_by_key(|(_, session)| session.used)
+                .min_by_key(|(_, session)| session.last_used)
                 .map(|(id, _)| *id);
             oldest.and_then(|id| self.open.remove(&id));
         }
     }
 
-    /// What this request was answered; `None` if it is a new one.
-    pub(super) fn answer(&mut self, mark: &SessionMark) -> Result<Option<Applied>, RequestError> {
+    /// Returns the cached response to a request, or `None` if the request is new. Also drops the
+    /// responses that `mark` acknowledges.
+    pub(super) fn cached_response(
+        &mut self,
+        mark: &SessionMark,
+    ) -> Result<Option<Applied>, RequestError> {
         let session = self
             .open
             .get_mut(&mark.session)
             .ok_or(RequestError::SessionNotFound)?;
         self.uses += 1;
-        session.used = self.uses;
-        session.answered = session.answered.max(mark.answered);
-        session.answers = session.answers.split_off(&session.answered);
-        if mark.sequence < session.answered {
+        session.last_used = self.uses;
+        session.acknowledged = session.acknowledged.max(mark.answered);
+        session.responses = session.responses.split_off(&session.acknowledged);
+        if mark.sequence < session.acknowledged {
             return Err(RequestError::SessionPast);
         }
-        if let Some(answer) = session.answers.get(&mark.sequence) {
-            let wire = internal::Applied::decode(answer.applied.clone())
-                .expect("encoded here, or checked with its snapshot");
-            // One that a newer program gave: it was answered, and must not be done again.
+        if let Some(response) = session.responses.get(&mark.sequence) {
+            let wire = internal::Applied::decode(response.applied.clone())
+                .expect("a cached response was encoded locally or came from a verified snapshot");
+            // A response from a newer version may not convert. Fail rather than apply the request
+            // again.
             return Applied::from_wire(wire)
                 .ok_or(RequestError::SessionNotFound)
                 .map(Some);
         }
-        if session.answers.len() >= ANSWERS_MAX {
+        if session.responses.len() >= RESPONSES_MAX {
             return Err(RequestError::SessionFull);
         }
         Ok(None)
     }
 
-    /// It was answered so.
-    pub(super) fn keep(&mut self, mark: &SessionMark, slot: Option<Slot>, applied: &Applied) {
+    /// Caches the response to a request.
+    pub(super) fn cache_response(
+        &mut self,
+        mark: &SessionMark,
+        slot: Option<Slot>,
+        applied: &Applied,
+    ) {
         if let Some(session) = self.open.get_mut(&mark.session) {
-            session.answers.insert(
+            session.responses.insert(
                 mark.sequence,
-                Answer {
+                CachedResponse {
                     applied: applied.clone().to_wire().encode_to_vec().into(),
                     slot,
                 },
@@ -139,31 +151,35 @@ impl Sessions {
         }
     }
 
-    /// What was answered to requests about a slot, for the store to which it moves.
-    pub(super) fn answers_of(&self, slot: Slot) -> Vec<MovedAnswer> {
+    /// Returns the cached responses for a slot, to send to the slot's new owner.
+    pub(super) fn export_slot(&self, slot: Slot) -> Vec<MovedAnswer> {
         let of_session = |(id, session): (&u64, &Session)| {
             let of_slot = session
-                .answers
+                .responses
                 .iter()
-                .filter(|(_, answer)| answer.slot == Some(slot));
+                .filter(|(_, response)| response.slot == Some(slot));
             of_slot
-                .map(|it| MovedAnswer {
+                .map(|entry| MovedAnswer {
                     session: *id,
-                    answer: Some(to_wire(it)),
+                    answer: Some(to_wire(entry)),
                 })
                 .collect::<Vec<_>>()
         };
         self.open.iter().flat_map(of_session).collect()
     }
 
-    /// Takes them in. A session that is closed here stays closed.
-    pub(super) fn take_in(&mut self, slot: Slot, answers: &[MovedAnswer]) {
-        for MovedAnswer { session, answer } in answers {
-            if let (Some(session), Some(answer)) = (self.open.get_mut(session), answer) {
-                session.answers.insert(
-                    answer.sequence,
-                    Answer {
-                        applied: answer.applied.clone(),
+    /// Imports the cached responses of a moved slot. Sessions that are not open here are skipped.
+    pub(super) fn import_slot(&mut self, slot: Slot, responses: &[MovedAnswer]) {
+        for MovedAnswer {
+            session,
+            answer: response,
+        } in responses
+        {
+            if let (Some(session), Some(response)) = (self.open.get_mut(session), response) {
+                session.responses.insert(
+                    response.sequence,
+                    CachedResponse {
+                        applied: response.applied.clone(),
                         slot: Some(slot),
                     },
                 );
@@ -171,37 +187,37 @@ impl Sessions {
         }
     }
 
-    /// Forgets what was answered to requests about a slot that is another store's.
-    pub(super) fn forget(&mut self, slot: Slot) {
+    /// Drops the cached responses for a slot that has moved away.
+    pub(super) fn drop_slot(&mut self, slot: Slot) {
         self.open.values_mut().for_each(|session| {
             session
-                .answers
-                .retain(|_, answer| answer.slot != Some(slot))
+                .responses
+                .retain(|_, response| response.slot != Some(slot))
         });
     }
 
-    /// For a snapshot.
+    /// Writes the sessions into a snapshot.
     pub(super) fn to_snapshot(&self, snapshot: &mut internal::Snapshot) {
         let session = |(id, session): (&u64, &Session)| internal::Session {
             id: *id,
-            used: session.used,
-            answered: session.answered,
-            answers: session.answers.iter().map(to_wire).collect(),
+            used: session.last_used,
+            answered: session.acknowledged,
+            answers: session.responses.iter().map(to_wire).collect(),
         };
         snapshot.sessions = self.open.iter().map(session).collect();
         (snapshot.sessions_opened, snapshot.sessions_used) = (self.opened, self.uses);
     }
 
-    /// Those that a snapshot holds.
+    /// Takes the sessions out of a snapshot.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Sessions {
         let session = |session: internal::Session| {
-            let answers = session.answers.into_iter().map(from_wire).collect();
+            let responses = session.answers.into_iter().map(from_wire).collect();
             (
                 session.id,
                 Session {
-                    used: session.used,
-                    answered: session.answered,
-                    answers,
+                    last_used: session.used,
+                    acknowledged: session.answered,
+                    responses,
                 },
             )
         };
@@ -216,15 +232,15 @@ impl Sessions {
         }
     }
 
-    /// Shows every bit of it to a hash.
-    pub(super) fn visit(&self, mut eat: impl FnMut(&[u8])) {
+    /// Feeds the open sessions to a hash function.
+    pub(super) fn hash_into(&self, mut feed: impl FnMut(&[u8])) {
         for (id, session) in &self.open {
-            [*id, session.used, session.answered]
+            [*id, session.last_used, session.acknowledged]
                 .iter()
-                .for_each(|n| eat(&n.to_le_bytes()));
-            for (sequence, answer) in &session.answers {
-                eat(&sequence.to_le_bytes());
-                eat(&answer.applied);
+                .for_each(|n| feed(&n.to_le_bytes()));
+            for (sequence, response) in &session.responses {
+                feed(&sequence.to_le_bytes());
+                feed(&response.applied);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Slots that move from one store to another: which store has which, and the steps between.
+//! The steps that move a slot from one Raft group's store to another's.
 //!
 //! ```text
 //!   group 0      the source            the target
@@ -8,15 +8,15 @@
 //!   collected
 //! ```
 //!
-//! Each move of a slot makes its *epoch* one larger. A request about keys says which slot it means, and in which epoch: it is refused
-//! wherever the slot is not in that epoch, so nothing is written to a copy that is left behind, and nothing is read from it. Each step may
-//! be taken again, by whoever leads group 0 then; one that comes late does nothing.
+//! Each move increments the slot's *epoch*. A request names its slot and epoch, and a store rejects
+//! it unless it serves the slot in that epoch. So a stale copy is never read or written. Steps are
+//! idempotent: any leader of group 0 may repeat one, and a late step does nothing.
 
 use super::{
     RequestError,
-    change::Change,
-    slots::{FIRST_EPOCH, Held, Move},
+    slots::{FIRST_EPOCH, Move, SlotState},
     store::Store,
+    write_batch::WriteBatch,
 };
 use crate::{
     pb::{
@@ -27,57 +27,61 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
-/// How many bytes of keys and values a piece has, roughly: it must fit into a command.
+/// The approximate number of key and value bytes in one piece, which must fit in a command.
 const PIECE_BYTES: usize = 1 << 20;
 
-/// What goes into commands, cut so that each is small enough.
+/// A builder that splits a slot into pieces small enough for one command each.
 struct Pieces {
     all: Vec<SlotPiece>,
     bytes: usize,
 }
 
 impl Pieces {
-    /// The piece that takes so much more.
-    fn with_room(&mut self, length: usize) -> &mut SlotPiece {
+    /// Returns the piece to which `length` more bytes should be added, starting a new one if
+    /// needed.
+    fn reserve(&mut self, length: usize) -> &mut SlotPiece {
         if self.bytes > 0 && self.bytes + length > PIECE_BYTES {
             self.all.push(SlotPiece::default());
             self.bytes = 0;
         }
         self.bytes += length;
-        self.all.last_mut().expect("there is always one")
+        self.all.last_mut().expect("there is at least one piece")
     }
 }
 
 impl Store {
-    /// Of group 0: the group and the epoch of a slot, if it ever moved.
+    /// Returns the owning group and the epoch of a slot, if it has ever moved. Only group 0 has
+    /// this.
     pub fn owner(&self, slot: Slot) -> Option<(u64, u64)> {
         self.slots.owners.get(&slot.0).copied()
     }
 
-    /// Of group 0: the moves that are not over.
+    /// Returns the moves in progress. Only group 0 has these.
     pub fn moves(&self) -> impl Iterator<Item = Move> {
         self.slots.moves.values().copied()
     }
 
-    /// Of group 0: the last change of its members after which slots were spread anew.
+    /// Returns the log index of the membership change that last triggered a rebalance. Only group 0
+    /// has this.
     pub fn leveled(&self) -> u64 {
-        self.slots.leveled
+        self.slots.rebalanced_at
     }
 
-    /// Whether a slot is here in this epoch.
+    /// Returns whether this store serves the slot in the given epoch.
     pub fn has(&self, mark: &SlotMark) -> bool {
-        self.slots.has(mark)
+        self.slots.serves(mark)
     }
 
-    /// Since which epoch a slot is here, or has been away.
+    /// Returns the epoch in which a slot last arrived or left, and whether it is here. A slot that
+    /// has done neither yields `(FIRST_EPOCH, true)`.
     pub fn holding(&self, slot: Slot) -> (u64, bool) {
         self.slots
-            .held
+            .states
             .get(&slot.0)
-            .map_or((FIRST_EPOCH, true), |held| (held.epoch, held.here))
+            .map_or((FIRST_EPOCH, true), |state| (state.epoch, state.here))
     }
 
-    /// A planted bug: what is known of moves counts as if it was of this epoch.
+    /// Sets the epoch of every moved slot to `index`. Used only by a planted bug.
     pub fn take_for_epochs(&mut self, index: u64) {
         self.slots
             .owners
@@ -85,7 +89,7 @@ impl Store {
             .for_each(|(_, epoch)| *epoch = index);
     }
 
-    /// The slots that are here and have keys.
+    /// Returns the slots that this store serves and that have live keys.
     pub fn used_slots(&self) -> BTreeSet<Slot> {
         let live = self
             .keys
@@ -96,37 +100,39 @@ impl Store {
             .collect()
     }
 
-    /// Grows whenever a slot comes or goes.
+    /// Returns a counter that increases whenever a slot arrives or leaves.
     pub fn slot_changes(&self) -> u64 {
         self.slots.changes()
     }
 
-    /// The revision at which a slot left, if it did.
+    /// Returns the revision at which a slot left this store, if it has.
     pub fn left_at(&self, slot: Slot) -> Option<i64> {
         self.slots
-            .held
+            .states
             .get(&slot.0)
-            .filter(|held| !held.here)
-            .map(|held| held.left_at)
+            .filter(|state| !state.here)
+            .map(|state| state.left_at)
     }
 
-    /// What this key and its neighbours held before this revision is forgotten. A slot brings its history with it.
+    /// Returns the compaction revision for this key's slot. It can differ from
+    /// [`Store::compacted`], because a moved slot brings its own history.
     pub fn floor_at(&self, key: &[u8]) -> i64 {
-        if self.slots.held.is_empty() {
+        if self.slots.states.is_empty() {
             self.compacted
         } else {
-            self.floor_of(slot_of(key))
+            self.compacted_for_slot(slot_of(key))
         }
     }
 
-    pub(super) fn floor_of(&self, slot: Slot) -> i64 {
+    pub(super) fn compacted_for_slot(&self, slot: Slot) -> i64 {
         self.slots
-            .held
+            .states
             .get(&slot.0)
-            .map_or(self.compacted, |held| held.floor)
+            .map_or(self.compacted, |state| state.floor)
     }
 
-    /// A hash over what a slot holds now: but for what may go with its lease while the slot is on its way.
+    /// Hashes a slot's current data. Leased keys are excluded, because they can expire during a
+    /// move.
     pub fn hash_slot(&self, slot: Slot) -> u32 {
         let mut hash = 0;
         let last = self
@@ -145,17 +151,18 @@ impl Store {
         hash
     }
 
-    /// A slot that is frozen for the move of this epoch, in pieces for its new store. `None`: it is not.
+    /// Splits a slot into pieces for its new owner. Returns `None` unless the slot is frozen for
+    /// the move with this epoch.
     pub fn export(&self, slot: Slot, epoch: u64) -> Option<Vec<SlotPiece>> {
         self.slots
-            .held
+            .states
             .get(&slot.0)
-            .filter(|held| held.epoch == epoch && !held.here)?;
+            .filter(|state| state.epoch == epoch && !state.here)?;
         let of_slot = self.keys.iter().filter(|(key, _)| slot_of(key) == slot);
         let versions =
             of_slot.flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)));
         let mut versions: Vec<_> = versions.collect();
-        // As they were made, so that who watches hears of them in that order.
+        // Keep the write order, so that watches on the target see the same order.
         versions.sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let lease = |id: &i64| {
             self.leases.get(id).map(|lease| internal::Lease {
@@ -164,33 +171,33 @@ impl Store {
                 grant: lease.grant,
             })
         };
-        let mut on: Vec<i64> = versions.iter().map(|(_, version)| version.lease).collect();
-        on.sort();
-        on.dedup();
-        let leases = on.iter().filter_map(lease).collect();
+        let mut lease_ids: Vec<i64> = versions.iter().map(|(_, version)| version.lease).collect();
+        lease_ids.sort();
+        lease_ids.dedup();
+        let leases = lease_ids.iter().filter_map(lease).collect();
         let mut pieces = Pieces {
             all: vec![SlotPiece {
                 revision: self.revision,
-                floor: self.floor_of(slot),
+                floor: self.compacted_for_slot(slot),
                 leases,
                 ..Default::default()
             }],
             bytes: 0,
         };
-        for answer in self.sessions.answers_of(slot) {
-            let length = answer
+        for response in self.sessions.export_slot(slot) {
+            let length = response
                 .answer
                 .as_ref()
-                .map_or(0, |answer| answer.applied.len());
-            pieces.with_room(length).answers.push(answer);
+                .map_or(0, |response| response.applied.len());
+            pieces.reserve(length).answers.push(response);
         }
         for (key, version) in versions {
             pieces
-                .with_room(key.len() + version.value.as_ref().map_or(0, bytes::Bytes::len))
+                .reserve(key.len() + version.value.as_ref().map_or(0, bytes::Bytes::len))
                 .versions
                 .push(version.to_wire(key));
         }
-        let (mut pieces, whole) = (pieces.all, self.chain);
+        let (mut pieces, whole) = (pieces.all, self.running_hash);
         let count = pieces.len() as u32;
         pieces.iter_mut().zip(0..).for_each(|(piece, index)| {
             (piece.index, piece.count, piece.whole) = (index, count, whole)
@@ -199,8 +206,8 @@ impl Store {
     }
 }
 
-impl Change<'_> {
-    /// One step of a move.
+impl WriteBatch<'_> {
+    /// Applies one step of a slot move.
     pub(super) fn slot_step(
         &mut self,
         step: &SlotStep,
@@ -232,14 +239,14 @@ impl Change<'_> {
                 }
             }
             Step::Freeze => {
-                let held = self.store.slots.held.get(&slot).copied();
-                let floor = self.store.floor_of(Slot(slot));
-                if held.map_or(FIRST_EPOCH, |held| held.epoch) < epoch
-                    && held.is_none_or(|held| held.here)
+                let state = self.store.slots.states.get(&slot).copied();
+                let floor = self.store.compacted_for_slot(Slot(slot));
+                if state.map_or(FIRST_EPOCH, |state| state.epoch) < epoch
+                    && state.is_none_or(|state| state.here)
                 {
-                    self.store.slots.held.insert(
+                    self.store.slots.states.insert(
                         slot,
-                        Held {
+                        SlotState {
                             epoch,
                             here: false,
                             floor,
@@ -257,14 +264,14 @@ impl Change<'_> {
                 if self
                     .store
                     .slots
-                    .held
+                    .states
                     .get(&slot)
-                    .is_some_and(|held| held.epoch == epoch && !held.here)
+                    .is_some_and(|state| state.epoch == epoch && !state.here)
                 {
-                    self.store.forget(Slot(slot));
+                    self.store.drop_slot(Slot(slot));
                 }
             }
-            Step::Level => self.store.slots.level(step.to, step.members),
+            Step::Level => self.store.slots.rebalance(step.to, step.members),
         }
         for n in [slot.into(), epoch, step.step as u64] {
             self.store.fold(&n.to_le_bytes());
@@ -295,62 +302,63 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Takes in a piece; with the last one the slot is here.
+    /// Buffers one piece of an incoming slot, and installs the slot after the last piece.
     fn install(&mut self, slot: Slot, epoch: u64, piece: &SlotPiece) -> Result<(), RequestError> {
         if self
             .store
             .slots
-            .held
+            .states
             .get(&slot.0)
-            .is_some_and(|held| held.epoch >= epoch && (held.here || held.epoch > epoch))
+            .is_some_and(|state| state.epoch >= epoch && (state.here || state.epoch > epoch))
         {
             return Ok(());
         }
-        let arriving = self
+        let incoming = self
             .store
             .slots
-            .arriving
+            .incoming
             .entry(slot.0)
             .or_insert((epoch, vec![]));
-        // Cut anew: a lease ended at the source, or its past was compacted away.
-        let is_other = arriving
+        // The source may have exported again with other contents, after a lease expiry or a
+        // compaction.
+        let is_other = incoming
             .1
             .first()
             .is_some_and(|first| first.whole != piece.whole);
-        if arriving.0 != epoch || is_other && piece.index == 0 {
-            *arriving = (epoch, vec![]);
+        if incoming.0 != epoch || is_other && piece.index == 0 {
+            *incoming = (epoch, vec![]);
         } else if is_other {
             return Err(RequestError::ShardMoved);
         }
-        match (piece.index as usize).cmp(&arriving.1.len()) {
-            // Two leaders, one after the other, send the same.
+        match (piece.index as usize).cmp(&incoming.1.len()) {
+            // A new leader may resend pieces that its predecessor sent.
             std::cmp::Ordering::Less => return Ok(()),
             std::cmp::Ordering::Greater => return Err(RequestError::ShardMoved),
-            std::cmp::Ordering::Equal => arriving.1.push(piece.clone()),
+            std::cmp::Ordering::Equal => incoming.1.push(piece.clone()),
         }
-        if (arriving.1.len() as u32) < piece.count {
+        if (incoming.1.len() as u32) < piece.count {
             return Ok(());
         }
         let (_, pieces) = self
             .store
             .slots
-            .arriving
+            .incoming
             .remove(&slot.0)
-            .expect("just pushed to");
+            .expect("the entry was inserted above");
         let head = &pieces[0];
-        // What was left behind when it was here before.
-        self.store.forget(slot);
+        // Remove any stale copy from an earlier stay in this store.
+        self.store.drop_slot(slot);
         self.revision = self.revision.max(head.revision + 1);
-        // Leases that ended on the way.
-        let mut over = BTreeSet::new();
+        // Collect the leases that ended during the move.
+        let mut ended_leases = BTreeSet::new();
         for lease in &head.leases {
             if !self.attach(lease.id, lease.grant, lease.ttl)? {
-                over.insert(lease.id);
+                ended_leases.insert(lease.id);
             }
         }
-        self.store.slots.held.insert(
+        self.store.slots.states.insert(
             slot.0,
-            Held {
+            SlotState {
                 epoch,
                 here: true,
                 floor: head.floor,
@@ -358,18 +366,18 @@ impl Change<'_> {
             },
         );
         for version in pieces.iter().flat_map(|piece| &piece.versions) {
-            self.store.take_in(version.clone(), head.floor);
+            self.store.import_version(version.clone(), head.floor);
         }
-        let answers = pieces
+        let responses = pieces
             .iter()
             .filter(|_| !self.bugs.sessions_stay)
             .map(|piece| &piece.answers);
-        answers.for_each(|answers| self.store.sessions.take_in(slot, answers));
+        responses.for_each(|responses| self.store.sessions.import_slot(slot, responses));
         self.store
-            .hanging_on(slot, &over)
+            .keys_attached_to(slot, &ended_leases)
             .into_iter()
-            .for_each(|key| self.bury(key));
-        // A revision of its own, even where nothing is in it: what was written at the source is older than what is written here.
+            .for_each(|key| self.write_tombstone(key));
+        // Always create a revision, so that later writes here are newer than all of the source's.
         self.changed = true;
         Ok(())
     }
@@ -390,7 +398,7 @@ mod tests {
     };
     use squall_env::real::TokioEnv;
 
-    /// Group 0 and two with keys; the slot of `a/` is in group 1 at first.
+    /// The stores of group 0 and two data groups. The slot of `a/` starts in group 1.
     struct Cluster([Store; 3]);
 
     fn command(request: Request) -> Command {
@@ -403,7 +411,7 @@ mod tests {
     impl Cluster {
         fn apply(&mut self, group: usize, command: &Command) -> Result<i64, RequestError> {
             let applied = apply_once::<TokioEnv>(&mut self.0[group], command, 1).unwrap();
-            // What is restored is what was there.
+            // Check that every state survives a snapshot.
             let restored = Store::from_snapshot(self.0[group].to_snapshot());
             assert_eq!(
                 (&restored, restored.full_hash()),
@@ -420,7 +428,10 @@ mod tests {
             epoch: u64,
             more: Command,
         ) -> Result<i64, RequestError> {
-            let lease = more.leases.first().map_or(0, |meant| meant.id);
+            let lease = more
+                .leases
+                .first()
+                .map_or(0, |expected_grants| expected_grants.id);
             let put = PutRequest {
                 key: key.to_string().into(),
                 value: value.to_string().into(),
@@ -454,18 +465,18 @@ mod tests {
                 slot,
                 epoch,
                 from: 1,
-                to: 3 - self.of().0,
+                to: 3 - self.owner().0,
                 piece,
                 members: 0,
             };
             self.apply(group, &command(Request::SlotStep(step)))
         }
 
-        fn of(&self) -> (u64, u64) {
+        fn owner(&self) -> (u64, u64) {
             self.0[0].owner(slot_of(b"a/")).unwrap_or((1, FIRST_EPOCH))
         }
 
-        /// The values under a/, and the revisions at which they were written.
+        /// Returns the values under `a/` and their modification revisions.
         fn read(&self, group: usize, revision: i64) -> Result<Vec<(String, i64)>, RequestError> {
             let all = RangeRequest {
                 key: "a/".into(),
@@ -481,9 +492,10 @@ mod tests {
                 .collect())
         }
 
-        /// Moves the slot of a/ to the other group, each step twice.
-        fn move_it(&mut self) {
-            let (from, epoch) = (self.of().0 as usize, self.of().1 + 1);
+        /// Moves the slot of `a/` to the other data group, repeating steps to check that they are
+        /// idempotent.
+        fn move_slot(&mut self) {
+            let (from, epoch) = (self.owner().0 as usize, self.owner().1 + 1);
             let to = 3 - from;
             self.step(0, Step::Move, 0, None).unwrap();
             assert_eq!(
@@ -504,14 +516,14 @@ mod tests {
             assert_eq!(self.0[0].moves().count(), 1);
             self.step(0, Step::Collected, epoch, None).unwrap();
             assert_eq!(
-                (self.of(), self.0[0].moves().count()),
+                (self.owner(), self.0[0].moves().count()),
                 ((to as u64, epoch), 0)
             );
         }
     }
 
     #[test]
-    fn a_slot_moves_there_and_back_with_its_history() {
+    fn slot_keeps_its_history_across_moves() {
         let mut cluster = Cluster(Default::default());
         for (key, value) in [
             ("a/1", "one"),
@@ -522,7 +534,7 @@ mod tests {
             cluster.put(1, key, value, 1, Command::default()).unwrap();
         }
         cluster.put(2, "c", "busy", 1, Command::default()).unwrap();
-        cluster.move_it();
+        cluster.move_slot();
         assert_eq!(
             cluster.put(1, "a/1", "lost", 1, Command::default()),
             Err(RequestError::ShardMoved)
@@ -536,23 +548,23 @@ mod tests {
         assert_eq!(
             cluster.read(2, 3).unwrap(),
             [("one".to_string(), 2)],
-            "and its past"
+            "history must move with the slot"
         );
         assert_eq!(cluster.read(1, 0).unwrap(), []);
         assert!(
             cluster.0[1].get(b"b").is_some() && cluster.0[2].get(b"c").is_some(),
-            "the others stay"
+            "keys in other slots must stay"
         );
-        // Who watched up to revision 3 is told what came after, in order, and nothing twice.
-        let told: Vec<i64> = cluster.0[2]
+        // A watch that has seen revision 3 receives each later change once, in order.
+        let revisions: Vec<i64> = cluster.0[2]
             .changes(4)
             .filter(|c| c.key.starts_with(b"a/"))
             .map(|c| c.version.mod_revision)
             .collect();
-        assert_eq!(told, [4, 5]);
-        // What is written now is newer than all of that.
+        assert_eq!(revisions, [4, 5]);
+        // A new write gets a later revision than the imported ones.
         assert_eq!(cluster.put(2, "a/2", "four", 2, Command::default()), Ok(7));
-        cluster.move_it();
+        cluster.move_slot();
         assert_eq!(
             cluster.put(2, "a/1", "lost", 2, Command::default()),
             Err(RequestError::ShardMoved)
@@ -567,14 +579,14 @@ mod tests {
                 .unwrap()
                 > 8
         );
-        // A late copy of the first move's end takes nothing away.
+        // Late duplicates of the first move's steps remove nothing.
         cluster.step(1, Step::Collect, 2, None).unwrap();
         cluster.step(1, Step::Freeze, 2, None).unwrap();
         assert_eq!(cluster.read(1, 0).unwrap().len(), 2);
     }
 
     #[test]
-    fn answers_and_leases_move_with_the_slot() {
+    fn cached_responses_and_leases_move_with_the_slot() {
         let mut cluster = Cluster(Default::default());
         for group in [1, 2] {
             cluster
@@ -616,17 +628,17 @@ mod tests {
         };
         assert_eq!(cluster.put(1, "a/1", "one", 1, first.clone()), Ok(2));
         lease(&mut cluster, 0, lease_step::Step::Note, 2).unwrap();
-        cluster.move_it();
+        cluster.move_slot();
         assert_eq!(
             cluster.put(2, "a/1", "one", 2, first.clone()),
             Ok(2),
-            "answered as the first time"
+            "a retry must get the cached response"
         );
         assert_eq!(cluster.0[2].leases()[&7].keys.len(), 1);
         lease(&mut cluster, 2, lease_step::Step::End, 2).unwrap();
         assert_eq!(cluster.read(2, 0).unwrap(), []);
 
-        // One that is over at the target before the slot comes.
+        // Now end the lease at the target before the slot arrives.
         let mut cluster = Cluster(Default::default());
         lease(&mut cluster, 1, lease_step::Step::Attach, 1).unwrap();
         cluster
@@ -642,17 +654,18 @@ mod tests {
             )
             .unwrap();
         lease(&mut cluster, 2, lease_step::Step::End, 2).unwrap();
-        cluster.move_it();
+        cluster.move_slot();
         assert_eq!(
             cluster.read(2, 0).unwrap(),
             [],
-            "its key outlives it nowhere"
+            "the key must not outlive its lease"
         );
     }
 
     #[test]
-    fn an_id_that_was_granted_again_is_another_lease_wherever_its_keys_come_from() {
-        // Which grant the moved key means, and which one is at the target already, with a key of its own.
+    fn newer_grant_of_a_lease_id_wins_after_a_move() {
+        // `moved` is the grant of the moving key. `there` is the grant of a key already at the
+        // target.
         for (moved, there) in [(1, 2), (2, 1)] {
             let mut cluster = Cluster(Default::default());
             for (group, key, grant) in [(1, "a/1", moved), (2, "b", there)] {
@@ -672,7 +685,7 @@ mod tests {
                 };
                 cluster.put(group, key, "v", 1, more).unwrap();
             }
-            cluster.move_it();
+            cluster.move_slot();
             let left = (
                 cluster.read(2, 0).unwrap().len(),
                 cluster.0[2].get(b"b").is_some(),
@@ -680,7 +693,7 @@ mod tests {
             assert_eq!(
                 left,
                 if moved > there { (1, false) } else { (0, true) },
-                "only what hangs on the newer grant"
+                "only the newer grant's key must remain"
             );
             assert_eq!(
                 (

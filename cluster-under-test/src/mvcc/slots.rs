@@ -1,4 +1,4 @@
-//! What a store knows of slots that move ([`super::slot_steps`] has the steps).
+//! A store's state for slots that have moved or are moving. [`super::slot_steps`] changes it.
 
 use crate::{
     pb::internal::{self, SlotMark, SlotPiece},
@@ -9,78 +9,78 @@ use std::collections::BTreeMap;
 /// The epoch of a slot that never moved.
 pub const FIRST_EPOCH: u64 = 1;
 
-/// A slot on its way.
+/// A slot move in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Move {
-    /// Which.
+    /// The slot that is moving.
     pub slot: Slot,
-    /// The group that had it.
+    /// The source group.
     pub from: u64,
-    /// The one that is to have it.
+    /// The target group.
     pub to: u64,
     /// The epoch that begins with this move.
     pub epoch: u64,
-    /// Whether the target has it. What is left is to collect at the source.
+    /// True once the target serves the slot, and only the source's copy remains to be deleted.
     pub installed: bool,
 }
 
-/// What a store that has keys knows of a slot that moved.
+/// A data group's state for a slot that has arrived or left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Held {
+pub(super) struct SlotState {
     pub(super) epoch: u64,
     pub(super) here: bool,
-    /// What the slot's keys held before this revision is forgotten.
+    /// The slot's compaction revision.
     pub(super) floor: i64,
-    /// The revision at which it left, if it is not here.
+    /// The revision at which the slot left. Meaningful only if `here` is false.
     pub(super) left_at: i64,
 }
 
-/// What a store knows of the slots.
+/// The slot state of one store.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Slots {
-    /// Of group 0: the group and the epoch of each slot that ever moved.
+    /// The owning group and the epoch of each slot that has ever moved. Group 0 only.
     pub(super) owners: BTreeMap<u16, (u64, u64)>,
-    /// Of group 0.
+    /// The moves in progress. Group 0 only.
     pub(super) moves: BTreeMap<u16, Move>,
-    /// Of the others.
-    pub(super) held: BTreeMap<u16, Held>,
-    /// What came of a slot so far, and of which epoch.
-    pub(super) arriving: BTreeMap<u16, (u64, Vec<SlotPiece>)>,
-    /// Of group 0: the last change of its members after which slots were spread anew.
-    pub(super) leveled: u64,
+    /// The slots that have arrived or left. Data groups only.
+    pub(super) states: BTreeMap<u16, SlotState>,
+    /// The epoch of each incoming slot, and its pieces received so far.
+    pub(super) incoming: BTreeMap<u16, (u64, Vec<SlotPiece>)>,
+    /// The log index of the membership change that last triggered a rebalance. Group 0 only.
+    pub(super) rebalanced_at: u64,
 }
 
 impl Slots {
-    /// Whether a slot is here in this epoch.
-    pub(super) fn has(&self, mark: &SlotMark) -> bool {
-        match self.held.get(&(mark.slot as u16)) {
+    /// Returns whether this store serves the slot in the given epoch.
+    pub(super) fn serves(&self, mark: &SlotMark) -> bool {
+        match self.states.get(&(mark.slot as u16)) {
             None => mark.epoch == FIRST_EPOCH,
-            Some(held) => held.here && held.epoch == mark.epoch,
+            Some(state) => state.here && state.epoch == mark.epoch,
         }
     }
 
-    /// Grows whenever a slot comes or goes.
+    /// Returns a counter that increases whenever a slot arrives or leaves.
     pub(super) fn changes(&self) -> u64 {
-        self.held
+        self.states
             .values()
-            .map(|held| 2 * held.epoch + u64::from(held.here))
+            .map(|state| 2 * state.epoch + u64::from(state.here))
             .sum()
     }
 
-    /// For a snapshot.
+    /// Returns the snapshot form, or `None` if there is no slot state.
     pub(super) fn to_snapshot(&self) -> Option<internal::Slots> {
         let owner = |(slot, (group, epoch)): (&u16, &(u64, u64))| internal::slots::Owner {
             slot: (*slot).into(),
             group: *group,
             epoch: *epoch,
         };
-        let held = |(slot, held): (&u16, &Held)| {
-            let Held {
+        let state = |(slot, state): (&u16, &SlotState)| {
+            let SlotState {
                 epoch,
                 here,
                 floor,
                 left_at,
-            } = *held;
+            } = *state;
             internal::slots::Held {
                 slot: (*slot).into(),
                 epoch,
@@ -96,7 +96,7 @@ impl Slots {
             epoch: m.epoch,
             installed: m.installed,
         };
-        let arriving =
+        let incoming =
             |(slot, (epoch, pieces)): (&u16, &(u64, Vec<SlotPiece>))| internal::slots::Arriving {
                 slot: (*slot).into(),
                 epoch: *epoch,
@@ -105,13 +105,13 @@ impl Slots {
         (*self != Slots::default()).then(|| internal::Slots {
             owners: self.owners.iter().map(owner).collect(),
             moves: self.moves.values().map(moving).collect(),
-            held: self.held.iter().map(held).collect(),
-            arriving: self.arriving.iter().map(arriving).collect(),
-            leveled: self.leveled,
+            held: self.states.iter().map(state).collect(),
+            arriving: self.incoming.iter().map(incoming).collect(),
+            leveled: self.rebalanced_at,
         })
     }
 
-    /// What a snapshot holds.
+    /// Restores the slot state from a snapshot.
     pub(super) fn from_snapshot(known: internal::Slots) -> Slots {
         let moving = |m: internal::slots::Move| {
             let slot = m.slot as u16;
@@ -126,7 +126,7 @@ impl Slots {
                 },
             )
         };
-        let held = |h: internal::slots::Held| {
+        let state = |h: internal::slots::Held| {
             let internal::slots::Held {
                 slot,
                 epoch,
@@ -136,7 +136,7 @@ impl Slots {
             } = h;
             (
                 slot as u16,
-                Held {
+                SlotState {
                     epoch,
                     here,
                     floor,
@@ -151,38 +151,38 @@ impl Slots {
                 .map(|o| (o.slot as u16, (o.group, o.epoch)))
                 .collect(),
             moves: known.moves.into_iter().map(moving).collect(),
-            held: known.held.into_iter().map(held).collect(),
-            arriving: known
+            states: known.held.into_iter().map(state).collect(),
+            incoming: known
                 .arriving
                 .into_iter()
                 .map(|a| (a.slot as u16, (a.epoch, a.pieces)))
                 .collect(),
-            leveled: known.leveled,
+            rebalanced_at: known.leveled,
         }
     }
 
-    /// Shows it to a hash.
-    pub(super) fn visit(&self, mut eat: impl FnMut(&[u8])) {
-        let mut numbers = |all: &[u64]| all.iter().for_each(|n| eat(&n.to_le_bytes()));
+    /// Feeds the slot state to a hash function.
+    pub(super) fn hash_into(&self, mut feed: impl FnMut(&[u8])) {
+        let mut numbers = |all: &[u64]| all.iter().for_each(|n| feed(&n.to_le_bytes()));
         self.owners
             .iter()
             .for_each(|(slot, (group, epoch))| numbers(&[(*slot).into(), *group, *epoch]));
         self.moves
             .values()
             .for_each(|m| numbers(&[m.slot.0.into(), m.from, m.to, m.epoch, m.installed.into()]));
-        self.held.iter().for_each(|(slot, held)| {
+        self.states.iter().for_each(|(slot, state)| {
             numbers(&[
                 (*slot).into(),
-                held.epoch,
-                held.here.into(),
-                held.floor as u64,
+                state.epoch,
+                state.here.into(),
+                state.floor as u64,
             ])
         });
-        self.arriving.iter().for_each(|(slot, (epoch, pieces))| {
+        self.incoming.iter().for_each(|(slot, (epoch, pieces))| {
             numbers(&[(*slot).into(), *epoch, pieces.len() as u64])
         });
-        if self.leveled > 0 {
-            numbers(&[self.leveled]);
+        if self.rebalanced_at > 0 {
+            numbers(&[self.rebalanced_at]);
         }
     }
 }

@@ -1,6 +1,8 @@
-//! The versions of every key.
+//! The store's data: the versions of every key, the leases and the member attributes.
 
-use super::{session::Sessions, slots::Slots, spread::Spread, written::Written};
+use super::{
+    change_index::ChangeIndex, remote_leases::RemoteLeases, session::Sessions, slots::Slots,
+};
 use crate::pb::{KeyValue, internal};
 use bytes::Bytes;
 use prost::Message as _;
@@ -12,22 +14,22 @@ use std::{
 /// One version of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Version {
-    /// The revision that made the key, after it was last absent.
+    /// The revision at which the key was last created.
     pub create_revision: i64,
     /// The revision that wrote this version.
     pub mod_revision: i64,
-    /// How many writes since the creation; 0 for a deletion.
+    /// The number of puts since the key was created, or 0 for a deletion.
     pub version: i64,
-    /// The value; `None` is a deletion.
+    /// The value, or `None` for a deletion.
     pub value: Option<Bytes>,
-    /// The lease that it hangs on; 0 is none.
+    /// The id of the attached lease, or 0 for none.
     pub lease: i64,
-    /// Its number among the changes of its revision, from 0.
+    /// The position of this change within its revision, starting at 0.
     pub sub: u32,
 }
 
 impl Version {
-    /// About what it takes, in bytes.
+    /// Returns the approximate size in bytes.
     pub(super) fn size(&self, key: &Bytes) -> usize {
         key.len() + self.value.as_ref().map_or(0, Bytes::len) + size_of::<Version>()
     }
@@ -38,41 +40,41 @@ impl Version {
 pub struct KeyChange<'s> {
     /// The key.
     pub key: &'s Bytes,
-    /// What it was changed to.
+    /// The version that the change wrote.
     pub version: &'s Version,
-    /// What it held before that revision, if that was not compacted away.
+    /// The live version before that revision, unless there was none or it was compacted.
     pub before: Option<&'s Version>,
 }
 
-/// A lease. When it ends is not the store's business: the store has no clock.
+/// A lease. The store has no clock, so the leader tracks the deadline separately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lease {
-    /// How long it lives after it was last renewed, in seconds.
+    /// The time to live after each renewal, in seconds.
     pub ttl: i64,
-    /// Its number among all grants: an id may be granted again.
+    /// The grant number, which distinguishes leases that reuse an id.
     pub grant: u64,
-    /// The keys that go with it.
+    /// The attached keys, which are deleted with the lease.
     pub keys: BTreeSet<Bytes>,
 }
 
-/// The store. Cloning it is cheap in values: they are shared.
+/// The multi-version key-value store. Clones share the bytes of keys and values.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Store {
     pub(super) revision: i64,
     pub(super) compacted: i64,
-    /// Oldest version first.
+    /// The versions of each key, oldest first.
     pub(super) keys: BTreeMap<Bytes, Vec<Version>>,
     pub(super) leases: BTreeMap<i64, Lease>,
-    /// How many leases were granted.
+    /// The number of leases ever granted.
     pub(super) grants: u64,
-    /// What each revision changed, in order. From the compaction's floor on.
-    pub(super) written: Written,
-    /// What the members told of themselves.
+    /// The keys that each revision changed, from the compaction revision on.
+    pub(super) change_index: ChangeIndex,
+    /// The attributes that members have published.
     pub(super) members: BTreeMap<u64, internal::MemberInfo>,
     pub(super) size: usize,
-    pub(super) chain: u32,
+    pub(super) running_hash: u32,
     pub(super) sessions: Sessions,
-    pub(super) spread: Spread,
+    pub(super) remote_leases: RemoteLeases,
     pub(super) slots: Slots,
 }
 
@@ -84,69 +86,72 @@ impl Default for Store {
             keys: BTreeMap::new(),
             leases: BTreeMap::new(),
             grants: 0,
-            written: Written::default(),
+            change_index: ChangeIndex::default(),
             members: BTreeMap::new(),
             size: 0,
-            chain: 0,
+            running_hash: 0,
             sessions: Sessions::default(),
-            spread: Spread::default(),
+            remote_leases: RemoteLeases::default(),
             slots: Slots::default(),
         }
     }
 }
 
 impl Store {
-    /// The revision of the last change.
+    /// Returns the current revision.
     pub fn revision(&self) -> i64 {
         self.revision
     }
 
-    /// Reads below this revision are refused; -1 before the first compaction (as etcd).
+    /// Returns the compaction revision, below which reads are rejected. As in etcd, it is -1 before
+    /// the first compaction.
     pub fn compacted(&self) -> i64 {
         self.compacted
     }
 
-    /// Every lease, by its id.
+    /// Returns all leases, by id.
     pub fn leases(&self) -> &BTreeMap<i64, Lease> {
         &self.leases
     }
 
-    /// How many leases were ever granted: with another one this changes, and with one less their number.
+    /// Returns the number of leases ever granted. Any change to the set of leases changes this
+    /// number or the number of live leases.
     pub fn grants(&self) -> u64 {
         self.grants
     }
 
-    /// In which other groups a lease may have keys, by the number of its grant.
+    /// Returns the other groups in which the lease with this grant number may have keys.
     pub fn noted(&self, grant: u64) -> impl Iterator<Item = u64> {
-        self.spread.noted(grant)
+        self.remote_leases.key_groups(grant)
     }
 
-    /// The leases that are over here, and may have keys in other groups still: id, number of the grant, groups.
+    /// Returns the revoked leases that may still have keys in other groups, as (id, grant number,
+    /// groups).
     pub fn ending(&self) -> impl Iterator<Item = (i64, u64, &BTreeSet<u64>)> {
-        self.spread.ending()
+        self.remote_leases.ending()
     }
 
-    /// What the members told of themselves, by id. Whether they are members still, the store does not know.
+    /// Returns the attributes that members have published, by id. Removed members are included.
     pub fn members(&self) -> &BTreeMap<u64, internal::MemberInfo> {
         &self.members
     }
 
-    /// Every version of every key: by key, the oldest first.
+    /// Returns every version of every key, ordered by key and then by revision.
     pub fn versions(&self) -> impl Iterator<Item = (&Bytes, &Version)> {
         self.keys
             .iter()
             .flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)))
     }
 
-    /// About what all versions take, in bytes.
+    /// Returns the approximate size of all versions, in bytes.
     pub fn size(&self) -> usize {
         self.size
     }
 
-    /// Every change from revision `from` on, in order: by revision, and within one as it was made.
+    /// Returns every change from revision `from` on, in the order in which they were made.
     pub fn changes(&self, from: i64) -> impl Iterator<Item = KeyChange<'_>> {
-        self.written
-            .from(from)
+        self.change_index
+            .since(from)
             .filter_map(|(revision, sub, key)| self.change(revision, sub, key))
     }
 
@@ -155,7 +160,7 @@ impl Store {
             (v.mod_revision, v.sub) <= (revision, sub)
         })
         .split_last()?;
-        // As etcd: what makes a key has nothing before it.
+        // As in etcd, the creation of a key has no previous version.
         let before = live(older, revision - 1).filter(|_| version.version != 1);
         ((version.mod_revision, version.sub) == (revision, sub)).then_some(KeyChange {
             key,
@@ -164,8 +169,8 @@ impl Store {
         })
     }
 
-    /// A hash over the versions of every key up to a revision: equal on replicas that have compacted
-    /// alike.
+    /// Hashes all versions up to `revision`. Replicas with the same compaction revision get the
+    /// same hash.
     pub fn hash_kv(&self, revision: i64) -> u32 {
         let mut hash = 0;
         for (key, versions) in &self.keys {
@@ -186,29 +191,29 @@ impl Store {
         hash
     }
 
-    /// A running hash over every applied command and its effects: equal on every replica at the same
-    /// log index.
+    /// Returns the running hash of all applied commands and their effects. It is equal on all
+    /// replicas at the same log index.
     pub fn chain(&self) -> u32 {
-        self.chain
+        self.running_hash
     }
 
     /// Folds bytes into the running hash.
     pub fn fold(&mut self, bytes: &[u8]) {
-        self.chain = crc32c::crc32c_append(self.chain, bytes);
+        self.running_hash = crc32c::crc32c_append(self.running_hash, bytes);
     }
 
-    /// A hash over every version of every key, every lease, member and session.
+    /// Hashes the whole store: versions, leases, members, sessions and slots.
     pub fn full_hash(&self) -> u64 {
         let mut hash = 0xcbf2_9ce4_8422_2325u64;
-        let mut eat = |bytes: &[u8]| {
+        let mut feed = |bytes: &[u8]| {
             for b in bytes {
                 hash = (hash ^ u64::from(*b)).wrapping_mul(0x100_0000_01b3);
             }
         };
-        eat(&self.revision.to_le_bytes());
-        eat(&self.compacted.to_le_bytes());
+        feed(&self.revision.to_le_bytes());
+        feed(&self.compacted.to_le_bytes());
         for (key, versions) in &self.keys {
-            eat(key);
+            feed(key);
             for v in versions {
                 for n in [
                     v.create_revision,
@@ -217,41 +222,41 @@ impl Store {
                     v.lease,
                     i64::from(v.value.is_some()),
                 ] {
-                    eat(&n.to_le_bytes());
+                    feed(&n.to_le_bytes());
                 }
-                eat(v.value.as_deref().unwrap_or_default());
+                feed(v.value.as_deref().unwrap_or_default());
             }
         }
         for (id, lease) in &self.leases {
-            eat(&id.to_le_bytes());
-            eat(&lease.ttl.to_le_bytes());
-            eat(&lease.grant.to_le_bytes());
+            feed(&id.to_le_bytes());
+            feed(&lease.ttl.to_le_bytes());
+            feed(&lease.grant.to_le_bytes());
         }
         for member in self.members.values() {
-            eat(&member.encode_to_vec());
+            feed(&member.encode_to_vec());
         }
-        self.sessions.visit(&mut eat);
-        self.spread.visit(&mut eat);
-        self.slots.visit(eat);
+        self.sessions.hash_into(&mut feed);
+        self.remote_leases.hash_into(&mut feed);
+        self.slots.hash_into(feed);
         hash
     }
 
-    /// The live version of a key.
+    /// Returns the current version of a key, if the key exists.
     pub fn get(&self, key: &[u8]) -> Option<&Version> {
         self.at(key, self.revision)
     }
 
-    /// The live version of a key at a revision.
+    /// Returns the version of a key at `revision`, if the key existed then.
     pub(super) fn at(&self, key: &[u8], revision: i64) -> Option<&Version> {
         live(self.keys.get(key)?, revision)
     }
 
-    /// The last version of a key that was not a deletion, be it deleted since.
-    pub(super) fn ever(&self, key: &[u8]) -> Option<&Version> {
+    /// Returns the last version of a key that has a value, even if the key was deleted later.
+    pub(super) fn last_put(&self, key: &[u8]) -> Option<&Version> {
         self.keys.get(key)?.iter().rfind(|v| v.value.is_some())
     }
 
-    /// The live keys of an etcd range, at a revision, in order of key.
+    /// Returns the keys in an etcd range that existed at `revision`, in key order.
     pub(crate) fn scan<'s>(
         &'s self,
         key: &'s [u8],
@@ -265,7 +270,7 @@ impl Store {
             .filter_map(move |(key, versions)| Some((key, live(versions, revision)?)))
     }
 
-    /// Adds a version that is made here.
+    /// Adds a locally written version, and folds it into the running hash.
     pub(super) fn push(&mut self, key: Bytes, version: Version) {
         let mut mark = [0u8; 17];
         mark[..8].copy_from_slice(&version.mod_revision.to_le_bytes());
@@ -280,12 +285,12 @@ impl Store {
         self.append(key, version);
     }
 
-    /// Adds a version that is newer than those of its key; `sub` is filled in.
+    /// Adds a version that is newer than all others of its key, and assigns its `sub`.
     pub(super) fn append(&mut self, key: Bytes, mut version: Version) {
-        // What comes in is a part of its request: to keep it would keep the whole.
+        // A new key is copied, because it is a slice that would keep its whole request alive.
         let mut entry = match self.keys.entry(key) {
             Entry::Occupied(entry) => entry,
-            // Many keys are written once.
+            // Start with capacity 1, because many keys are written only once.
             Entry::Vacant(entry) => {
                 let key = Bytes::copy_from_slice(entry.key());
                 drop(entry);
@@ -294,9 +299,9 @@ impl Store {
         };
         let key = entry.key().clone();
         let versions = entry.get_mut();
-        version.sub = self.written.push(version.mod_revision, key.clone());
+        version.sub = self.change_index.push(version.mod_revision, key.clone());
         self.size += version.size(&key);
-        // A key hangs on the lease of its last put, if on any.
+        // A key is attached to the lease of its last put, if any.
         let before = versions.last().map_or(0, |v| v.lease);
         if let Some(lease) = self
             .leases
@@ -308,15 +313,21 @@ impl Store {
         if let Some(lease) = self.leases.get_mut(&version.lease) {
             lease.keys.insert(key);
         }
-        // A Vec would make room for four at once, where most keys have few versions.
+        // Grow in small steps. A `Vec` would reserve four at once, but most keys have few versions.
         if versions.len() == versions.capacity() {
             versions.reserve_exact(versions.len() / 2 + 1);
         }
         versions.push(version);
     }
 
-    /// Has a value lie elsewhere. Nothing is done when it is not the very value that `version` has, but one made since.
-    pub(crate) fn replace(&mut self, version: &internal::Version, value: &Bytes, elsewhere: Bytes) {
+    /// Replaces a stored value with `relocated`, a copy in other memory. Does nothing unless the
+    /// store still holds the same allocation as `value`.
+    pub(crate) fn relocate_value(
+        &mut self,
+        version: &internal::Version,
+        value: &Bytes,
+        relocated: Bytes,
+    ) {
         let versions = self
             .keys
             .get_mut(&version.key)
@@ -324,12 +335,13 @@ impl Store {
         let at = versions.binary_search_by_key(&(version.mod_revision, version.sub), |v| {
             (v.mod_revision, v.sub)
         });
-        // Not compared by their bytes: to look at what lies elsewhere would bring it in.
-        let same = |held: &Bytes| held.as_ptr() == value.as_ptr() && held.len() == value.len();
+        // Compare pointers, because comparing bytes would page in a mapped file.
+        let same =
+            |stored: &Bytes| stored.as_ptr() == value.as_ptr() && stored.len() == value.len();
         if let Ok(at) = at
             && versions[at].value.as_ref().is_some_and(same)
         {
-            versions[at].value = Some(elsewhere);
+            versions[at].value = Some(relocated);
         }
     }
 
@@ -347,29 +359,33 @@ impl Store {
         );
     }
 
-    /// Drops what no read at `revision` or later may ask for.
+    /// Drops the versions that no read at `revision` or later can return.
     pub(super) fn compact(&mut self, revision: i64) {
         self.compacted = revision;
         self.slots
-            .held
+            .states
             .values_mut()
-            .for_each(|held| held.floor = held.floor.max(revision));
-        self.written.compact(revision);
+            .for_each(|state| state.floor = state.floor.max(revision));
+        self.change_index.compact(revision);
         let size = &mut self.size;
         self.keys.retain(|key, versions| {
-            // What was changed at the floor itself stays, deletions too: a watch may begin there.
+            // Keep changes at `revision` itself, including deletions, because a watch may start
+            // there.
             let at_floor = versions.partition_point(|v| v.mod_revision <= revision);
             let before = versions.partition_point(|v| v.mod_revision < revision);
-            let mut gone = if at_floor > before {
+            let mut dropped = if at_floor > before {
                 before
             } else {
                 before.saturating_sub(1)
             };
-            // A deletion below the floor shows nothing to anybody.
-            if gone < before && versions[gone].value.is_none() {
-                gone += 1;
+            // An older deletion is invisible to both reads and watches.
+            if dropped < before && versions[dropped].value.is_none() {
+                dropped += 1;
             }
-            *size -= versions.drain(..gone).map(|v| v.size(key)).sum::<usize>();
+            *size -= versions
+                .drain(..dropped)
+                .map(|v| v.size(key))
+                .sum::<usize>();
             !versions.is_empty()
         });
     }
@@ -399,7 +415,7 @@ impl Version {
         }
     }
 
-    /// As etcd shows it.
+    /// Converts the version to etcd's `KeyValue`. `keys_only` omits the value.
     pub fn to_kv(&self, key: &Bytes, keys_only: bool) -> KeyValue {
         KeyValue {
             key: key.clone(),
@@ -422,7 +438,8 @@ fn live(versions: &[Version], revision: i64) -> Option<&Version> {
         .filter(|v| v.value.is_some())
 }
 
-/// The versions that are old enough. Most requests ask for the present, so the newest is tried first.
+/// Returns the leading versions that satisfy `is_old_enough`. Tests the newest first, because most
+/// requests read the current revision.
 fn prefix(versions: &[Version], is_old_enough: impl Fn(&Version) -> bool) -> &[Version] {
     if versions.last().is_some_and(&is_old_enough) {
         versions
@@ -433,8 +450,10 @@ fn prefix(versions: &[Version], is_old_enough: impl Fn(&Version) -> bool) -> &[V
 
 type KeyBounds<'k> = (Bound<&'k [u8]>, Bound<&'k [u8]>);
 
-/// etcd's ranges: no `range_end`, one key; `range_end` "\0", all from `key` on; else `[key, range_end)`.
-/// `None` when empty by construction.
+/// Converts an etcd range to bounds, or returns `None` if the range is empty.
+///
+/// An empty `range_end` means only `key`, and `"\0"` means all keys from `key` on. Otherwise the
+/// range is `[key, range_end)`.
 fn bounds<'k>(key: &'k [u8], range_end: &'k [u8]) -> Option<KeyBounds<'k>> {
     match range_end {
         [] => Some((Bound::Included(key), Bound::Included(key))),

@@ -1,4 +1,4 @@
-//! etcd's rules, as stories.
+//! Tests that the store follows etcd's semantics.
 
 use super::*;
 use crate::pb::{
@@ -45,7 +45,7 @@ fn op(request: Request) -> RequestOp {
     }
 }
 
-fn when(key: &str, result: CompareResult, union: TargetUnion) -> Compare {
+fn compare_on(key: &str, result: CompareResult, union: TargetUnion) -> Compare {
     let target = match union {
         TargetUnion::Version(_) => CompareTarget::Version,
         TargetUnion::CreateRevision(_) => CompareTarget::Create,
@@ -62,7 +62,7 @@ fn when(key: &str, result: CompareResult, union: TargetUnion) -> Compare {
     }
 }
 
-/// Checks as the service does, then applies.
+/// Validates a request as the service does, then applies it.
 fn run(store: &mut Store, request: command::Request) -> Result<AppliedResponse, String> {
     check_command(&request).map_err(|e| e.to_string())?;
     apply::<squall_env::real::TokioEnv>(store, &request, 1)
@@ -84,7 +84,7 @@ fn txn(
             failure,
         }),
     )? {
-        AppliedResponse::Txn(answer) => {
+        AppliedResponse::Txn(response) => {
             let show = |r: &crate::pb::etcdserverpb::ResponseOp| match r.response.as_ref().unwrap()
             {
                 Response::ResponseRange(r) => r
@@ -98,8 +98,8 @@ fn txn(
                 Response::ResponseTxn(t) => format!("txn {}", t.succeeded),
             };
             Ok((
-                answer.succeeded,
-                answer.responses.iter().map(show).collect(),
+                response.succeeded,
+                response.responses.iter().map(show).collect(),
             ))
         }
         other => panic!("{other:?}"),
@@ -110,10 +110,10 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// `a=1@2/v1` is key, value, mod_revision and version.
+/// Runs a range request and formats each result as `key=value@mod_revision/vVersion`.
 fn show(store: &Store, request: &RangeRequest) -> Result<String, String> {
-    let answer = range(store, request).map_err(|e| e.to_string())?;
-    let kvs = answer.kvs.iter().map(|kv| {
+    let response = range(store, request).map_err(|e| e.to_string())?;
+    let kvs = response.kvs.iter().map(|kv| {
         format!(
             "{}={}@{}/v{}",
             text(&kv.key),
@@ -125,8 +125,8 @@ fn show(store: &Store, request: &RangeRequest) -> Result<String, String> {
     Ok(format!(
         "{} of {}{}",
         kvs.collect::<Vec<_>>().join(" "),
-        answer.count,
-        if answer.more { " more" } else { "" }
+        response.count,
+        if response.more { " more" } else { "" }
     ))
 }
 
@@ -147,13 +147,17 @@ fn each_request_that_changes_something_takes_one_revision() {
         command::Request::DeleteRange(delete("none", "")),
     )
     .unwrap();
-    assert_eq!(store.revision(), 3, "a delete of nothing takes none");
+    assert_eq!(
+        store.revision(),
+        3,
+        "deleting nothing must not create a revision"
+    );
     let reads = vec![op(Request::RequestRange(read("a", "")))];
     txn(&mut store, vec![], reads, vec![]).unwrap();
     assert_eq!(
         store.revision(),
         3,
-        "a transaction that only reads takes none"
+        "a read-only transaction must not create a revision"
     );
     let writes = vec![
         op(Request::RequestPut(put("b", "1"))),
@@ -164,7 +168,7 @@ fn each_request_that_changes_something_takes_one_revision() {
     assert_eq!(
         show(&store, &read("b", "\0")).unwrap(),
         "b=1@4/v1 c=1@4/v1 of 2",
-        "all of a transaction's keys share it"
+        "a transaction's writes must share one revision"
     );
     run(&mut store, command::Request::DeleteRange(delete("b", "d"))).unwrap();
     assert_eq!(store.revision(), 5);
@@ -241,7 +245,7 @@ fn ranges_sort_limit_and_count_as_etcd_does() {
             },
             "c=1@4/v1 b=2@3/v1 a=4@5/v2 of 3",
         ),
-        // No order: only the first three in order of key are looked at, for a limit of two.
+        // Without a sort order, only the first `limit + 1` keys are sorted.
         (
             RangeRequest {
                 sort_target: SortTarget::Value.into(),
@@ -284,7 +288,7 @@ fn ranges_sort_limit_and_count_as_etcd_does() {
 }
 
 #[test]
-fn compaction_keeps_what_a_read_at_the_floor_may_ask_for() {
+fn compaction_preserves_reads_at_and_after_its_revision() {
     let mut store = Store::default();
     puts(&mut store, &[("a", "1"), ("a", "2"), ("b", "1")]);
     run(&mut store, command::Request::DeleteRange(delete("b", ""))).unwrap();
@@ -308,7 +312,11 @@ fn compaction_keeps_what_a_read_at_the_floor_may_ask_for() {
         })
     };
     run(&mut store, compact(5)).unwrap();
-    assert_eq!(store.revision(), 6, "a compaction takes no revision");
+    assert_eq!(
+        store.revision(),
+        6,
+        "a compaction must not create a revision"
+    );
     let after: Vec<String> = (5..=6)
         .map(|revision| {
             show(
@@ -357,12 +365,15 @@ fn compares_on_missing_keys() {
         assert_eq!(
             holds(
                 &mut store,
-                when("none", result, TargetUnion::CreateRevision(0))
+                compare_on("none", result, TargetUnion::CreateRevision(0))
             ),
             expect
         );
         assert_eq!(
-            holds(&mut store, when("none", result, TargetUnion::Version(0))),
+            holds(
+                &mut store,
+                compare_on("none", result, TargetUnion::Version(0))
+            ),
             expect
         );
     }
@@ -370,23 +381,23 @@ fn compares_on_missing_keys() {
         assert!(
             !holds(
                 &mut store,
-                when("none", result, TargetUnion::Value(Bytes::new()))
+                compare_on("none", result, TargetUnion::Value(Bytes::new()))
             ),
-            "false, even NOT_EQUAL"
+            "a value compare on a missing key must fail, even NOT_EQUAL"
         );
     }
     let over_nothing = Compare {
         range_end: Bytes::from_static(b"z"),
-        ..when("x", CompareResult::Equal, TargetUnion::ModRevision(0))
+        ..compare_on("x", CompareResult::Equal, TargetUnion::ModRevision(0))
     };
     assert!(
         holds(&mut store, over_nothing),
-        "a range over nothing acts as a missing key"
+        "an empty range must compare like a missing key"
     );
     puts(&mut store, &[("a", "1"), ("b", "1")]);
     let each = |value: &'static str| Compare {
         range_end: Bytes::from_static(b"c"),
-        ..when(
+        ..compare_on(
             "a",
             CompareResult::Equal,
             TargetUnion::Value(Bytes::from_static(value.as_bytes())),
@@ -396,16 +407,16 @@ fn compares_on_missing_keys() {
     puts(&mut store, &[("b", "2")]);
     assert!(
         !holds(&mut store, each("1")),
-        "every key of the range must agree"
+        "the compare must hold for every key in the range"
     );
 }
 
 #[test]
-fn a_transaction_sees_its_own_writes_and_nested_ones_choose_on_the_state_before() {
+fn txn_reads_see_own_writes_but_nested_compares_do_not() {
     let mut store = Store::default();
     puts(&mut store, &[("a", "old")]);
     let nested = TxnRequest {
-        compare: vec![when(
+        compare: vec![compare_on(
             "a",
             CompareResult::Equal,
             TargetUnion::Value(Bytes::from_static(b"old")),
@@ -419,9 +430,9 @@ fn a_transaction_sees_its_own_writes_and_nested_ones_choose_on_the_state_before(
         op(Request::RequestTxn(nested)),
         op(Request::RequestDeleteRange(delete("b", ""))),
     ];
-    let (succeeded, answers) = txn(&mut store, vec![], ops, vec![]).unwrap();
+    let (succeeded, responses) = txn(&mut store, vec![], ops, vec![]).unwrap();
     assert!(succeeded);
-    assert_eq!(answers, ["put", "new@3", "txn true", "deleted 0"]);
+    assert_eq!(responses, ["put", "new@3", "txn true", "deleted 0"]);
     assert_eq!(
         show(&store, &read("chosen", "")).unwrap(),
         "chosen=before@3/v1 of 1"
@@ -429,7 +440,7 @@ fn a_transaction_sees_its_own_writes_and_nested_ones_choose_on_the_state_before(
 }
 
 #[test]
-fn a_refused_transaction_leaves_nothing_behind() {
+fn rejected_txn_has_no_effect() {
     let mut store = Store::default();
     puts(&mut store, &[("a", "1")]);
     let untouched = store.clone();
@@ -437,7 +448,7 @@ fn a_refused_transaction_leaves_nothing_behind() {
         revision: 99,
         ..read("a", "")
     };
-    let refused = txn(
+    let error = txn(
         &mut store,
         vec![],
         vec![
@@ -446,13 +457,13 @@ fn a_refused_transaction_leaves_nothing_behind() {
         ],
         vec![],
     );
-    assert!(refused.unwrap_err().contains("future revision"));
+    assert!(error.unwrap_err().contains("future revision"));
     let ignoring = PutRequest {
         ignore_value: true,
         value: Bytes::new(),
         ..put("none", "")
     };
-    let refused = txn(
+    let error = txn(
         &mut store,
         vec![],
         vec![
@@ -461,12 +472,12 @@ fn a_refused_transaction_leaves_nothing_behind() {
         ],
         vec![],
     );
-    assert!(refused.unwrap_err().contains("key not found"));
+    assert!(error.unwrap_err().contains("key not found"));
     assert_eq!(store, untouched);
 }
 
 #[test]
-fn requests_that_make_no_sense_are_refused_with_etcds_words() {
+fn rejects_invalid_requests_with_etcd_messages() {
     let mut store = Store::default();
     let two_puts = || {
         vec![
@@ -526,7 +537,7 @@ fn requests_that_make_no_sense_are_refused_with_etcds_words() {
             .unwrap_or_default();
         assert!(
             error.contains(expect) && error.is_empty() == expect.is_empty(),
-            "{error:?}, not {expect:?}"
+            "got {error:?}, expected {expect:?}"
         );
     }
     assert_eq!(check_range(&read("", "")), Err(RequestError::EmptyKey));
@@ -564,7 +575,7 @@ fn transactions_nest_no_deeper_than_every_node_can_decode() {
     .encode_to_vec();
     assert!(
         crate::pb::internal::Command::decode(&bytes[..]).is_ok(),
-        "what is accepted can be applied"
+        "an accepted command must be decodable"
     );
     run(&mut Store::default(), nest(32)).unwrap();
 }
@@ -577,7 +588,7 @@ fn revoke(id: i64) -> command::Request {
     command::Request::LeaseRevoke(LeaseRevokeRequest { id })
 }
 
-fn held(store: &Store, id: i64) -> Vec<String> {
+fn lease_keys(store: &Store, id: i64) -> Vec<String> {
     store.leases()[&id]
         .keys
         .iter()
@@ -586,7 +597,7 @@ fn held(store: &Store, id: i64) -> Vec<String> {
 }
 
 #[test]
-fn a_lease_takes_its_keys_with_it_in_one_revision() {
+fn revoke_deletes_attached_keys_in_one_revision() {
     let mut store = Store::default();
     let on = |key, lease| {
         command::Request::Put(PutRequest {
@@ -596,7 +607,7 @@ fn a_lease_takes_its_keys_with_it_in_one_revision() {
     };
     run(&mut store, grant(7, 10)).unwrap();
     run(&mut store, grant(8, 10)).unwrap();
-    assert_eq!(store.revision(), 1, "a grant takes no revision");
+    assert_eq!(store.revision(), 1, "a grant must not create a revision");
     assert!(
         run(&mut store, grant(7, 10))
             .unwrap_err()
@@ -615,7 +626,8 @@ fn a_lease_takes_its_keys_with_it_in_one_revision() {
     for key in ["c", "a", "b", "d", "e"] {
         run(&mut store, on(key, 7)).unwrap();
     }
-    // A put without a lease detaches, one with another moves, a delete detaches, ignore_lease keeps.
+    // A put without a lease and a deletion both detach the key. A put with another lease moves it,
+    // and `ignore_lease` keeps it attached.
     puts(&mut store, &[("b", "2")]);
     run(&mut store, on("c", 8)).unwrap();
     run(&mut store, command::Request::DeleteRange(delete("d", ""))).unwrap();
@@ -628,7 +640,7 @@ fn a_lease_takes_its_keys_with_it_in_one_revision() {
     )
     .unwrap();
     assert_eq!(
-        (held(&store, 7), held(&store, 8)),
+        (lease_keys(&store, 7), lease_keys(&store, 8)),
         (
             vec!["a".to_string(), "e".to_string()],
             vec!["c".to_string()]
@@ -639,7 +651,7 @@ fn a_lease_takes_its_keys_with_it_in_one_revision() {
     assert_eq!(
         store.revision(),
         before + 1,
-        "all of a lease's keys go in one revision"
+        "a lease's keys must be deleted in one revision"
     );
     assert_eq!(
         show(&store, &read("a", "\0")).unwrap(),
@@ -655,12 +667,12 @@ fn a_lease_takes_its_keys_with_it_in_one_revision() {
     assert_eq!(
         store.revision(),
         before + 1,
-        "a lease without keys takes no revision; nothing revives"
+        "a reused lease id has no keys, so revoking it must not create a revision"
     );
 }
 
 #[test]
-fn an_expiry_is_of_one_grant_and_of_its_own_term() {
+fn expiry_requires_matching_grant_and_term() {
     let mut store = Store::default();
     run(&mut store, grant(7, 10)).unwrap();
     run(&mut store, revoke(7)).unwrap();
@@ -680,7 +692,7 @@ fn an_expiry_is_of_one_grant_and_of_its_own_term() {
     assert!(store.leases().is_empty());
 }
 
-/// `2 a=1, 3 b=2, 4 -a` from a revision on.
+/// Formats the changes from revision `from` on, such as `2 a=1, 3 b=2, 4 -a`.
 fn changes(store: &Store, from: i64) -> String {
     let one = |c: KeyChange<'_>| {
         let before = c
@@ -701,7 +713,7 @@ fn changes(store: &Store, from: i64) -> String {
 }
 
 #[test]
-fn changes_are_told_in_order_of_revision_and_within_one_as_they_were_made() {
+fn changes_are_ordered_by_revision_then_write_order() {
     let mut store = Store::default();
     puts(&mut store, &[("b", "1"), ("a", "1"), ("b", "2")]);
     let both = vec![
@@ -722,7 +734,7 @@ fn changes_are_told_in_order_of_revision_and_within_one_as_they_were_made() {
 }
 
 #[test]
-fn what_was_changed_at_the_compaction_floor_is_still_told_deletions_too() {
+fn compaction_keeps_changes_at_its_revision() {
     let mut store = Store::default();
     puts(&mut store, &[("a", "1"), ("b", "1"), ("a", "2")]);
     run(&mut store, command::Request::DeleteRange(delete("a", "c"))).unwrap();
@@ -750,13 +762,13 @@ fn what_was_changed_at_the_compaction_floor_is_still_told_deletions_too() {
     )
     .unwrap();
     assert_eq!(changes(&store, 6), "6 c=1");
-    assert!(store.size() < size, "the deletions are gone");
+    assert!(store.size() < size, "compaction must drop old deletions");
     assert_eq!(Store::from_snapshot(store.to_snapshot()), store);
 }
 
 #[test]
-fn an_update_of_what_the_transaction_itself_deletes_is_refused_before_anything_is_done() {
-    // etcd 3.5 lets this through its checks, finds it in the middle, and ends.
+fn rejects_txn_that_updates_a_key_it_deletes() {
+    // etcd 3.5 passes this through validation, and exits when it fails halfway through.
     let mut store = Store::default();
     puts(&mut store, &[("a", "1"), ("b", "1")]);
     let before = store.clone();
@@ -776,7 +788,7 @@ fn an_update_of_what_the_transaction_itself_deletes_is_refused_before_anything_i
 }
 
 #[test]
-fn a_transaction_that_names_a_lease_that_is_not_there_does_nothing() {
+fn txn_with_a_missing_lease_has_no_effect() {
     let mut store = Store::default();
     let on = PutRequest {
         lease: 5,
@@ -796,14 +808,14 @@ fn a_transaction_that_names_a_lease_that_is_not_there_does_nothing() {
     assert_eq!(store, Store::default());
     run(&mut store, grant(5, 10)).unwrap();
     assert!(txn(&mut store, vec![], ops(), vec![]).unwrap().0);
-    let compare = |id| when("b", CompareResult::Equal, TargetUnion::Lease(id));
+    let compare = |id| compare_on("b", CompareResult::Equal, TargetUnion::Lease(id));
     assert!(txn(&mut store, vec![compare(5)], vec![], vec![]).unwrap().0);
     assert!(!txn(&mut store, vec![compare(0)], vec![], vec![]).unwrap().0);
-    assert_eq!(held(&store, 5), ["b"]);
+    assert_eq!(lease_keys(&store, 5), ["b"]);
 }
 
 #[test]
-fn a_snapshot_holds_everything() {
+fn snapshot_round_trips() {
     let mut store = Store::default();
     puts(&mut store, &[("a", "1"), ("b", "2"), ("a", "3")]);
     run(&mut store, grant(3, 10)).unwrap();
@@ -842,9 +854,9 @@ fn a_snapshot_holds_everything() {
 
 #[test]
 fn the_wire_format_is_etcds() {
-    // etcdctl put foo bar, as its client encodes it: field 1 `foo`, field 2 `bar`.
+    // The encoding of `etcdctl put foo bar`: field 1 is `foo` and field 2 is `bar`.
     assert_eq!(put("foo", "bar").encode_to_vec(), b"\x0a\x03foo\x12\x03bar");
-    // Fields 4 (revision) and 7 (serializable) of a range; 64 (range_end) of a compare.
+    // A range has fields 4 (revision) and 7 (serializable). A compare has field 64 (range_end).
     let range = RangeRequest {
         revision: 5,
         serializable: true,
@@ -853,7 +865,7 @@ fn the_wire_format_is_etcds() {
     assert_eq!(range.encode_to_vec(), b"\x0a\x01k\x20\x05\x38\x01");
     let compare = Compare {
         range_end: Bytes::from_static(b"z"),
-        ..when("k", CompareResult::Greater, TargetUnion::ModRevision(1))
+        ..compare_on("k", CompareResult::Greater, TargetUnion::ModRevision(1))
     };
     assert_eq!(
         compare.encode_to_vec(),

@@ -1,6 +1,6 @@
-//! Transactions: what is compared, and what is done then, in etcd's order.
+//! Transactions, evaluated in the same order as in etcd.
 
-use super::{RequestError, Version, change::Change, range};
+use super::{RequestError, Version, range, write_batch::WriteBatch};
 use crate::pb::etcdserverpb::{
     Compare, DeleteRangeRequest, DeleteRangeResponse, PutResponse, RangeRequest, RangeResponse,
     RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
@@ -10,17 +10,17 @@ use crate::pb::etcdserverpb::{
 };
 use std::cmp::Ordering;
 
-impl Change<'_> {
-    /// A transaction: compares first, then writes and reads in order, all of it at one revision.
+impl WriteBatch<'_> {
+    /// Evaluates a transaction's compares, then runs the chosen operations in order at one
+    /// revision.
     pub(super) fn txn(&mut self, txn: &TxnRequest) -> Result<TxnResponse, RequestError> {
-        // Compares, reads and the existence of keys are judged before anything is written, so that a
-        // refused transaction leaves nothing behind.
+        // Validate everything before the first write, so that a rejected transaction has no effect.
         if self.bugs.not_atomic {
-            self.begin_too_early(txn)?;
+            self.apply_first_write(txn)?;
         }
         let mut path = Vec::new();
-        let succeeded = self.choose(txn, &mut path);
-        // In etcd's order: puts, then reads.
+        let succeeded = self.choose_branches(txn, &mut path);
+        // Validate in etcd's order: puts, then reads.
         let mut deleted = Vec::new();
         self.check_path(txn, &mut path.iter().copied(), &mut |request| {
             self.check_put(request, &mut deleted)
@@ -46,7 +46,7 @@ impl Change<'_> {
     }
 
     /// A planted bug: the first write is done before anything is compared.
-    fn begin_too_early(&mut self, txn: &TxnRequest) -> Result<(), RequestError> {
+    fn apply_first_write(&mut self, txn: &TxnRequest) -> Result<(), RequestError> {
         match txn.success.first().and_then(|op| op.request.as_ref()) {
             Some(Request::RequestPut(put)) => self.put(put).map(drop),
             Some(Request::RequestDeleteRange(delete)) => {
@@ -57,9 +57,10 @@ impl Change<'_> {
         }
     }
 
-    /// Evaluates every compare on the path, outermost first, all on the state before the transaction.
-    fn choose(&self, txn: &TxnRequest, path: &mut Vec<bool>) -> bool {
-        let succeeded = txn.compare.iter().all(|c| self.holds(c));
+    /// Evaluates the compares against the state before the transaction, and appends the result of
+    /// each transaction on the chosen path to `path`, outermost first.
+    fn choose_branches(&self, txn: &TxnRequest, path: &mut Vec<bool>) -> bool {
+        let succeeded = txn.compare.iter().all(|c| self.compare(c));
         path.push(succeeded);
         for op in if succeeded {
             &txn.success
@@ -67,13 +68,13 @@ impl Change<'_> {
             &txn.failure
         } {
             if let Some(Request::RequestTxn(inner)) = &op.request {
-                self.choose(inner, path);
+                self.choose_branches(inner, path);
             }
         }
         succeeded
     }
 
-    /// Checks what will be done, in its order.
+    /// Calls `check` on each operation of the chosen path, in execution order.
     fn check_path<'t>(
         &self,
         txn: &'t TxnRequest,
@@ -97,8 +98,10 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// `deleted` is what was deleted before on the path: an update of nothing is found before anything is
-    /// done. (etcd finds it too late.)
+    /// Validates a put, or records a deletion in `deleted`.
+    ///
+    /// Tracking deletions catches an update of a key that the transaction itself deletes, which
+    /// etcd detects too late.
     fn check_put<'t>(
         &self,
         request: &'t Request,
@@ -106,13 +109,13 @@ impl Change<'_> {
     ) -> Result<(), RequestError> {
         match request {
             Request::RequestPut(put) => {
-                let gone = || {
+                let is_deleted = || {
                     deleted
                         .iter()
                         .any(|d| covers(&d.key, &d.range_end, &put.key))
                 };
                 if (put.ignore_value || put.ignore_lease)
-                    && (self.current(&put.key).is_none() || gone())
+                    && (self.current(&put.key).is_none() || is_deleted())
                 {
                     return Err(RequestError::KeyNotFound);
                 }
@@ -158,7 +161,7 @@ impl Change<'_> {
                 Some(Request::RequestRange(request)) => {
                     // Reads inside a transaction see its earlier writes.
                     let shown = std::mem::replace(&mut self.store.revision, self.revision);
-                    let answer = match self.bugs.reads_now {
+                    let result = match self.bugs.reads_now {
                         true => range(
                             self.store,
                             &RangeRequest {
@@ -171,7 +174,7 @@ impl Change<'_> {
                     self.store.revision = shown;
                     Response::ResponseRange(RangeResponse {
                         header: self.inner_header(),
-                        ..answer?
+                        ..result?
                     })
                 }
                 Some(Request::RequestPut(put)) => {
@@ -200,7 +203,7 @@ impl Change<'_> {
                         },
                         path,
                     )?;
-                    // etcd 3.5: a header, with nothing in it.
+                    // etcd 3.5 returns an empty header here.
                     Response::ResponseTxn(TxnResponse {
                         header: Some(ResponseHeader::default()),
                         succeeded,
@@ -216,7 +219,8 @@ impl Change<'_> {
         Ok(responses)
     }
 
-    /// As etcd does, the answers inside a transaction carry the revision that they saw, and no more.
+    /// Returns the header of a response inside a transaction. As in etcd, it has only the revision
+    /// that the operation saw.
     fn inner_header(&self) -> Option<ResponseHeader> {
         let revision = if self.changed {
             self.revision
@@ -229,9 +233,11 @@ impl Change<'_> {
         })
     }
 
-    fn holds(&self, compare: &Compare) -> bool {
-        let asks_for_one = !matches!(compare.target_union, Some(TargetUnion::CreateRevision(0)));
-        if self.bugs.no_fencing && compare.target() == CompareTarget::Create && asks_for_one {
+    fn compare(&self, compare: &Compare) -> bool {
+        let expects_existing_key =
+            !matches!(compare.target_union, Some(TargetUnion::CreateRevision(0)));
+        if self.bugs.no_fencing && compare.target() == CompareTarget::Create && expects_existing_key
+        {
             return true;
         }
         let now = if self.bugs.not_atomic {
@@ -246,7 +252,7 @@ impl Change<'_> {
             .store
             .scan(&compare.key, &compare.range_end, now)
             .peekable();
-        // A range over nothing acts as a missing key.
+        // An empty range compares like a missing key.
         if found.peek().is_none() {
             return compare_one(compare, None);
         }
@@ -254,7 +260,7 @@ impl Change<'_> {
     }
 }
 
-/// Whether an etcd range has this key.
+/// Returns whether an etcd range contains `key`.
 fn covers(start: &[u8], range_end: &[u8], key: &[u8]) -> bool {
     match range_end {
         [] => key == start,
@@ -265,8 +271,8 @@ fn covers(start: &[u8], range_end: &[u8], key: &[u8]) -> bool {
 
 fn compare_one(compare: &Compare, version: Option<&Version>) -> bool {
     let number = |of: fn(&Version) -> i64| version.map_or(0, of);
-    let asked = compare.target_union.as_ref();
-    // etcd: a target that it does not know compares as equal, and a result that it does not know holds.
+    let target = compare.target_union.as_ref();
+    // As in etcd, an unknown target compares as equal, and an unknown operator always succeeds.
     let ordering = match CompareTarget::try_from(compare.target) {
         Err(_) => Ordering::Equal,
         Ok(CompareTarget::Value) => {
@@ -274,37 +280,37 @@ fn compare_one(compare: &Compare, version: Option<&Version>) -> bool {
             let Some(value) = version.and_then(|v| v.value.as_ref()) else {
                 return false;
             };
-            let asked = if let Some(TargetUnion::Value(asked)) = asked {
-                asked.as_ref()
+            let target = if let Some(TargetUnion::Value(target)) = target {
+                target.as_ref()
             } else {
                 &[]
             };
-            value.as_ref().cmp(asked)
+            value.as_ref().cmp(target)
         }
         Ok(CompareTarget::Version) => {
-            number(|v| v.version).cmp(&if let Some(TargetUnion::Version(n)) = asked {
+            number(|v| v.version).cmp(&if let Some(TargetUnion::Version(n)) = target {
                 *n
             } else {
                 0
             })
         }
-        Ok(CompareTarget::Create) => number(|v| v.create_revision).cmp(&if let Some(
-            TargetUnion::CreateRevision(n),
-        ) = asked
-        {
-            *n
-        } else {
-            0
-        }),
+        Ok(CompareTarget::Create) => {
+            number(|v| v.create_revision).cmp(&if let Some(TargetUnion::CreateRevision(n)) = target
+            {
+                *n
+            } else {
+                0
+            })
+        }
         Ok(CompareTarget::Mod) => {
-            number(|v| v.mod_revision).cmp(&if let Some(TargetUnion::ModRevision(n)) = asked {
+            number(|v| v.mod_revision).cmp(&if let Some(TargetUnion::ModRevision(n)) = target {
                 *n
             } else {
                 0
             })
         }
         Ok(CompareTarget::Lease) => {
-            number(|v| v.lease).cmp(&if let Some(TargetUnion::Lease(n)) = asked {
+            number(|v| v.lease).cmp(&if let Some(TargetUnion::Lease(n)) = target {
                 *n
             } else {
                 0

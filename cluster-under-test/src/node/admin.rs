@@ -1,4 +1,4 @@
-//! What an administrator may ask of a node.
+//! Administrative operations on a running node.
 
 use crate::{
     pb::{
@@ -12,11 +12,11 @@ use crate::{
 use squall_env::{Env, timeout};
 use std::{net::SocketAddr, time::Duration};
 
-/// A node's administration.
+/// A handle for administrative operations on a node.
 pub struct Admin<E: Env> {
     pub(super) members: Members<E>,
     pub(super) shards: Shards<E>,
-    pub(super) handover: Duration,
+    pub(super) transfer_timeout: Duration,
 }
 
 impl<E: Env> Clone for Admin<E> {
@@ -24,12 +24,12 @@ impl<E: Env> Clone for Admin<E> {
         Admin {
             members: self.members.clone(),
             shards: self.shards.clone(),
-            handover: self.handover,
+            transfer_timeout: self.transfer_timeout,
         }
     }
 }
 
-fn in_words(status: tonic::Status) -> String {
+fn status_message(status: tonic::Status) -> String {
     status.message().to_string()
 }
 
@@ -38,31 +38,34 @@ impl<E: Env> Admin<E> {
         &self.members.replica
     }
 
-    /// Asks the leader, if this is it, to hand over to another voter. Waits until it did, for an
-    /// election timeout or two; true when another node leads then.
+    /// Transfers leadership from this node to the voter `to`.
+    ///
+    /// Returns true once `to` leads, or false after twice the maximum election timeout. Fails if
+    /// this node is not the leader.
     pub async fn transfer_leader(&self, to: u64) -> Result<bool, String> {
         if to == self.replica().id {
             return Err(format!(
                 "node {to} is no voter that node {to} could hand over to"
             ));
         }
-        match move_leader(self.replica(), to, self.handover).await {
+        match move_leader(self.replica(), to, self.transfer_timeout).await {
             Ok(()) => Ok(true),
             Err(status) if status.message().ends_with("leader transfer took too long") => Ok(false),
-            Err(status) => Err(in_words(status)),
+            Err(status) => Err(status_message(status)),
         }
     }
 
-    /// Forgets every revision but the last `keep`, of each Raft group that has keys.
+    /// Compacts all but the last `keep` revisions in each Raft group that stores keys.
     pub async fn compact(&self, keep: u64) -> Result<(), String> {
-        for replica in self.shards.with_keys() {
+        for replica in self.shards.data_groups() {
             compact(replica, keep).await?;
         }
         Ok(())
     }
 
-    /// Begins to move a shard to another Raft group: that of this key, or one that has any; to this group, or to any other. `seed` picks what
-    /// is not said.
+    /// Starts moving the shard that contains `key` to the Raft group `to`.
+    ///
+    /// Without `key`, `seed` selects a non-empty shard. Without `to`, it selects another group.
     pub async fn move_shard(
         &self,
         key: Option<&[u8]>,
@@ -71,25 +74,25 @@ impl<E: Env> Admin<E> {
     ) -> Result<(), String> {
         let slot = key
             .map(slot_of)
-            .or_else(|| self.shards.pick(seed))
+            .or_else(|| self.shards.pick_used_slot(seed))
             .ok_or("no shard has any key")?;
         let to = to.unwrap_or_else(|| self.shards.another_group(slot, seed));
         self.shards
             .begin_move(slot.0.into(), to)
             .await
             .map(drop)
-            .map_err(in_words)
+            .map_err(status_message)
     }
 
-    /// Takes a snapshot of each Raft group now, and purges the logs behind it.
+    /// Takes a snapshot of each Raft group, which lets Raft purge the log entries that it covers.
     pub async fn snapshot(&self) -> Result<(), String> {
         for replica in self.shards.groups() {
-            compact_log(replica).await.map_err(in_words)?;
+            compact_log(replica).await.map_err(status_message)?;
         }
         Ok(())
     }
 
-    /// Adds member `id` at this address; it votes once it has caught up.
+    /// Adds member `id` at this address. It becomes a voter once it has caught up.
     pub async fn add_member(&self, id: u64, addr: SocketAddr) -> Result<(), String> {
         let add = Add {
             id,
@@ -100,24 +103,24 @@ impl<E: Env> Admin<E> {
             .change(Change::Add(add))
             .await
             .map(drop)
-            .map_err(in_words)
+            .map_err(status_message)
     }
 
-    /// Removes a member, whether it votes or not.
+    /// Removes a voter or learner.
     pub async fn remove_member(&self, id: u64) -> Result<(), String> {
         self.members
             .change(Change::Remove(id))
             .await
             .map(drop)
-            .map_err(in_words)
+            .map_err(status_message)
     }
 }
 
-/// Forgets every revision of a group but the last `keep`, where there is anything to forget.
+/// Compacts all but the last `keep` revisions of one group, unless they are compacted already.
 async fn compact<E: Env>(replica: &Replica<E>, keep: u64) -> Result<(), String> {
     let (revision, compacted) = {
-        let applying = replica.machine.applying();
-        (applying.store.revision(), applying.store.compacted())
+        let state = replica.machine.state();
+        (state.store.revision(), state.store.compacted())
     };
     let floor = revision - i64::try_from(keep).unwrap_or(i64::MAX);
     if floor > compacted.max(1) {
@@ -128,18 +131,18 @@ async fn compact<E: Env>(replica: &Replica<E>, keep: u64) -> Result<(), String> 
         replica
             .propose(command::Request::Compact(compact))
             .await
-            .map_err(in_words)?;
+            .map_err(status_message)?;
     }
     Ok(())
 }
 
-/// etcd's `--auto-compaction-mode=revision`: only the leader's proposals are taken.
-pub(super) async fn compact_now_and_then<E: Env>(replica: Replica<E>, every: Duration, keep: u64) {
+/// Compacts periodically while this node leads, like etcd's `--auto-compaction-mode=revision`.
+pub(super) async fn auto_compact<E: Env>(replica: Replica<E>, interval: Duration, keep: u64) {
     loop {
-        E::sleep(every).await;
-        if replica.leads().is_some() {
-            // Refused or lost, it comes again.
-            let _ = timeout::<E, _>(every, compact(&replica, keep)).await;
+        E::sleep(interval).await;
+        if replica.leader_term().is_some() {
+            // On failure, the next round tries again.
+            let _ = timeout::<E, _>(interval, compact(&replica, keep)).await;
         }
     }
 }

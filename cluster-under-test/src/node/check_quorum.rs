@@ -1,9 +1,10 @@
 //! Silences a leader that has lost its quorum.
 //!
-//! A follower that receives heartbeats rejects every candidate. A leader that reaches only that follower would therefore block a connected
-//! quorum for as long as the partition lasts (openraft issue 2080). openraft's `quorum_loss_probe_interval` alternates between silence and
-//! heartbeats, which delays recovery by up to a whole period. Instead, the leader stays silent and probes with requests that do not renew
-//! a follower's lease. It resumes as soon as a quorum responds.
+//! A follower that receives heartbeats rejects every candidate. A leader that reaches only that
+//! follower would therefore block a connected quorum for as long as the partition lasts (openraft
+//! issue 2080). openraft's `quorum_loss_probe_interval` alternates between silence and heartbeats,
+//! which delays recovery by up to a whole period. Instead, the leader stays silent and probes with
+//! requests that do not renew a follower's lease. It resumes as soon as a quorum responds.
 
 use crate::{Bug, service::Replica};
 use futures_util::FutureExt;
@@ -12,7 +13,7 @@ use squall_env::{Env, LocalInstant};
 /// Decides whether the leader of one group, in one term, may send heartbeats.
 pub(super) struct CheckQuorum<E: Env> {
     term: u64,
-    /// When the leader was elected, or a probe last succeeded.
+    /// The time at which the leader was elected, or a probe last succeeded.
     confirmed: LocalInstant,
     probe: Option<E::JoinHandle<bool>>,
 }
@@ -42,7 +43,7 @@ impl<E: Env> CheckQuorum<E> {
                 self.confirmed = E::now();
             }
         }
-        let limit = 2 * replica.leaderless;
+        let limit = 2 * replica.election_timeout;
         if replica.has_quorum_contact(limit)
             || E::now().since(self.confirmed) < limit
             || E::bug(Bug::MinorityLeader)

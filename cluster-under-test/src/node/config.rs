@@ -1,74 +1,78 @@
-//! How a node is set up.
+//! Node configuration, and its translation to openraft's.
 
 use super::error::StartError;
 use crate::{
     Bug,
-    service::{LEASES_CHECKED_EVERY, PROGRESS_EVERY},
+    service::{LEASES_CHECKED_EVERY, PROGRESS_INTERVAL},
 };
 use openraft::{Config, SnapshotPolicy};
 use squall_env::Env;
 use std::{collections::BTreeMap, net::SocketAddr, ops::Range, sync::Arc, time::Duration};
 
-/// How a node is set up. Every member of a cluster starts with the same `members`.
+/// The configuration of a node. All founding members must have the same `members`.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
-    /// This node: one of `members`.
+    /// This node's id, which must be a key of `members`.
     pub id: u64,
-    /// What it is called; without a name it tells its cluster nothing of itself.
+    /// The member's name. If it is empty, the node does not publish its name and client URLs.
     pub name: String,
-    /// Which cluster it belongs to. Members of another one are refused.
+    /// The cluster id. Requests from members of another cluster are rejected.
     pub cluster_id: u64,
-    /// The members and their peer URLs, joined by commas. A founding member starts with all of them; one
-    /// that joins learns the others from the log.
+    /// The peer URLs of each member, joined by commas. A founding member needs all members here. A
+    /// joining member learns the others from the log.
     pub members: BTreeMap<u64, String>,
-    /// Whether it founds the cluster with the other `members`, rather than joining one that is there.
+    /// True to bootstrap a new cluster with the other `members`, false to join an existing one.
     pub founding: bool,
-    /// Where it listens for its peers.
+    /// The address on which to listen for peers.
     pub listen_peers: SocketAddr,
-    /// Where it listens for clients; it may be the same address.
+    /// The address on which to listen for clients. It may equal `listen_peers`.
     pub listen_clients: SocketAddr,
-    /// Where clients are told to find it.
+    /// The URLs to advertise to clients.
     pub client_urls: Vec<String>,
-    /// How often a leader tells that it lives.
+    /// The interval between a leader's heartbeats.
     pub heartbeat: Duration,
-    /// A follower that heard nothing for a time drawn from here stands for election.
+    /// The lower bound of the random election timeout.
     pub election_timeout_min: Duration,
-    /// The upper end; it is the leader's lease too.
+    /// The upper bound of the random election timeout, which is also the leader's lease.
     pub election_timeout_max: Duration,
-    /// Whether election timeouts count from the last heartbeat, as etcd's do. Else they begin when the leader's lease ends, as openraft's do.
+    /// If true, the election timeout starts at the last heartbeat, as in etcd. If false, it starts
+    /// when the leader's lease expires, as in openraft.
     pub from_last_heartbeat: bool,
-    /// Ask whether an election could be won before disturbing the cluster with one (Raft thesis 9.6).
+    /// If true, a node checks that it could win an election before starting one (Raft thesis 9.6).
     pub pre_vote: bool,
-    /// A snapshot is taken each time that this many entries were applied.
+    /// The number of applied entries between snapshots.
     pub snapshot_every: u64,
-    /// How many entries are kept behind a snapshot, for followers that lag a little.
+    /// The number of entries to retain before a snapshot, for followers that lag slightly.
     pub keep_entries: u64,
-    /// How long a client's request may take inside the node.
+    /// The maximum time that the node spends on a client request.
     pub request_timeout: Duration,
-    /// How long a request waits for an election to end. etcd's do as long as they may take at all.
+    /// The maximum time that a request waits for a leader to be elected. In etcd this equals the
+    /// request timeout.
     pub looks_for_leader: Duration,
-    /// A log segment is closed when it has this many bytes.
+    /// The size of a log segment file, in bytes.
     pub segment_bytes: u64,
-    /// A watch that was told nothing for this long is told how far it is, if its client wishes.
+    /// The interval between progress notifications for idle watches that request them.
     pub watch_progress_every: Duration,
-    /// How often a leader looks for leases that are over: half a second, or a part of it.
+    /// The interval at which a leader checks for expired leases: 500 ms or a fraction of that.
     pub lease_check: Duration,
-    /// Old revisions are compacted away: how often, and how many are kept. `None`: never by itself.
+    /// The interval of automatic compaction and the number of revisions to keep. `None` disables
+    /// it.
     pub auto_compaction: Option<(Duration, u64)>,
-    /// Over how many Raft groups the data is spread. 1: one group has everything. From 2 on there is one more, group 0, which knows what
-    /// the others have.
+    /// The number of Raft groups that store keys. With more than one, an additional group 0 stores
+    /// the leases and the owner of each shard.
     pub shards: u64,
-    /// How many sessions of clients are kept; those that were used longest ago are closed first.
+    /// The maximum number of client sessions. The least recently used session is evicted first.
     pub sessions_max: u64,
 }
 
 impl NodeConfig {
-    /// How many Raft groups a node has.
+    /// Returns the number of Raft groups on each node.
     pub(super) fn groups(&self) -> u64 {
         if self.shards > 1 { self.shards + 1 } else { 1 }
     }
 
-    /// etcd's defaults, for founding member `id` of these, each of which listens on one address.
+    /// Returns etcd's defaults for founding member `id`. Each member serves peers and clients on
+    /// one address.
     pub fn new(id: u64, members: BTreeMap<u64, SocketAddr>) -> Self {
         let listen = members
             .get(&id)
@@ -96,7 +100,7 @@ impl NodeConfig {
             request_timeout: Duration::from_secs(5),
             looks_for_leader: Duration::from_secs(5),
             segment_bytes: 16 << 20,
-            watch_progress_every: PROGRESS_EVERY,
+            watch_progress_every: PROGRESS_INTERVAL,
             lease_check: LEASES_CHECKED_EVERY,
             auto_compaction: None,
             shards: 1,
@@ -104,25 +108,22 @@ impl NodeConfig {
         }
     }
 
-    /// How long it hears nothing before it stands for election, where that counts from the last heartbeat.
-    fn waits(&self) -> Waits {
-        // Who joined does not know the others' places.
+    /// Returns this node's election window, for use with `from_last_heartbeat`.
+    fn election_window(&self) -> ElectionWindow {
+        // A joining member does not know its position among the members.
         match self
             .members
             .keys()
             .position(|id| *id == self.id)
             .filter(|_| self.founding)
         {
-            Some(place) => Waits::in_turn(place, self.members.len()),
-            None => Waits {
-                least: 1.0,
-                most: 1.4,
-            },
+            Some(position) => ElectionWindow::staggered(position, self.members.len()),
+            None => ElectionWindow { min: 1.0, max: 1.4 },
         }
     }
 
-    /// How often it beats for the groups that it leads.
-    pub(super) fn beats_every<E: Env>(&self) -> Duration {
+    /// Returns the interval between heartbeats for the groups that this node leads.
+    pub(super) fn heartbeat_interval<E: Env>(&self) -> Duration {
         if E::bug(Bug::OpenraftClocks) {
             Duration::from_millis(Config::default().heartbeat_interval)
         } else {
@@ -130,36 +131,39 @@ impl NodeConfig {
         }
     }
 
-    /// What of it openraft is told.
-    pub(super) fn raft<E: Env>(&self) -> Result<Arc<Config>, StartError> {
+    /// Builds and validates the openraft configuration.
+    pub(super) fn raft_config<E: Env>(&self) -> Result<Arc<Config>, StartError> {
         let ms = |d: Duration| d.as_millis() as u64;
-        let theirs = Config::default();
-        let draw = match self.from_last_heartbeat {
-            true => self.waits().draw(self.election_timeout_min),
+        let defaults = Config::default();
+        let range = match self.from_last_heartbeat {
+            true => self
+                .election_window()
+                .openraft_range(self.election_timeout_min),
             false => self.election_timeout_min..self.election_timeout_max,
         };
         let config = Config {
             cluster_name: "squall".to_string(),
             heartbeat_interval: ms(self.heartbeat),
-            election_timeout_min: ms(draw.start),
-            // Of short timeouts, a turn is shorter than a millisecond.
-            election_timeout_max: ms(draw.end).max(ms(draw.start) + 1),
+            election_timeout_min: ms(range.start),
+            // With short timeouts, the window can be narrower than a millisecond.
+            election_timeout_max: ms(range.end).max(ms(range.start) + 1),
             enable_pre_vote: Some(self.pre_vote),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_every),
             max_in_snapshot_log_to_keep: self.keep_entries,
             install_snapshot_timeout: 4 * ms(self.election_timeout_max),
-            // A restarted leader would lead again in its old term, and after a power loss hand out the
-            // same (term, index) with other contents.
+            // Otherwise a restarted leader would resume in its old term, and after a power loss
+            // could reuse a (term, index) for a different entry.
             enable_leader_restore: Some(E::bug(Bug::LeaderRestore)),
-            // Replicate while the leader's own sync runs; it counts itself only once that is done.
+            // Replicate while the leader's own sync runs. The leader counts toward the quorum only
+            // after that sync.
             broadcast_submitted_on_append: Some(true),
-            // The node beats for all its groups (`pulse`).
+            // The node sends the heartbeats of all its groups itself (`heartbeat.rs`).
             enable_heartbeat: false,
             backoff: "50ms 100ms 200ms 300ms".to_string(),
             allow_log_reversion: Some(E::bug(Bug::OpenraftLogReversion)),
-            ..theirs.clone()
+            ..defaults.clone()
         };
-        let config = as_openraft_has_it::<E>(config, theirs);
+        let config = apply_openraft_defaults::<E>(config, defaults);
         Ok(Arc::new(
             config
                 .validate()
@@ -168,60 +172,65 @@ impl NodeConfig {
     }
 }
 
-/// Some of it as openraft has it by default, where a run is to show what that does.
-fn as_openraft_has_it<E: Env>(mut ours: Config, theirs: Config) -> Config {
+/// Restores the openraft defaults that the enabled `openraft-*` switches select.
+fn apply_openraft_defaults<E: Env>(mut config: Config, defaults: Config) -> Config {
     if E::bug(Bug::OpenraftPreVote) {
-        ours.enable_pre_vote = theirs.enable_pre_vote;
+        config.enable_pre_vote = defaults.enable_pre_vote;
     }
     if E::bug(Bug::OpenraftBackoff) {
-        ours.backoff = theirs.backoff;
+        config.backoff = defaults.backoff;
     }
     if E::bug(Bug::OpenraftBroadcast) {
-        ours.broadcast_submitted_on_append = theirs.broadcast_submitted_on_append;
+        config.broadcast_submitted_on_append = defaults.broadcast_submitted_on_append;
     }
     if E::bug(Bug::OpenraftClocks) {
-        ours.heartbeat_interval = theirs.heartbeat_interval;
-        (ours.election_timeout_min, ours.election_timeout_max) =
-            (theirs.election_timeout_min, theirs.election_timeout_max);
+        config.heartbeat_interval = defaults.heartbeat_interval;
+        (config.election_timeout_min, config.election_timeout_max) =
+            (defaults.election_timeout_min, defaults.election_timeout_max);
     }
     if E::bug(Bug::OpenraftSnapshotTimeout) {
-        ours.install_snapshot_timeout = theirs.install_snapshot_timeout;
+        config.install_snapshot_timeout = defaults.install_snapshot_timeout;
     }
     if E::bug(Bug::OpenraftSnapshots) {
-        (ours.snapshot_policy, ours.max_in_snapshot_log_to_keep) =
-            (theirs.snapshot_policy, theirs.max_in_snapshot_log_to_keep);
+        (config.snapshot_policy, config.max_in_snapshot_log_to_keep) = (
+            defaults.snapshot_policy,
+            defaults.max_in_snapshot_log_to_keep,
+        );
     }
-    ours
+    config
 }
 
-/// How long a follower waits for a sign of its leader, in shortest election timeouts.
+/// The range of times after the last heartbeat in which a follower starts an election, as multiples
+/// of the minimum election timeout.
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct Waits {
-    least: f64,
-    most: f64,
+struct ElectionWindow {
+    min: f64,
+    max: f64,
 }
 
-impl Waits {
-    /// Founding members have a turn each, with a pause behind it in which the others hear of the election: two that stand at the same time
-    /// may both lose.
-    fn in_turn(place: usize, members: usize) -> Waits {
-        let turn = 0.3 / members.max(4) as f64;
-        let least = 1.0 + turn * place as f64;
-        Waits {
-            least,
-            most: least + turn / 3.0,
+impl ElectionWindow {
+    /// Returns a separate window for each founding member, because simultaneous candidates may
+    /// split the vote. The gap after each window gives the others time to learn of an election.
+    fn staggered(position: usize, members: usize) -> ElectionWindow {
+        let spacing = 0.3 / members.max(4) as f64;
+        let min = 1.0 + spacing * position as f64;
+        ElectionWindow {
+            min,
+            max: min + spacing / 3.0,
         }
     }
 
-    /// openraft waits for a lease, which is as long as the longest draw, and then for a draw: the range of draws with which both together
-    /// take as long as this.
-    fn draw(self, timeout: Duration) -> Range<Duration> {
-        let longest = self.most / 2.0;
-        timeout.mul_f64(self.least - longest)..timeout.mul_f64(longest)
+    /// Returns the election timeout range that makes openraft campaign within this window.
+    ///
+    /// openraft first waits for the leader's lease, which equals the end of the range, and then for
+    /// a random time from the range.
+    fn openraft_range(self, timeout: Duration) -> Range<Duration> {
+        let longest = self.max / 2.0;
+        timeout.mul_f64(self.min - longest)..timeout.mul_f64(longest)
     }
 }
 
-/// The one cluster there is, until clusters have names.
+/// The default cluster id.
 const CLUSTER_ID: u64 = 0x5117_a11d_c0de_0001;
 
 #[cfg(test)]
@@ -230,27 +239,27 @@ mod tests {
     use squall_env::real::TokioEnv;
 
     #[test]
-    fn members_stand_for_election_one_after_the_other_and_none_before_the_timeout() {
+    fn election_windows_are_disjoint_and_start_after_the_timeout() {
         let timeout = Duration::from_secs(1);
         for members in 1..=9 {
             let mut before = 0.999;
-            for place in 0..members {
-                let draw = Waits::in_turn(place, members).draw(timeout);
-                let (least, most) = (
-                    (draw.start + draw.end).as_secs_f64(),
-                    (2 * draw.end).as_secs_f64(),
+            for position in 0..members {
+                let range = ElectionWindow::staggered(position, members).openraft_range(timeout);
+                let (min, max) = (
+                    (range.start + range.end).as_secs_f64(),
+                    (2 * range.end).as_secs_f64(),
                 );
                 assert!(
-                    draw.start < draw.end && least > before && most <= 1.4,
-                    "{place} of {members}: {draw:?}"
+                    range.start < range.end && min > before && max <= 1.4,
+                    "{position} of {members}: {range:?}"
                 );
-                before = most + 0.015;
+                before = max + 0.015;
             }
         }
     }
 
     #[test]
-    fn the_shortest_timeouts_that_the_flags_allow_are_none_that_openraft_refuses() {
+    fn openraft_accepts_the_shortest_allowed_timeouts() {
         let members: BTreeMap<u64, SocketAddr> = (1..=9)
             .map(|id| (id, SocketAddr::from(([127, 0, 0, 1], id as u16))))
             .collect();
@@ -265,7 +274,7 @@ mod tests {
                 ..NodeConfig::new(id, members.clone())
             };
             assert!(
-                config.raft::<TokioEnv>().is_ok(),
+                config.raft_config::<TokioEnv>().is_ok(),
                 "{heartbeat} ms, member {id}"
             );
         }

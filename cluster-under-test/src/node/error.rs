@@ -1,44 +1,46 @@
-//! Why a node does not start.
+//! The errors that prevent a node from starting or continuing.
 
 use crate::{identity, wal::WalError};
 use std::{io, net::SocketAddr};
 
-/// Why a node does not start, or does not go on.
+/// The reason that a node fails to start or has to exit.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The configuration makes no sense.
+    /// The configuration is invalid.
     #[error("bad configuration: {0}")]
     Config(String),
-    /// The address is taken, or is not ours.
+    /// The address is in use or does not belong to this host.
     #[error("cannot listen on {0}: {1}")]
     Listen(SocketAddr, io::Error),
-    /// The log cannot be used.
+    /// The write-ahead log cannot be opened.
     #[error(transparent)]
     Wal(#[from] WalError),
-    /// The snapshot cannot be used.
+    /// The snapshot cannot be read.
     #[error("the snapshot cannot be read: {0}")]
     Snapshot(io::Error),
-    /// The data directory is another member's.
+    /// The data directory belongs to another member, or its identity is unreadable.
     #[error(transparent)]
     Identity(#[from] identity::IdentityError),
     /// The cluster has removed this member.
     #[error(
-        "member {0:x} was removed from its cluster: it cannot come back, but a new member with an empty data directory can be added"
+        "member {0:x} was removed from its cluster: it cannot come back, but a new member with an \
+         empty data directory can be added"
     )]
     Removed(u64),
-    /// It had data, and that is gone.
+    /// The member has voted or acknowledged entries before, but its disk is now empty.
     #[error(
-        "member {0:x} votes in its cluster, or acknowledged entries, and its disk is empty: what it promised is lost. Remove it from the cluster, and add a new member in its place"
+        "member {0:x} votes in its cluster, or acknowledged entries, and its disk is empty: what \
+         it promised is lost. Remove it from the cluster, and add a new member in its place"
     )]
     Lost(u64),
-    /// Raft refuses.
+    /// Raft failed to start, or stopped.
     #[error("raft: {0}")]
     Raft(String),
 }
 
 impl StartError {
-    /// Whether it could go on if the disk had room.
-    pub(super) fn is_for_want_of_space(&self) -> bool {
+    /// Returns whether the error was caused by a full disk.
+    pub(super) fn is_storage_full(&self) -> bool {
         match self {
             StartError::Wal(WalError::Io(e))
             | StartError::Snapshot(e)

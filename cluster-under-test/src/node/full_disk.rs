@@ -8,14 +8,14 @@ use futures_util::future::join_all;
 use squall_env::Env;
 use std::time::Duration;
 
-/// How often a leader with a full disk looks for a successor.
+/// The interval at which a leader with a full disk looks for a successor.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Runs until Raft stops. `timeout` limits each transfer.
 pub(super) async fn transfer_when_full<E: Env>(replica: Replica<E>, timeout: Duration) {
-    while replica.runs() && !E::bug(Bug::FullLeaderStays) {
+    while replica.is_running() && !E::bug(Bug::FullLeaderStays) {
         replica.space.until_full().await;
-        if replica.leads().is_some()
+        if replica.leader_term().is_some()
             && let Some(successor) = successor(&replica).await
         {
             // A transfer that fails is retried.
@@ -25,16 +25,17 @@ pub(super) async fn transfer_when_full<E: Env>(replica: Replica<E>, timeout: Dur
     }
 }
 
-/// Returns an up-to-date voter with space, provided that a majority has space. Otherwise no leader could commit anything.
+/// Returns an up-to-date voter with space, provided that a majority has space. Otherwise no leader
+/// could commit anything.
 async fn successor<E: Env>(replica: &Replica<E>) -> Option<u64> {
     let voters: Vec<u64> = replica
         .machine
-        .applying()
+        .state()
         .membership
         .membership()
         .voter_ids()
         .collect();
-    let members = Members::alone(replica.clone());
+    let members = Members::of_group(replica.clone());
     let candidates: Vec<u64> = voters
         .iter()
         .copied()

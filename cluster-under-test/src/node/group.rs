@@ -1,15 +1,17 @@
-//! One Raft group of a node: its log, its state machine, Raft over both, and the replica that services ask.
+//! Starts one Raft group of a node: its log, state machine, Raft instance and [`Replica`].
 
 use super::{
     config::NodeConfig,
     error::StartError,
-    start::{LOOK_FOR_SPACE, open},
+    start::{SPACE_RETRY_INTERVAL, open},
 };
 use crate::{
     member::PeerUrls,
     observe::Observer,
-    raft::{Heard, LogReader, Peers, Raft, RaftService, Told, Wires},
-    service::{Channels, Parts, Replica},
+    raft::{
+        AnnouncedCommit, Connections, LeaderContact, LogReader, NetworkFactory, Raft, RaftService,
+    },
+    service::{Channels, Replica, ReplicaInner},
 };
 use openraft::errors::{InitializeError, RaftError};
 use openraft_rt::WatchReceiver as _;
@@ -20,16 +22,16 @@ use std::{
     time::Duration,
 };
 
-/// What the groups of a node share.
-pub(super) struct Shared<E: Env> {
+/// The resources that all Raft groups of a node share.
+pub(super) struct NodeResources<E: Env> {
     pub(super) net: E::Net,
     pub(super) disk: E::Disk,
     pub(super) observer: Arc<dyn Observer>,
-    wires: Arc<Wires<E>>,
+    connections: Arc<Connections<E>>,
     channels: Channels<E>,
 }
 
-impl<E: Env> Shared<E> {
+impl<E: Env> NodeResources<E> {
     pub(super) fn new(
         config: &NodeConfig,
         net: E::Net,
@@ -37,8 +39,13 @@ impl<E: Env> Shared<E> {
         observer: Arc<dyn Observer>,
     ) -> Self {
         let round_trip = crate::member::round_trip_timeout(config.election_timeout_min);
-        Shared {
-            wires: Wires::new(net.clone(), config.cluster_id, config.groups(), round_trip),
+        NodeResources {
+            connections: Connections::new(
+                net.clone(),
+                config.cluster_id,
+                config.groups(),
+                round_trip,
+            ),
             net,
             disk,
             observer,
@@ -47,48 +54,48 @@ impl<E: Env> Shared<E> {
     }
 }
 
-/// A group as it runs on this node.
+/// A Raft group running on this node.
 pub(super) struct Group<E: Env> {
     pub(super) replica: Replica<E>,
     pub(super) log: LogReader<E>,
 }
 
 impl<E: Env> Group<E> {
-    /// Opens what the disk holds of it, and founds the group where there is nothing and this is a founding member.
+    /// Recovers the group from disk. A founding member with no saved state initializes the group.
     pub(super) async fn start(
         config: &NodeConfig,
         group: u64,
-        shared: &Shared<E>,
+        resources: &NodeResources<E>,
     ) -> Result<Group<E>, StartError> {
         let (disk, observer) = match group {
-            0 => (shared.disk.clone(), shared.observer.clone()),
+            0 => (resources.disk.clone(), resources.observer.clone()),
             group => (
-                shared.disk.within(&format!("group-{group}")),
-                shared.observer.of_group(group),
+                resources.disk.within(&format!("group-{group}")),
+                resources.observer.of_group(group),
             ),
         };
-        // A full disk may have room later.
+        // If the disk is full, wait for space.
         let (mut log, machine) = loop {
             match open::<E>(config, &disk, &observer).await {
-                Err(e) if e.is_for_want_of_space() => E::sleep(LOOK_FOR_SPACE).await,
+                Err(e) if e.is_storage_full() => E::sleep(SPACE_RETRY_INTERVAL).await,
                 other => break other?,
             }
         };
         let space = log.space();
-        log.follow(machine.clone());
+        log.set_state_machine(machine.clone());
         let (pristine, reader) = (log.is_pristine(), log.reader());
-        let patience = config.election_timeout_max.max(Duration::from_millis(500));
-        let told = Told::default();
-        let network = Peers::<E> {
-            wires: shared.wires.clone(),
+        let append_timeout = config.election_timeout_max.max(Duration::from_millis(500));
+        let announced_commit = AnnouncedCommit::default();
+        let network = NetworkFactory::<E> {
+            connections: resources.connections.clone(),
             group,
-            patience,
-            told_within: config.heartbeat,
-            told: told.clone(),
+            append_timeout,
+            commit_delay: config.heartbeat,
+            announced_commit: announced_commit.clone(),
         };
         let raft = Raft::<E>::new(
             config.id,
-            config.raft::<E>()?,
+            config.raft_config::<E>()?,
             network,
             log,
             machine.clone(),
@@ -102,12 +109,13 @@ impl<E: Env> Group<E> {
                 .map(|(id, urls)| (*id, PeerUrls::new(urls)))
                 .collect();
             match raft.initialize(members).await {
-                // A peer was quicker, and its leader has reached us already.
+                // `NotAllowed` means that another founding member's election reached this node
+                // first.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
                 Err(e) => return Err(StartError::Raft(e.to_string())),
             }
         }
-        let replica = Replica::<E>::new(Parts {
+        let replica = Replica::<E>::new(ReplicaInner {
             group,
             id: config.id,
             cluster_id: config.cluster_id,
@@ -116,16 +124,16 @@ impl<E: Env> Group<E> {
             machine,
             space,
             log: reader.clone(),
-            wires: shared.wires.clone(),
-            silent: Mutex::default(),
-            told,
-            net: shared.net.clone(),
-            patience: config.request_timeout,
-            leaderless: config.election_timeout_min,
-            looks_for_leader: config.looks_for_leader,
-            heard: Heard::default(),
-            channels: shared.channels.clone(),
-            asking: Mutex::default(),
+            connections: resources.connections.clone(),
+            unresponsive: Mutex::default(),
+            announced_commit,
+            net: resources.net.clone(),
+            request_timeout: config.request_timeout,
+            election_timeout: config.election_timeout_min,
+            leader_wait: config.looks_for_leader,
+            leader_contact: LeaderContact::default(),
+            channels: resources.channels.clone(),
+            forwarders: Mutex::default(),
         });
         Ok(Group {
             replica,
@@ -133,7 +141,7 @@ impl<E: Env> Group<E> {
         })
     }
 
-    /// What its members ask of its Raft.
+    /// Returns the gRPC service that handles this group's Raft RPCs.
     pub(super) fn raft_service(&self) -> RaftService<E> {
         let replica = &self.replica;
         RaftService::new(
@@ -141,12 +149,14 @@ impl<E: Env> Group<E> {
             replica.log.clone(),
             replica.space.clone(),
             replica.machine.clone(),
-            replica.heard.clone(),
+            replica.leader_contact.clone(),
         )
     }
 
-    /// Ends when Raft does. It watches the server's metrics, which change seldom and close when the core
-    /// ends; those of the data change with every message.
+    /// Waits until Raft stops, and returns the reason.
+    ///
+    /// Watches the server metrics, which rarely change and close when Raft stops. The data metrics
+    /// change with every message.
     pub(super) async fn stopped(replica: Replica<E>) -> String {
         let mut server = replica.raft.server_metrics();
         while server.changed().await.is_ok() {}

@@ -1,4 +1,4 @@
-//! One node: its log, its state machine, Raft, its services, on one address.
+//! Starts and stops a node: its Raft groups, gRPC services and background tasks.
 
 mod admin;
 mod check_quorum;
@@ -6,7 +6,7 @@ mod config;
 mod error;
 mod full_disk;
 mod group;
-mod pulse;
+mod heartbeat;
 mod removal;
 mod routes;
 mod start;
@@ -16,41 +16,43 @@ pub use config::NodeConfig;
 pub use error::StartError;
 
 use crate::{
-    member::{ByGroup, of_cluster, peer_addr, url_addr},
+    member::{ByGroup, cluster_guard, peer_addr, url_addr},
     mvcc::Store,
     observe::Observer,
     pb::{peer::peer_server, raft::raft_server},
     raft::StateMachine,
     service::{AdminService, Lessor, Members, PeerService, Replica, Shards, move_leader},
 };
-use admin::compact_now_and_then;
+use admin::auto_compact;
 use full_disk::transfer_when_full;
 use futures_util::future::{join_all, select_all};
-use group::{Group, Shared};
-use pulse::keep_beating;
-use removal::removed_from_all;
+use group::{Group, NodeResources};
+use heartbeat::send_heartbeats;
+use removal::wait_for_removal;
 use routes::public_routes;
 use squall_env::{Env, Listener, Net};
 use squall_rpc::{Routes, ServerOptions, Shutdown, serve};
 use start::{had_data, is_empty};
 use std::{future::Future, net::SocketAddr, sync::Arc, time::Duration};
 
-/// How long calls that are under way when the node stops may take.
-const DRAIN: Duration = Duration::from_secs(1);
+/// The time that in-flight calls get to finish when the node stops.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A running node.
 pub struct Node<E: Env> {
-    /// Of each of its Raft groups.
+    /// One replica for each Raft group, in group order.
     replicas: Vec<Replica<E>>,
     stopping: Shutdown,
-    handover: Duration,
+    transfer_timeout: Duration,
     peers: SocketAddr,
     clients: SocketAddr,
 }
 
 impl<E: Env> Node<E> {
-    /// Opens what the disk holds, listens, and joins its cluster. The second part of the result is the
-    /// node's service: it ends, with the reason, when the node cannot go on.
+    /// Recovers from disk, binds the listeners and joins the cluster.
+    ///
+    /// Also returns the future that serves requests. The caller must poll it, and it completes with
+    /// the reason if the node cannot continue.
     pub async fn start(
         config: NodeConfig,
         net: E::Net,
@@ -68,21 +70,21 @@ impl<E: Env> Node<E> {
                 .try_for_each(|url| url_addr(url).map(drop))
                 .map_err(StartError::Config)?;
         }
-        // First of all: whoever else runs here already must not be disturbed.
+        // Bind first, so that a second process fails before it touches a running node's data.
         let bind = async |addr| {
             net.listen(addr)
                 .await
                 .map_err(|e| StartError::Listen(addr, e))
         };
-        let for_peers = bind(config.listen_peers).await?;
-        let for_clients = if config.listen_clients == config.listen_peers {
+        let peer_listener = bind(config.listen_peers).await?;
+        let client_listener = if config.listen_clients == config.listen_peers {
             None
         } else {
             Some(bind(config.listen_clients).await?)
         };
-        let peers = for_peers.local_addr();
-        let clients = for_clients.as_ref().map_or(peers, Listener::local_addr);
-        // Before anything else is touched: a member that starts in another one's place would vote twice.
+        let peers = peer_listener.local_addr();
+        let clients = client_listener.as_ref().map_or(peers, Listener::local_addr);
+        // Check this before writing anything: a member that has lost its data could vote twice.
         let others = config
             .members
             .iter()
@@ -97,58 +99,58 @@ impl<E: Env> Node<E> {
             return Err(StartError::Lost(config.id));
         }
         let calls = observer.calls();
-        let shared = Shared::<E>::new(&config, net, disk, observer);
+        let resources = NodeResources::<E>::new(&config, net, disk, observer);
         let mut groups = Vec::new();
         for group in 0..config.groups() {
-            groups.push(Group::<E>::start(&config, group, &shared).await?);
+            groups.push(Group::<E>::start(&config, group, &resources).await?);
         }
         let replicas: Vec<Replica<E>> = groups.iter().map(|group| group.replica.clone()).collect();
         let (shards, replica) = (Shards::new(&replicas), replicas[0].clone());
-        let handover = 2 * config.election_timeout_max;
+        let transfer_timeout = 2 * config.election_timeout_max;
         let lessor = Lessor::new(
             shards.clone(),
             config.election_timeout_min,
             config.lease_check,
         );
-        let members = Members::alone(replica.clone());
+        let members = Members::of_group(replica.clone());
         let raft = ByGroup::new(groups.iter().map(Group::raft_service));
         let peer = ByGroup::new(replicas.iter().map(|replica| {
-            let members = Members::alone(replica.clone());
+            let members = Members::of_group(replica.clone());
             PeerService {
                 replica: replica.clone(),
                 lessor: lessor.clone(),
                 members,
             }
         }));
-        let of_groups = groups
+        let groups_and_logs = groups
             .into_iter()
             .map(|group| (group.replica, group.log))
             .collect();
         let admin = AdminService {
-            groups: of_groups,
+            groups: groups_and_logs,
             shards: shards.clone(),
         };
         let public = public_routes(
             &shards,
             &lessor,
-            handover,
+            transfer_timeout,
             config.watch_progress_every,
             config.sessions_max,
             admin,
         );
         let private = |routes: Routes| {
-            let ours = of_cluster(config.cluster_id);
-            // A part of the data that moves comes in pieces that may be longer than what clients send.
+            let guard = cluster_guard(config.cluster_id);
+            // The pieces of a moving slot can exceed the size limit for client messages.
             let peer = peer_server::methods(peer).max_decoding_message_size(usize::MAX);
             routes
-                .add_methods(raft_server::methods(raft).guarded(ours.clone()))
-                .add_methods(peer.guarded(ours))
+                .add_methods(raft_server::methods(raft).guarded(guard.clone()))
+                .add_methods(peer.guarded(guard))
         };
-        let (inside, outside) = match &for_clients {
+        let (peer_routes, client_routes) = match &client_listener {
             None => (private(public), None),
             Some(_) => (private(Routes::default()), Some(public)),
         };
-        // Peers are served to the end: this node may have to hand over.
+        // Keep serving peers during shutdown, because this node may have to transfer leadership.
         let stopping = Shutdown::default();
         let options = ServerOptions {
             stopping: stopping.clone(),
@@ -156,39 +158,40 @@ impl<E: Env> Node<E> {
             ..Default::default()
         };
         let serving = async move {
-            let inside = std::pin::pin!(serve::<E>(
-                for_peers,
-                inside,
-                if outside.is_none() {
+            let peer_routes = std::pin::pin!(serve::<E>(
+                peer_listener,
+                peer_routes,
+                if client_routes.is_none() {
                     options.clone()
                 } else {
                     ServerOptions::default()
                 }
             ));
-            match for_clients.zip(outside) {
-                None => inside.await,
-                Some((for_clients, outside)) => {
-                    let outside = std::pin::pin!(serve::<E>(for_clients, outside, options));
-                    futures_util::future::select(inside, outside)
+            match client_listener.zip(client_routes) {
+                None => peer_routes.await,
+                Some((client_listener, client_routes)) => {
+                    let client_routes =
+                        std::pin::pin!(serve::<E>(client_listener, client_routes, options));
+                    futures_util::future::select(peer_routes, client_routes)
                         .await
                         .factor_first()
                         .0
                 }
             }
         };
-        let (watching, removal) = (
+        let (raft_stopped, removal) = (
             select_all(
                 replicas
                     .iter()
                     .cloned()
                     .map(|replica| Box::pin(Group::stopped(replica))),
             ),
-            removed_from_all(replicas.clone(), handover),
+            wait_for_removal(replicas.clone(), transfer_timeout),
         );
         let service = async move {
             tokio::select! {
                 biased;
-                (why, _, _) = watching => StartError::Raft(why),
+                (reason, _, _) = raft_stopped => StartError::Raft(reason),
                 id = removal => StartError::Removed(id),
                 served = serving => match served {
                     Ok(()) => StartError::Raft("the listener ended".to_string()),
@@ -196,23 +199,26 @@ impl<E: Env> Node<E> {
                 },
             }
         };
-        drop(E::spawn(lessor.keep_watch()));
+        drop(E::spawn(lessor.run_expiry()));
         for replica in &replicas {
-            drop(E::spawn(Members::alone(replica.clone()).keep_watch()));
-            drop(E::spawn(transfer_when_full(replica.clone(), handover)));
+            drop(E::spawn(Members::of_group(replica.clone()).run_promoter()));
+            drop(E::spawn(transfer_when_full(
+                replica.clone(),
+                transfer_timeout,
+            )));
         }
         for replica in &replicas[1..] {
             drop(E::spawn(
-                Members::alone(replica.clone()).follow(replicas[0].clone()),
+                Members::of_group(replica.clone()).mirror_membership(replicas[0].clone()),
             ));
         }
         if replicas.len() > 1 {
-            drop(E::spawn(shards.clone().keep_moving()));
-            drop(E::spawn(shards.clone().keep_balanced(handover)));
+            drop(E::spawn(shards.clone().run_mover()));
+            drop(E::spawn(shards.clone().run_balancer(transfer_timeout)));
         }
-        drop(E::spawn(keep_beating(
+        drop(E::spawn(send_heartbeats(
             replicas.clone(),
-            config.beats_every::<E>(),
+            config.heartbeat_interval::<E>(),
         )));
         if !config.name.is_empty() {
             drop(E::spawn(members.publish(config.name, config.client_urls)));
@@ -220,34 +226,35 @@ impl<E: Env> Node<E> {
         let node = Node {
             replicas,
             stopping,
-            handover,
+            transfer_timeout,
             peers,
             clients,
         };
-        if let Some((every, keep)) = config.auto_compaction {
+        if let Some((interval, keep)) = config.auto_compaction {
             for replica in &node.replicas {
-                drop(E::spawn(compact_now_and_then(replica.clone(), every, keep)));
+                drop(E::spawn(auto_compact(replica.clone(), interval, keep)));
             }
         }
         Ok((node, service))
     }
 
-    /// Where it listens for its peers.
+    /// Returns the address on which the node listens for peers.
     pub fn peer_addr(&self) -> SocketAddr {
         self.peers
     }
 
-    /// Where it listens for clients.
+    /// Returns the address on which the node listens for clients.
     pub fn addr(&self) -> SocketAddr {
         self.clients
     }
 
-    /// Answers what the node has applied in each of its Raft groups, and a hash over the whole store of each. It outlives the node.
+    /// Returns a function that reports each Raft group's applied index and a hash of its store. The
+    /// function stays valid after the node stops.
     pub fn state_reader(&self) -> impl Fn() -> Vec<(u64, u64)> + Send + 'static {
         self.store_reader(|applied, store| (applied, store.full_hash()))
     }
 
-    /// Reads something of the store of each Raft group, whenever it is asked: `read` is given the last applied index, too.
+    /// Returns a function that calls `read` with each Raft group's applied index and store.
     pub fn store_reader<T: 'static>(
         &self,
         read: fn(u64, &Store) -> T,
@@ -259,37 +266,39 @@ impl<E: Env> Node<E> {
             .collect();
         move || {
             let of = |machine: &StateMachine<E>| {
-                let applying = machine.applying();
+                let state = machine.state();
                 read(
-                    applying.last_applied.as_ref().map_or(0, |id| id.index),
-                    &applying.store,
+                    state.last_applied.as_ref().map_or(0, |id| id.index),
+                    &state.store,
                 )
             };
             machines.iter().map(of).collect()
         }
     }
 
-    /// What an administrator may ask of this node. It outlives the node.
+    /// Returns a handle for administrative operations. The handle may outlive the node.
     pub fn admin(&self) -> Admin<E> {
-        let members = Members::of(&Shards::new(&self.replicas));
+        let members = Members::of_node(&Shards::new(&self.replicas));
         Admin {
             members,
             shards: Shards::new(&self.replicas),
-            handover: self.handover,
+            transfer_timeout: self.transfer_timeout,
         }
     }
 
-    /// Stops: a leader hands over first, if another voter takes it; then clients are told to go elsewhere, and
-    /// what they wait for is answered. What was acknowledged is on the disk already.
+    /// Stops the node gracefully.
+    ///
+    /// A leader first tries to transfer leadership. The node then stops accepting client calls and
+    /// drains those in flight. Acknowledged writes are already on disk.
     pub async fn stop(self) {
         let hand_over = self.replicas.iter().map(async |replica| {
-            if let Some(other) = Members::alone(replica.clone()).successor() {
-                // Refused, or too late: the others elect one by themselves.
-                let _ = move_leader(replica, other, self.handover).await;
+            if let Some(other) = Members::of_group(replica.clone()).successor() {
+                // If the transfer fails, the other members hold an election.
+                let _ = move_leader(replica, other, self.transfer_timeout).await;
             }
         });
         join_all(hand_over).await;
-        self.stopping.stop::<E>(DRAIN).await;
+        self.stopping.stop::<E>(DRAIN_TIMEOUT).await;
         for replica in &self.replicas {
             let _ = replica.raft.shutdown().await;
         }

@@ -1,8 +1,8 @@
-//! How a member learns that the cluster has removed it.
+//! Detects that the cluster has removed this member.
 
 use crate::{
     Bug,
-    member::request,
+    member::with_deadline,
     pb::peer::{MembersRequest, peer_client::PeerClient},
     service::{Members, Replica, move_leader},
 };
@@ -10,55 +10,61 @@ use futures_util::future::join_all;
 use squall_env::Env;
 use std::{net::SocketAddr, time::Duration};
 
-/// As etcd: a member that was removed goes on for so long, and answers what it was asked: its own removal, for one.
-const GOES_ON: Duration = Duration::from_secs(1);
+/// The time for which a removed member keeps running, as in etcd. This lets it complete pending
+/// requests, including its own removal.
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
-/// Ends once every Raft group has removed this node, of which it was a member. They follow the first one, by the word of whoever leads them:
-/// until that was somebody else, it serves them.
-pub(super) async fn removed_from_all<E: Env>(replicas: Vec<Replica<E>>, handover: Duration) -> u64 {
+/// Waits until every Raft group has removed this node, and returns the node's id.
+///
+/// Group 0 removes it first, and the leaders of the other groups then do the same. Meanwhile this
+/// node keeps serving those groups, and tries to transfer away any leadership.
+pub(super) async fn wait_for_removal<E: Env>(
+    replicas: Vec<Replica<E>>,
+    transfer_timeout: Duration,
+) -> u64 {
     if E::bug(Bug::RemovedCampaigns) {
         std::future::pending::<()>().await;
     }
-    let id = removed(replicas[0].clone()).await;
+    let id = wait_for_group_removal(replicas[0].clone()).await;
     join_all(replicas[1..].iter().map(async |replica| {
-        let hands_over = async {
+        let transfer = async {
             loop {
-                if let Some(other) = Members::alone(replica.clone()).successor() {
-                    // Refused, or too late: it is tried again.
-                    let _ = move_leader(replica, other, handover).await;
+                if let Some(other) = Members::of_group(replica.clone()).successor() {
+                    // On failure, the next round tries again.
+                    let _ = move_leader(replica, other, transfer_timeout).await;
                 }
-                E::sleep(GOES_ON).await;
+                E::sleep(GRACE_PERIOD).await;
             }
         };
         tokio::select! {
             biased;
-            _ = removed(replica.clone()) => {}
-            () = hands_over => {}
+            _ = wait_for_group_removal(replica.clone()) => {}
+            () = transfer => {}
         }
     }))
     .await;
     id
 }
 
-/// Ends a little after one of them has.
-async fn removed<E: Env>(replica: Replica<E>) -> u64 {
+/// Waits until one group has removed this node, and then for the grace period.
+async fn wait_for_group_removal<E: Env>(replica: Replica<E>) -> u64 {
     tokio::select! {
         biased;
-        () = has_applied_it(&replica) => {}
-        () = is_told_by_others(&replica) => {}
+        () = removal_applied(&replica) => {}
+        () = removal_reported_by_peers(&replica) => {}
     }
-    E::sleep(GOES_ON).await;
+    E::sleep(GRACE_PERIOD).await;
     replica.id
 }
 
-/// The leader saw its own removal through, and some followers hear of theirs.
-async fn has_applied_it<E: Env>(replica: &Replica<E>) {
-    let mut progress = replica.machine.changes_of_members();
+/// Waits until this node applies its own removal. Only the leader and some followers get that far.
+async fn removal_applied<E: Env>(replica: &Replica<E>) {
+    let mut progress = replica.machine.membership_changes();
     let mut was_member = false;
     loop {
         let is_member = replica
             .machine
-            .applying()
+            .state()
             .membership
             .membership()
             .get_node(&replica.id)
@@ -73,22 +79,31 @@ async fn has_applied_it<E: Env>(replica: &Replica<E>) {
     }
 }
 
-/// A leader stops talking to whom it removes, so most do not hear of it; nor does who was down. A member without a leader asks the others
-/// for the members. They confirm them with their leader, after this one was a member: where it is not among them, it was removed.
-async fn is_told_by_others<E: Env>(replica: &Replica<E>) {
+/// Waits until a peer reports a membership without this node.
+///
+/// A leader stops replicating to a member that it removes, so that member often never receives the
+/// entry, especially if it was down. A member without a leader therefore polls its peers. They
+/// confirm the membership with a quorum, so absence from it proves the removal.
+async fn removal_reported_by_peers<E: Env>(replica: &Replica<E>) {
     loop {
-        E::sleep(replica.leaderless).await;
-        if replica.served_leader().is_some() {
+        E::sleep(replica.election_timeout).await;
+        if replica.reported_leader().is_some() {
             continue;
         }
-        for addr in others(replica) {
-            let asked = request(MembersRequest { confirmed: true }, 2 * replica.leaderless);
-            if let Ok(reply) = PeerClient::new(replica.channel(addr)).members(asked).await {
+        for addr in peer_addrs(replica) {
+            let members_request = with_deadline(
+                MembersRequest { confirmed: true },
+                2 * replica.election_timeout,
+            );
+            if let Ok(reply) = PeerClient::new(replica.channel(addr))
+                .members(members_request)
+                .await
+            {
                 if reply
                     .get_ref()
                     .members
                     .iter()
-                    .all(|known| known.id != replica.id)
+                    .all(|member| member.id != replica.id)
                 {
                     return;
                 }
@@ -98,10 +113,10 @@ async fn is_told_by_others<E: Env>(replica: &Replica<E>) {
     }
 }
 
-/// Where the other members are dialled. None, while this one is no member yet.
-fn others<E: Env>(replica: &Replica<E>) -> Vec<SocketAddr> {
-    let applying = replica.machine.applying();
-    let membership = applying.membership.membership();
+/// Returns the addresses of the other members, or nothing if this node is not a member yet.
+fn peer_addrs<E: Env>(replica: &Replica<E>) -> Vec<SocketAddr> {
+    let state = replica.machine.state();
+    let membership = state.membership.membership();
     let others = membership
         .nodes()
         .filter(|(id, _)| **id != replica.id && membership.get_node(&replica.id).is_some());

@@ -1,4 +1,4 @@
-//! The services that clients find, and how requests are routed to them.
+//! The routing table of the client-facing gRPC services.
 
 use crate::{
     pb::{
@@ -14,70 +14,70 @@ use crate::{
     },
     service::{
         AdminService, ElectionService, Greeter, HealthService, KvService, LeaseService, Lessor,
-        Lines, LockService, MaintenanceService, Members, NoAuth, SessionService, Shards,
-        WatchService, refuse_without_leader,
+        LockService, MaintenanceService, Members, NoAuth, SessionService, Shards, WaitQueues,
+        WatchService, require_leader_guard,
     },
 };
 use squall_env::Env;
 use squall_rpc::Routes;
 use std::{sync::Arc, time::Duration};
 
-/// The longest message that a client may send: etcd's limit on a request, and room for what is around it.
+/// The maximum size of a client message: etcd's request limit plus overhead.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
 
-/// The services that clients find.
+/// Builds the routes of all client-facing services.
 pub(super) fn public_routes<E: Env>(
     shards: &Shards<E>,
     lessor: &Lessor<E>,
-    handover: Duration,
-    progress_every: Duration,
+    transfer_timeout: Duration,
+    progress_interval: Duration,
     sessions_max: u64,
     admin: AdminService<E>,
 ) -> Routes {
     let replica = shards.first();
-    let lines = Lines {
+    let queues = WaitQueues {
         lessor: lessor.clone(),
     };
     let watch = WatchService {
         shards: shards.clone(),
         open: Arc::default(),
-        progress_every,
+        progress_interval,
     };
-    let led = || refuse_without_leader(replica);
+    let leader_guard = || require_leader_guard(replica);
     let kv = kv_server::methods(KvService {
         shards: shards.clone(),
     })
     .max_decoding_message_size(MESSAGE_BYTES_MAX);
     Routes::default()
-        .add_methods(kv.guarded(led()))
-        .add_methods(watch_server::methods(watch).guarded(led()))
+        .add_methods(kv.guarded(leader_guard()))
+        .add_methods(watch_server::methods(watch).guarded(leader_guard()))
         .add_methods(
             lease_server::methods(LeaseService {
                 lessor: lessor.clone(),
             })
-            .guarded(led()),
+            .guarded(leader_guard()),
         )
-        .add_methods(cluster_server::methods(Members::of(shards)).guarded(led()))
+        .add_methods(cluster_server::methods(Members::of_node(shards)).guarded(leader_guard()))
         .add_methods(
             maintenance_server::methods(MaintenanceService {
                 shards: shards.clone(),
-                handover,
+                transfer_timeout,
             })
-            .guarded(led()),
+            .guarded(leader_guard()),
         )
         .add_methods(
             election_server::methods(ElectionService {
-                lines: lines.clone(),
+                queues: queues.clone(),
             })
-            .guarded(led()),
+            .guarded(leader_guard()),
         )
-        .add_methods(lock_server::methods(LockService { lines }).guarded(led()))
+        .add_methods(lock_server::methods(LockService { queues }).guarded(leader_guard()))
         .add_methods(
             session_server::methods(SessionService {
                 shards: shards.clone(),
-                most: sessions_max,
+                max_sessions: sessions_max,
             })
-            .guarded(led()),
+            .guarded(leader_guard()),
         )
         .add_methods(auth_server::methods(NoAuth))
         .add_methods(health_server::methods(HealthService {

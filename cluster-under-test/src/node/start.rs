@@ -1,4 +1,4 @@
-//! What is found before a node is one: on its disk, and at its peers.
+//! Startup steps: recovering from disk, and checking with peers that no data was lost.
 
 use super::{config::NodeConfig, error::StartError};
 use crate::{
@@ -14,13 +14,13 @@ use squall_env::Env;
 use squall_rpc::Channel;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-/// The pause before space is looked for again.
-pub(super) const LOOK_FOR_SPACE: Duration = Duration::from_millis(500);
+/// The delay before retrying startup when the disk is full.
+pub(super) const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The pause before a peer is polled for the membership again.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What the disk holds, if it is this member's.
+/// Checks that the disk belongs to this member, and opens the log and the state machine.
 pub(super) async fn open<E: Env>(
     config: &NodeConfig,
     disk: &E::Disk,
@@ -39,21 +39,23 @@ pub(super) async fn open<E: Env>(
         snapshot,
     )
     .await?;
-    machine.tell_restored();
+    machine.report_restored();
     Ok((log, machine))
 }
 
-/// Whether nothing was ever made durable here.
+/// Returns whether the disk has neither an identity nor a log.
 pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError> {
-    let known = identity::read::<E>(disk)
+    let stored = identity::read::<E>(disk)
         .await
         .map_err(identity::IdentityError::Io)?;
-    Ok(known.is_none() && Wal::<E>::is_new(disk).await.map_err(WalError::Io)?)
+    Ok(stored.is_none() && Wal::<E>::is_new(disk).await.map_err(WalError::Io)?)
 }
 
-/// Returns whether this member is a voter, or has acknowledged anything to the leader. Waits until a leader that a quorum confirms responds.
+/// Returns whether this member is a voter, or has acknowledged anything to the leader. Waits for a
+/// response from a leader that a quorum confirms.
 ///
-/// The peers are polled concurrently, because some may be down or still starting. `others` must not be empty.
+/// The peers are polled concurrently, because some may be down or still starting. `others` must not
+/// be empty.
 pub(super) async fn had_data<E: Env>(
     net: &E::Net,
     config: &NodeConfig,

@@ -1,15 +1,15 @@
-//! What a node's Raft groups ask of one peer again and again: heartbeats, and whether it still follows. One stream has all of it, and what is
-//! asked at one moment is one message.
+//! The shared stream for *beats*: the heartbeats and status probes of all Raft groups to one peer.
+//! Beats that are sent at the same time are batched into one message.
 //!
 //! ```text
 //!   group 1 ──┐                                           ┌── group 1
 //!   group 2 ──┼── [beat 7 of 1, beat 8 of 2, ...] ──────→ ┼── group 2
-//!   group 3 ──┘ ←────── [answer 8, answer 7, ...] ─────── └── group 3
+//!   group 3 ──┘ ←──────── [reply 8, reply 7, ...] ─────── └── group 3
 //! ```
 
 use crate::{
-    exchange::{Exchange, Questions},
-    member::{ByGroup, request},
+    member::{ByGroup, with_deadline},
+    multiplexer::{Multiplexer, RequestStream},
     pb::raft::{self as pb, append_reply::Outcome, raft_client::RaftClient, raft_server},
 };
 use futures_util::{FutureExt, Stream, StreamExt, stream};
@@ -23,51 +23,52 @@ use std::{
 };
 use tonic::{Request, Status, Streaming};
 
-/// How many times whatever else is to run may run before a message is sent without more.
-const TURNS: usize = 4;
+/// The number of times to yield to other tasks, so that they can add to a batch before it is sent.
+const BATCH_YIELDS: usize = 4;
 
-/// One group has nothing to wait for.
-fn turns(groups: u64) -> usize {
-    if groups > 1 { TURNS } else { 0 }
+/// Returns the number of yields per batch. A node with one group has nothing to wait for.
+fn batch_yields(groups: u64) -> usize {
+    if groups > 1 { BATCH_YIELDS } else { 0 }
 }
 
-/// What a member reports about itself in response to a beat without an append.
-pub(super) trait Promises {
-    /// The highest term in which it has voted.
-    fn promised(&self) -> u64;
-    /// Whether it cannot reserve more space for its log.
+/// The state that a member reports in response to a beat without an append.
+pub(super) trait PeerStatus {
+    /// Returns the highest term in which the member has voted.
+    fn vote_term(&self) -> u64;
+    /// Returns whether the member cannot reserve more space for its log.
     fn is_disk_full(&self) -> bool;
 }
 
-/// How many heartbeats of one peer are answered at a time.
-const AT_ONCE: usize = 64;
+/// The maximum number of one peer's beats that are handled concurrently.
+const CONCURRENCY_MAX: usize = 64;
 
-/// The way of heartbeats to one peer. The groups of a node share it.
-pub(super) struct Beats<E: Env> {
+/// The client for beats to one peer. All groups of a node share it.
+pub(super) struct BeatClient<E: Env> {
     client: RaftClient<Channel<E>>,
-    asking: Exchange<pb::Beat, pb::AppendReply>,
-    turns: usize,
-    /// How long the peer may take to accept the stream.
+    multiplexer: Multiplexer<pb::Beat, pb::AppendReply>,
+    yields: usize,
+    /// The time that the peer may take to accept the stream.
     open_timeout: Duration,
 }
 
-impl<E: Env> Beats<E> {
+impl<E: Env> BeatClient<E> {
     pub(super) fn new(channel: Channel<E>, groups: u64, open_timeout: Duration) -> Self {
-        Beats {
+        BeatClient {
             client: RaftClient::new(channel),
-            asking: Exchange::default(),
-            turns: turns(groups),
+            multiplexer: Multiplexer::default(),
+            yields: batch_yields(groups),
             open_timeout,
         }
     }
 
-    /// Sends a heartbeat of this group and waits for the response. The caller must apply a deadline.
+    /// Sends a heartbeat of this group and waits for the response. The caller must apply a
+    /// deadline.
     pub(super) async fn beat(
         &self,
         group: u64,
         append: pb::AppendRequest,
     ) -> Result<pb::AppendReply, Status> {
-        self.ask(pb::Beat {
+        self.call(pb::Beat {
             group,
             append: Some(append),
             ..Default::default()
@@ -78,7 +79,7 @@ impl<E: Env> Beats<E> {
     /// Returns whether the peer has space for this group's log. The caller must apply a deadline.
     pub(super) async fn has_space(&self, group: u64) -> Result<bool, Status> {
         Ok(!self
-            .ask(pb::Beat {
+            .call(pb::Beat {
                 group,
                 ..Default::default()
             })
@@ -86,10 +87,11 @@ impl<E: Env> Beats<E> {
             .disk_full)
     }
 
-    /// Whether the peer has promised its vote for no higher term than this one. Whoever asks has a deadline.
-    pub(super) async fn follows(&self, group: u64, term: u64) -> Result<bool, Status> {
+    /// Returns whether the peer has not voted in any term after `term`. The caller must apply a
+    /// deadline.
+    pub(super) async fn confirms_term(&self, group: u64, term: u64) -> Result<bool, Status> {
         let reply = self
-            .ask(pb::Beat {
+            .call(pb::Beat {
                 group,
                 term,
                 ..Default::default()
@@ -98,14 +100,14 @@ impl<E: Env> Beats<E> {
         Ok(reply.outcome() == Outcome::Success)
     }
 
-    async fn ask(&self, beat: pb::Beat) -> Result<pb::AppendReply, Status> {
-        self.asking
-            .ask(beat, |beats| {
-                drop(E::spawn(converse(
+    async fn call(&self, beat: pb::Beat) -> Result<pb::AppendReply, Status> {
+        self.multiplexer
+            .call(beat, |beats| {
+                drop(E::spawn(drive_stream(
                     self.client.clone(),
-                    self.asking.clone(),
+                    self.multiplexer.clone(),
                     beats,
-                    self.turns,
+                    self.yields,
                     self.open_timeout,
                 )))
             })
@@ -113,28 +115,28 @@ impl<E: Env> Beats<E> {
     }
 }
 
-/// Beats over one stream, until it ends.
-async fn converse<E: Env>(
+/// Opens a stream, and sends beats and delivers their replies until the stream ends.
+async fn drive_stream<E: Env>(
     mut client: RaftClient<Channel<E>>,
-    asking: Exchange<pb::Beat, pb::AppendReply>,
-    beats: Questions<pb::Beat, pb::AppendReply>,
-    turns: usize,
+    multiplexer: Multiplexer<pb::Beat, pb::AppendReply>,
+    beats: RequestStream<pb::Beat, pb::AppendReply>,
+    yields: usize,
     open_timeout: Duration,
 ) {
     let beats = beats.map(|(number, beat)| pb::Beat { number, ..beat });
-    let why = match client
-        .beat(request(
-            together(beats, turns, |beats| pb::Beats { beats }),
+    let error = match client
+        .beat(with_deadline(
+            batched(beats, yields, |beats| pb::Beats { beats }),
             open_timeout,
         ))
         .await
     {
-        Err(refused) => refused,
+        Err(status) => status,
         Ok(replies) => {
             let mut replies = replies.into_inner();
             while let Ok(Some(pb::BeatReplies { replies })) = replies.message().await {
                 for pb::BeatReply { number, reply } in replies {
-                    asking.answered(
+                    multiplexer.complete(
                         number,
                         reply.ok_or_else(|| Status::internal("an answer without one")),
                     );
@@ -143,22 +145,22 @@ async fn converse<E: Env>(
             Status::unavailable("the heartbeats' stream ended")
         }
     };
-    asking.ended(&why);
+    multiplexer.fail_all(&error);
 }
 
-/// Answers the heartbeats of a peer, whichever group they are of. A heartbeat that cannot be answered is not.
-pub(super) fn answer<S: raft_server::Raft + Promises>(
+/// Handles a peer's beats for all groups. A beat that fails gets no reply.
+pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
     groups: ByGroup<S>,
     beats: Streaming<pb::Beats>,
 ) -> impl Stream<Item = Result<pb::BeatReplies, Status>> + Send {
-    let turns = turns(groups.count());
+    let yields = batch_yields(groups.count());
     let beats = beats
         .take_while(|beats| ready(beats.is_ok()))
         .flat_map(|beats| stream::iter(beats.map_or(vec![], |beats| beats.beats)));
-    let answers = beats.map(move |beat| {
+    let pending = beats.map(move |beat| {
         let groups = groups.clone();
         async move {
-            let group = groups.number(beat.group)?;
+            let group = groups.get(beat.group)?;
             let reply = match beat.append {
                 Some(append) => group
                     .append_once(Request::new(append))
@@ -166,7 +168,7 @@ pub(super) fn answer<S: raft_server::Raft + Promises>(
                     .ok()?
                     .into_inner(),
                 None => {
-                    let outcome = if group.promised() <= beat.term {
+                    let outcome = if group.vote_term() <= beat.term {
                         Outcome::Success
                     } else {
                         Outcome::HigherVote
@@ -184,17 +186,18 @@ pub(super) fn answer<S: raft_server::Raft + Promises>(
             })
         }
     });
-    together(
-        Box::pin(answers.buffer_unordered(AT_ONCE).filter_map(ready)),
-        turns,
+    batched(
+        Box::pin(pending.buffer_unordered(CONCURRENCY_MAX).filter_map(ready)),
+        yields,
         |replies| Ok(pb::BeatReplies { replies }),
     )
 }
 
-/// What comes at one moment, as one message.
-fn together<S, M>(
+/// Batches items into messages. After the first item of a batch, yields `yields` times to collect
+/// more.
+fn batched<S, M>(
     from: S,
-    turns: usize,
+    yields: usize,
     message: fn(Vec<S::Item>) -> M,
 ) -> impl Stream<Item = M> + Send
 where
@@ -203,8 +206,8 @@ where
 {
     stream::unfold(from, move |mut from| async move {
         let mut all = vec![from.next().await?];
-        for _ in 0..turns {
-            give_way().await;
+        for _ in 0..yields {
+            yield_now().await;
             while let Some(Some(more)) = from.next().now_or_never() {
                 all.push(more);
             }
@@ -213,11 +216,11 @@ where
     })
 }
 
-/// Lets whatever else can run do so.
-async fn give_way() {
-    let mut gave = false;
+/// Yields once, so that other ready tasks can run.
+async fn yield_now() {
+    let mut yielded = false;
     let turn = poll_fn(|cx| {
-        if std::mem::replace(&mut gave, true) {
+        if std::mem::replace(&mut yielded, true) {
             return Poll::Ready(());
         }
         cx.waker().wake_by_ref();
@@ -226,5 +229,6 @@ async fn give_way() {
     turn.await;
 }
 
-/// As the service has it.
-pub(super) type Answers = Pin<Box<dyn Stream<Item = Result<pb::BeatReplies, Status>> + Send>>;
+/// The response stream of the `Beat` RPC.
+pub(super) type BeatReplyStream =
+    Pin<Box<dyn Stream<Item = Result<pb::BeatReplies, Status>> + Send>>;

@@ -1,4 +1,4 @@
-//! openraft's types to protobuf and back. An absent message is an absent Option.
+//! Conversions between openraft's types and protobuf. An absent message field maps to `None`.
 
 use super::types::{Command, Types};
 use crate::{member::PeerUrls, observe::LogMark, pb::raft as pb};
@@ -20,23 +20,23 @@ pub type Vote<E> = VoteOf<Types<E>>;
 pub type Entry<E> = EntryOf<Types<E>>;
 pub type SnapshotMeta<E> = SnapshotMetaOf<Types<E>>;
 
-/// A message of a peer lacks what it must have.
+/// Returns the error for a peer message that lacks a required field.
 fn missing(what: &str) -> Status {
     Status::invalid_argument(format!("raft message without {what}"))
 }
 
-pub fn log_id_to<E: Env>(id: &LogId<E>) -> pb::LogId {
+pub fn log_id_to_pb<E: Env>(id: &LogId<E>) -> pb::LogId {
     pb::LogId {
         term: id.leader_id.term,
         index: id.index,
     }
 }
 
-pub fn log_id_from<E: Env>(id: &pb::LogId) -> LogId<E> {
+pub fn log_id_from_pb<E: Env>(id: &pb::LogId) -> LogId<E> {
     LogId::<E>::new_term_index(id.term, id.index)
 }
 
-pub fn vote_to<E: Env>(vote: &Vote<E>) -> pb::VoteState {
+pub fn vote_to_pb<E: Env>(vote: &Vote<E>) -> pb::VoteState {
     pb::VoteState {
         term: vote.leader_id.term,
         voted_for: vote.leader_id.voted_for,
@@ -44,7 +44,7 @@ pub fn vote_to<E: Env>(vote: &Vote<E>) -> pb::VoteState {
     }
 }
 
-pub fn vote_from<E: Env>(vote: &pb::VoteState) -> Vote<E> {
+pub fn vote_from_pb<E: Env>(vote: &pb::VoteState) -> Vote<E> {
     match vote.committed {
         true => Vote::<E>::new_committed(vote.term, vote.voted_for),
         false => Vote::<E>::new(vote.term, vote.voted_for),
@@ -53,11 +53,11 @@ pub fn vote_from<E: Env>(vote: &pb::VoteState) -> Vote<E> {
 
 fn required_vote<E: Env>(vote: &Option<pb::VoteState>) -> Result<Vote<E>, Status> {
     vote.as_ref()
-        .map(vote_from::<E>)
+        .map(vote_from_pb::<E>)
         .ok_or_else(|| missing("vote"))
 }
 
-pub fn membership_to(membership: &Membership<u64, PeerUrls>) -> pb::Membership {
+pub fn membership_to_pb(membership: &Membership<u64, PeerUrls>) -> pb::Membership {
     let configs = membership
         .get_joint_config()
         .iter()
@@ -74,7 +74,9 @@ pub fn membership_to(membership: &Membership<u64, PeerUrls>) -> pb::Membership {
     }
 }
 
-pub fn membership_from(membership: &pb::Membership) -> Result<Membership<u64, PeerUrls>, Status> {
+pub fn membership_from_pb(
+    membership: &pb::Membership,
+) -> Result<Membership<u64, PeerUrls>, Status> {
     let configs: Vec<BTreeSet<u64>> = membership
         .configs
         .iter()
@@ -89,11 +91,11 @@ pub fn membership_from(membership: &pb::Membership) -> Result<Membership<u64, Pe
         .map_err(|e| Status::invalid_argument(format!("raft message with a bad membership: {e}")))
 }
 
-pub fn entry_to<E: Env>(entry: &Entry<E>) -> pb::Entry {
+pub fn entry_to_pb<E: Env>(entry: &Entry<E>) -> pb::Entry {
     let payload = match &entry.payload {
         EntryPayload::Blank => None,
         EntryPayload::Normal(command) => Some(pb::entry::Payload::Command(command.0.clone())),
-        EntryPayload::Membership(m) => Some(pb::entry::Payload::Membership(membership_to(m))),
+        EntryPayload::Membership(m) => Some(pb::entry::Payload::Membership(membership_to_pb(m))),
     };
     pb::Entry {
         term: entry.log_id.leader_id.term,
@@ -102,11 +104,13 @@ pub fn entry_to<E: Env>(entry: &Entry<E>) -> pb::Entry {
     }
 }
 
-pub fn entry_from<E: Env>(entry: pb::Entry) -> Result<Entry<E>, Status> {
+pub fn entry_from_pb<E: Env>(entry: pb::Entry) -> Result<Entry<E>, Status> {
     let payload = match entry.payload {
         None => EntryPayload::Blank,
         Some(pb::entry::Payload::Command(bytes)) => EntryPayload::Normal(Command::received(&bytes)),
-        Some(pb::entry::Payload::Membership(m)) => EntryPayload::Membership(membership_from(&m)?),
+        Some(pb::entry::Payload::Membership(m)) => {
+            EntryPayload::Membership(membership_from_pb(&m)?)
+        }
     };
     Ok(openraft::Entry {
         log_id: LogId::<E>::new_term_index(entry.term, entry.index),
@@ -114,11 +118,11 @@ pub fn entry_from<E: Env>(entry: pb::Entry) -> Result<Entry<E>, Status> {
     })
 }
 
-pub fn mark<E: Env>(entry: &Entry<E>) -> LogMark {
+pub fn log_mark<E: Env>(entry: &Entry<E>) -> LogMark {
     let hash = match &entry.payload {
         EntryPayload::Blank => 0,
         EntryPayload::Normal(command) => crc32c::crc32c(&command.0),
-        EntryPayload::Membership(m) => crc32c::crc32c(&membership_to(m).encode_to_vec()),
+        EntryPayload::Membership(m) => crc32c::crc32c(&membership_to_pb(m).encode_to_vec()),
     };
     LogMark {
         index: entry.log_id.index,
@@ -127,55 +131,59 @@ pub fn mark<E: Env>(entry: &Entry<E>) -> LogMark {
     }
 }
 
-pub fn meta_to<E: Env>(meta: &SnapshotMeta<E>) -> pb::SnapshotMeta {
+pub fn meta_to_pb<E: Env>(meta: &SnapshotMeta<E>) -> pb::SnapshotMeta {
     pb::SnapshotMeta {
-        last_log_id: meta.last_log_id.as_ref().map(log_id_to::<E>),
-        membership_log_id: meta.last_membership.log_id().as_ref().map(log_id_to::<E>),
-        membership: Some(membership_to(meta.last_membership.membership())),
+        last_log_id: meta.last_log_id.as_ref().map(log_id_to_pb::<E>),
+        membership_log_id: meta
+            .last_membership
+            .log_id()
+            .as_ref()
+            .map(log_id_to_pb::<E>),
+        membership: Some(membership_to_pb(meta.last_membership.membership())),
     }
 }
 
-pub fn meta_from<E: Env>(meta: &pb::SnapshotMeta) -> Result<SnapshotMeta<E>, Status> {
-    let membership = membership_from(
+pub fn meta_from_pb<E: Env>(meta: &pb::SnapshotMeta) -> Result<SnapshotMeta<E>, Status> {
+    let membership = membership_from_pb(
         meta.membership
             .as_ref()
             .ok_or_else(|| missing("membership"))?,
     )?;
     let last_membership = StoredMembership::new(
-        meta.membership_log_id.as_ref().map(log_id_from::<E>),
+        meta.membership_log_id.as_ref().map(log_id_from_pb::<E>),
         membership,
     );
     Ok(SnapshotMeta::<E> {
-        last_log_id: meta.last_log_id.as_ref().map(log_id_from::<E>),
+        last_log_id: meta.last_log_id.as_ref().map(log_id_from_pb::<E>),
         last_membership,
     })
 }
 
-pub fn append_to<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> pb::AppendRequest {
+pub fn append_to_pb<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> pb::AppendRequest {
     pb::AppendRequest {
-        vote: Some(vote_to::<E>(&request.vote)),
-        prev: request.prev_log_id.as_ref().map(log_id_to::<E>),
-        entries: request.entries.iter().map(entry_to::<E>).collect(),
-        leader_commit: request.leader_commit.as_ref().map(log_id_to::<E>),
+        vote: Some(vote_to_pb::<E>(&request.vote)),
+        prev: request.prev_log_id.as_ref().map(log_id_to_pb::<E>),
+        entries: request.entries.iter().map(entry_to_pb::<E>).collect(),
+        leader_commit: request.leader_commit.as_ref().map(log_id_to_pb::<E>),
     }
 }
 
-pub fn append_from<E: Env>(
+pub fn append_from_pb<E: Env>(
     request: pb::AppendRequest,
 ) -> Result<AppendEntriesRequest<Types<E>>, Status> {
     Ok(AppendEntriesRequest {
         vote: required_vote::<E>(&request.vote)?,
-        prev_log_id: request.prev.as_ref().map(log_id_from::<E>),
+        prev_log_id: request.prev.as_ref().map(log_id_from_pb::<E>),
         entries: request
             .entries
             .into_iter()
-            .map(entry_from::<E>)
+            .map(entry_from_pb::<E>)
             .collect::<Result<_, _>>()?,
-        leader_commit: request.leader_commit.as_ref().map(log_id_from::<E>),
+        leader_commit: request.leader_commit.as_ref().map(log_id_from_pb::<E>),
     })
 }
 
-pub fn append_reply_to<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::AppendReply {
+pub fn append_reply_to_pb<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::AppendReply {
     use openraft::raft::StreamAppendError;
     let (outcome, log_id, vote) = match result {
         Ok(matched) => (pb::append_reply::Outcome::Success, matched.as_ref(), None),
@@ -188,17 +196,17 @@ pub fn append_reply_to<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::App
     };
     pb::AppendReply {
         outcome: outcome.into(),
-        log_id: log_id.map(log_id_to::<E>),
-        vote: vote.map(vote_to::<E>),
+        log_id: log_id.map(log_id_to_pb::<E>),
+        vote: vote.map(vote_to_pb::<E>),
         ..Default::default()
     }
 }
 
-pub fn append_reply_from<E: Env>(
+pub fn append_reply_from_pb<E: Env>(
     reply: &pb::AppendReply,
 ) -> Result<StreamAppendResult<Types<E>>, Status> {
     use openraft::raft::StreamAppendError;
-    let log_id = reply.log_id.as_ref().map(log_id_from::<E>);
+    let log_id = reply.log_id.as_ref().map(log_id_from_pb::<E>);
     Ok(match reply.outcome() {
         pb::append_reply::Outcome::Success => Ok(log_id),
         pb::append_reply::Outcome::Conflict => Err(StreamAppendError::Conflict(
@@ -210,53 +218,55 @@ pub fn append_reply_from<E: Env>(
     })
 }
 
-pub fn vote_request_to<E: Env>(request: &VoteRequest<Types<E>>) -> pb::VoteRequest {
+pub fn vote_request_to_pb<E: Env>(request: &VoteRequest<Types<E>>) -> pb::VoteRequest {
     pb::VoteRequest {
-        vote: Some(vote_to::<E>(&request.vote)),
-        last_log_id: request.last_log_id.as_ref().map(log_id_to::<E>),
+        vote: Some(vote_to_pb::<E>(&request.vote)),
+        last_log_id: request.last_log_id.as_ref().map(log_id_to_pb::<E>),
         leadership_transfer: request.leadership_transfer,
     }
 }
 
-pub fn vote_request_from<E: Env>(
+pub fn vote_request_from_pb<E: Env>(
     request: &pb::VoteRequest,
 ) -> Result<VoteRequest<Types<E>>, Status> {
-    // Field by field: `VoteRequest::new` drops `leadership_transfer`.
+    // Set each field, because `VoteRequest::new` drops `leadership_transfer`.
     Ok(VoteRequest {
         vote: required_vote::<E>(&request.vote)?,
-        last_log_id: request.last_log_id.as_ref().map(log_id_from::<E>),
+        last_log_id: request.last_log_id.as_ref().map(log_id_from_pb::<E>),
         leadership_transfer: request.leadership_transfer,
     })
 }
 
-pub fn vote_reply_to<E: Env>(reply: &VoteResponse<Types<E>>) -> pb::VoteReply {
+pub fn vote_reply_to_pb<E: Env>(reply: &VoteResponse<Types<E>>) -> pb::VoteReply {
     pb::VoteReply {
-        vote: Some(vote_to::<E>(&reply.vote)),
+        vote: Some(vote_to_pb::<E>(&reply.vote)),
         granted: reply.vote_granted,
-        last_log_id: reply.last_log_id.as_ref().map(log_id_to::<E>),
+        last_log_id: reply.last_log_id.as_ref().map(log_id_to_pb::<E>),
     }
 }
 
-pub fn vote_reply_from<E: Env>(reply: &pb::VoteReply) -> Result<VoteResponse<Types<E>>, Status> {
+pub fn vote_reply_from_pb<E: Env>(reply: &pb::VoteReply) -> Result<VoteResponse<Types<E>>, Status> {
     Ok(VoteResponse {
         vote: required_vote::<E>(&reply.vote)?,
         vote_granted: reply.granted,
-        last_log_id: reply.last_log_id.as_ref().map(log_id_from::<E>),
+        last_log_id: reply.last_log_id.as_ref().map(log_id_from_pb::<E>),
     })
 }
 
-pub fn transfer_to<E: Env>(request: &TransferLeaderRequest<Types<E>>) -> pb::TransferLeaderRequest {
+pub fn transfer_to_pb<E: Env>(
+    request: &TransferLeaderRequest<Types<E>>,
+) -> pb::TransferLeaderRequest {
     pb::TransferLeaderRequest {
-        from: Some(vote_to::<E>(request.from_leader())),
+        from: Some(vote_to_pb::<E>(request.from_leader())),
         to: *request.to_node_id(),
-        last_log_id: request.last_log_id().map(log_id_to::<E>),
+        last_log_id: request.last_log_id().map(log_id_to_pb::<E>),
     }
 }
 
-pub fn transfer_from<E: Env>(
+pub fn transfer_from_pb<E: Env>(
     request: &pb::TransferLeaderRequest,
 ) -> Result<TransferLeaderRequest<Types<E>>, Status> {
-    let last = request.last_log_id.as_ref().map(log_id_from::<E>);
+    let last = request.last_log_id.as_ref().map(log_id_from_pb::<E>);
     Ok(TransferLeaderRequest::new(
         required_vote::<E>(&request.from)?,
         request.to,
@@ -264,7 +274,7 @@ pub fn transfer_from<E: Env>(
     ))
 }
 
-pub fn transfer_reply_to<E: Env>(
+pub fn transfer_reply_to_pb<E: Env>(
     reply: &TransferLeaderResponse<Types<E>>,
 ) -> pb::TransferLeaderReply {
     use openraft::raft::TransferLeaderError;
@@ -276,20 +286,20 @@ pub fn transfer_reply_to<E: Env>(
         },
         Err(TransferLeaderError::VoteChanged { expected, actual }) => pb::TransferLeaderReply {
             outcome: Outcome::VoteChanged.into(),
-            expected_vote: Some(vote_to::<E>(expected)),
-            actual_vote: Some(vote_to::<E>(actual)),
+            expected_vote: Some(vote_to_pb::<E>(expected)),
+            actual_vote: Some(vote_to_pb::<E>(actual)),
             ..Default::default()
         },
         Err(TransferLeaderError::LogNotFlushed { expected, actual }) => pb::TransferLeaderReply {
             outcome: Outcome::LogNotFlushed.into(),
-            expected_log_id: expected.as_ref().map(log_id_to::<E>),
-            actual_log_id: actual.as_ref().map(log_id_to::<E>),
+            expected_log_id: expected.as_ref().map(log_id_to_pb::<E>),
+            actual_log_id: actual.as_ref().map(log_id_to_pb::<E>),
             ..Default::default()
         },
     }
 }
 
-pub fn transfer_reply_from<E: Env>(
+pub fn transfer_reply_from_pb<E: Env>(
     reply: &pb::TransferLeaderReply,
 ) -> Result<TransferLeaderResponse<Types<E>>, Status> {
     use openraft::raft::TransferLeaderError;
@@ -301,8 +311,8 @@ pub fn transfer_reply_from<E: Env>(
             actual: required_vote::<E>(&reply.actual_vote)?,
         }),
         Outcome::LogNotFlushed => Err(TransferLeaderError::LogNotFlushed {
-            expected: reply.expected_log_id.as_ref().map(log_id_from::<E>),
-            actual: reply.actual_log_id.as_ref().map(log_id_from::<E>),
+            expected: reply.expected_log_id.as_ref().map(log_id_from_pb::<E>),
+            actual: reply.actual_log_id.as_ref().map(log_id_from_pb::<E>),
         }),
     })
 }

@@ -1,6 +1,6 @@
-//! The handle by which services speak to Raft.
+//! The handle through which services call Raft.
 
 use super::{state_machine::StateMachine, types::Types};
 
-/// The Raft handle of a node.
+/// The handle of one Raft group on this node.
 pub type Raft<E> = openraft::Raft<Types<E>, StateMachine<E>>;

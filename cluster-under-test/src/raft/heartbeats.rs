@@ -1,13 +1,15 @@
 //! One group's heartbeats to one peer, for any round-trip time.
 //!
-//! openraft gives up on a heartbeat after one heartbeat interval. On a slower link it would never see a response, its quorum lease would
-//! lapse, and an idle leader would reject every write. So a heartbeat stays in flight after openraft has given up on it, and its response
-//! answers a later heartbeat.
+//! openraft gives up on a heartbeat after one heartbeat interval. On a slower link it would never
+//! see a response, its quorum lease would lapse, and an idle leader would reject every write. So a
+//! heartbeat stays in flight after openraft has given up on it, and its response is returned for a
+//! later heartbeat.
 //!
-//! openraft then overestimates how recent the contact was, by up to one round trip. That only delays the leader's noticing that it has
-//! lost its quorum. Reads do not rely on the lease: they confirm leadership themselves (`service/read_index.rs`).
+//! openraft then overestimates how recent the contact was, by up to one round trip. That only
+//! delays the leader's noticing that it has lost its quorum. Reads do not rely on the lease: they
+//! confirm leadership themselves (`service/read_index.rs`).
 
-use super::beats::Beats;
+use super::beats::BeatClient;
 use crate::{
     Bug,
     pb::raft::{self as pb, append_reply::Outcome},
@@ -33,16 +35,17 @@ struct InFlight {
 
 /// The heartbeats of one leader, in one term, to one peer.
 pub(super) struct Heartbeats<E: Env> {
-    stream: Arc<Beats<E>>,
+    stream: Arc<BeatClient<E>>,
     group: u64,
     /// Responses to heartbeats older than this are ignored.
     max_age: Duration,
-    /// Oldest first. The mutex is never locked: it makes the futures `Sync`, which openraft requires of a client.
+    /// Oldest first. The mutex is never locked: it makes the futures `Sync`, which openraft
+    /// requires of a client.
     in_flight: Mutex<VecDeque<InFlight>>,
 }
 
 impl<E: Env> Heartbeats<E> {
-    pub(super) fn new(stream: Arc<Beats<E>>, group: u64, max_age: Duration) -> Self {
+    pub(super) fn new(stream: Arc<BeatClient<E>>, group: u64, max_age: Duration) -> Self {
         Heartbeats {
             stream,
             group,
@@ -51,7 +54,8 @@ impl<E: Env> Heartbeats<E> {
         }
     }
 
-    /// Sends a heartbeat and waits up to `limit` for its response. If that is late, returns the newest response to an earlier heartbeat.
+    /// Sends a heartbeat and waits up to `limit` for its response. If that is late, returns the
+    /// newest response to an earlier heartbeat.
     pub(super) async fn send(
         &mut self,
         request: pb::AppendRequest,
@@ -85,7 +89,8 @@ impl<E: Env> Heartbeats<E> {
     }
 }
 
-/// Moves the newest usable response into `newest`. Ready once the last heartbeat has its own response.
+/// Moves the newest usable response into `newest`. Ready once the last heartbeat has its own
+/// response.
 fn poll_responses(
     in_flight: &mut VecDeque<InFlight>,
     prev_log_id: Option<pb::LogId>,
@@ -121,7 +126,8 @@ mod tests {
     use super::*;
     use std::{future, task::Waker};
 
-    /// Polls heartbeats given as (index of the previous entry, response so far). Returns the result, and how many stay in flight.
+    /// Polls heartbeats given as (index of the previous entry, response so far). Returns the
+    /// result, and how many stay in flight.
     fn poll(heartbeats: &[(u64, Option<Outcome>)]) -> (Option<Outcome>, usize) {
         let log_id = |index| {
             Some(pb::LogId {
@@ -157,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_response_answers_the_current_heartbeat() {
+    fn late_response_completes_the_current_heartbeat() {
         use Outcome::{Conflict, HigherVote, Success};
         assert_eq!(poll(&[(1, None), (1, None)]), (None, 2));
         assert_eq!(

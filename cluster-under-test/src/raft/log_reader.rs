@@ -1,4 +1,4 @@
-//! The part of the log that is in memory, and its readers.
+//! The in-memory copy of the log, and its readers.
 
 use super::{
     convert::{Entry, LogId, Vote},
@@ -14,7 +14,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-/// The most bytes of entries that one append request carries.
+/// The maximum number of command bytes in one append request, unless a single entry is larger.
 const APPEND_BYTES_MAX: usize = 1 << 20;
 
 pub(super) struct Cache<E: Env> {
@@ -32,13 +32,13 @@ impl<E: Env> Cache<E> {
     }
 }
 
-/// Reads entries, as soon as they were appended.
+/// A reader of the log. It sees entries as soon as they are appended, even before they are durable.
 pub(crate) struct LogReader<E: Env> {
     pub(super) cache: Arc<Mutex<Cache<E>>>,
 }
 
 pub(super) fn locked<E: Env>(cache: &Mutex<Cache<E>>) -> MutexGuard<'_, Cache<E>> {
-    cache.lock().expect("nothing panics under the log's lock")
+    cache.lock().expect("mutex poisoned")
 }
 
 impl<E: Env> Clone for LogReader<E> {
@@ -50,24 +50,29 @@ impl<E: Env> Clone for LogReader<E> {
 }
 
 impl<E: Env> LogReader<E> {
-    /// The highest term for which this node has promised its vote. It is here before anybody is told.
-    pub(crate) fn promised(&self) -> u64 {
+    /// Returns the highest term in which this node has voted. It is updated before the vote is
+    /// sent.
+    pub(crate) fn vote_term(&self) -> u64 {
         locked(&self.cache)
             .vote
             .map_or(0, |vote| vote.leader_id.term)
     }
 
-    /// The last log id.
+    /// Returns the id of the last entry.
     pub(crate) fn last(&self) -> Option<LogId<E>> {
         locked(&self.cache).last()
     }
 
-    /// The entries of a range that are in the log, `most` at most.
-    pub(crate) fn some(&self, range: std::ops::RangeInclusive<u64>, most: usize) -> Vec<Entry<E>> {
+    /// Returns up to `limit` of the entries in `range` that are still in the log.
+    pub(crate) fn entries(
+        &self,
+        range: std::ops::RangeInclusive<u64>,
+        limit: usize,
+    ) -> Vec<Entry<E>> {
         locked(&self.cache)
             .entries
             .range(range)
-            .take(most)
+            .take(limit)
             .map(|(_, e)| e.clone())
             .collect()
     }
@@ -80,7 +85,7 @@ impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
     ) -> Result<Vec<Entry<E>>, io::Error> {
         let cache = locked(&self.cache);
         let found: Vec<Entry<E>> = match (range.start_bound(), range.end_bound()) {
-            // Most ask for the newest entry alone.
+            // Fast path: most calls request only the newest entry.
             (Bound::Included(first), Bound::Excluded(end))
                 if let Some((last, entry)) = cache.entries.last_key_value()
                     && first == last
@@ -99,7 +104,8 @@ impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
             Bound::Excluded(before) => before + 1,
             Bound::Unbounded => return Ok(found),
         };
-        // A range whose head is gone must be an error: openraft would skip what is missing.
+        // Fail if the start of the range was purged, because openraft would skip the missing
+        // entries.
         match found.first() {
             Some(entry) if entry.log_id.index != first => Err(io::Error::other(format!(
                 "log entries from {first} are asked for, the first one here is {}",

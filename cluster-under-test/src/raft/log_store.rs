@@ -1,9 +1,10 @@
-//! openraft's log storage on the write-ahead log, with the entries that are not purged in memory.
+//! openraft's log storage, backed by the write-ahead log. Unpurged entries are also kept in memory.
 
 use super::{
-    committed_first::CommittedFirst,
+    commit_file::CommitFile,
     convert::{
-        Entry, LogId, Vote, entry_from, entry_to, log_id_from, log_id_to, mark, vote_from, vote_to,
+        Entry, LogId, Vote, entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, log_mark,
+        vote_from_pb, vote_to_pb,
     },
     log_reader::{Cache, LogReader, locked},
     state_machine::StateMachine,
@@ -12,7 +13,7 @@ use super::{
 use crate::{Bug, Failpoint};
 use crate::{
     observe::{Observer, RaftRole},
-    wal::{Done, Record, Space, Wal, WalError},
+    wal::{OnFlushed, Record, SegmentAllocator, Wal, WalError},
 };
 use openraft::{
     EntryPayload, OptionalSend, RaftLogReader,
@@ -28,29 +29,30 @@ use std::{
     time::Duration,
 };
 
-/// The room on a node's disk.
-pub(crate) type LogSpace<E> = Space<<<E as Env>::Disk as Disk>::File>;
+/// The allocator that tracks the disk space available to a log.
+pub(crate) type LogSpace<E> = SegmentAllocator<<<E as Env>::Disk as Disk>::File>;
 
-/// The one writer of a node's log. Vote and entries go through one sequence of records.
+/// The only writer of a group's log. Votes and entries share one sequence of records.
 pub(crate) struct LogStore<E: Env> {
     id: u64,
     wal: Wal<E>,
     cache: Arc<Mutex<Cache<E>>>,
     committed: Option<LogId<E>>,
-    /// A planted bug's: where else that is written.
-    committed_first: Option<CommittedFirst<E>>,
-    /// Everything after this index was removed, and the disk does not know it yet: that goes with what is written next.
-    removed_after: Option<Option<u64>>,
+    /// The extra file that the planted bug `committed-id-first` writes.
+    commit_file: Option<CommitFile<E>>,
+    /// The index after which the log was truncated in memory only. The truncation reaches the disk
+    /// with the next append or purge.
+    pending_truncation: Option<Option<u64>>,
     observer: Arc<dyn Observer>,
-    /// Tells which snapshot is durable.
+    /// The state machine, which knows the latest durable snapshot.
     machine: Option<StateMachine<E>>,
 }
 
-/// The pause before a snapshot is looked for again.
-const LOOK_AGAIN: Duration = Duration::from_millis(5);
+/// The interval at which an append checks whether the snapshot before it is durable.
+const SNAPSHOT_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// The entries that are memberships.
-fn tell_memberships<'e, E: Env>(
+/// Reports the membership entries among `entries` to the observer.
+fn report_memberships<'e, E: Env>(
     observer: &dyn Observer,
     entries: impl IntoIterator<Item = &'e Entry<E>>,
 ) {
@@ -68,7 +70,7 @@ fn tell_memberships<'e, E: Env>(
 }
 
 impl<E: Env> LogStore<E> {
-    /// Opens the log of node `id`, whose durable snapshot ends there.
+    /// Opens the log of node `id`. `snapshot` is the last log id of its durable snapshot.
     pub(crate) async fn open(
         id: u64,
         disk: E::Disk,
@@ -76,15 +78,15 @@ impl<E: Env> LogStore<E> {
         observer: Arc<dyn Observer>,
         snapshot: Option<LogId<E>>,
     ) -> Result<Self, WalError> {
-        let committed_first = if E::bug(Bug::CommittedIdFirst) {
-            Some(CommittedFirst::<E>::open(&disk).await?)
+        let commit_file = if E::bug(Bug::CommittedIdFirst) {
+            Some(CommitFile::<E>::open(&disk).await?)
         } else {
             None
         };
         let (mut wal, recovered) = Wal::<E>::open(disk, segment_len_max).await?;
         let mut entries = BTreeMap::new();
         for (index, entry) in recovered.entries {
-            let entry = entry_from::<E>(entry).map_err(|status| {
+            let entry = entry_from_pb::<E>(entry).map_err(|status| {
                 io::Error::new(io::ErrorKind::InvalidData, status.message().to_string())
             })?;
             entries.insert(index, entry);
@@ -92,9 +94,10 @@ impl<E: Env> LogStore<E> {
         if E::bug(Bug::RecoverOneTooFew) && entries.len() > 1 {
             entries.pop_last();
         }
-        let mut purged = recovered.purged.as_ref().map(log_id_from::<E>);
-        // A snapshot whose last entry is not in the log replaces all of it (Raft, figure 13, rule 7): the process before did not come to
-        // write that down, or the power took the end of the log that the snapshot was made of.
+        let mut purged = recovered.purged.as_ref().map(log_id_from_pb::<E>);
+        // A snapshot whose last entry is not in the log replaces the whole log (Raft, figure 13,
+        // rule 7). Either the previous process crashed before recording that, or a power loss took
+        // the unsynced entries that the snapshot covers.
         let has = |id: &LogId<E>| {
             entries
                 .get(&id.index)
@@ -105,17 +108,17 @@ impl<E: Env> LogStore<E> {
         {
             wal.write(&[
                 Record::Truncate { after: None },
-                Record::Purge(log_id_to::<E>(&id)),
+                Record::Purge(log_id_to_pb::<E>(&id)),
             ])
             .await?;
-            wal.synced().await?;
+            wal.sync().await?;
             entries.clear();
             purged = Some(id);
         }
-        let marks: Vec<_> = entries.values().map(mark::<E>).collect();
+        let marks: Vec<_> = entries.values().map(log_mark::<E>).collect();
         let cache = Cache {
             entries,
-            vote: recovered.vote.as_ref().map(vote_from::<E>),
+            vote: recovered.vote.as_ref().map(vote_from_pb::<E>),
             purged,
         };
         if let Some(vote) = &cache.vote {
@@ -124,9 +127,9 @@ impl<E: Env> LogStore<E> {
                 vote.leader_id.voted_for,
                 vote.committed,
             );
-            let leads_on =
+            let resumes_leading =
                 vote.committed && vote.leader_id.voted_for == id && E::bug(Bug::LeaderRestore);
-            let (role, leader) = if leads_on {
+            let (role, leader) = if resumes_leading {
                 (RaftRole::Leader, Some(id))
             } else {
                 (RaftRole::Follower, None)
@@ -138,20 +141,20 @@ impl<E: Env> LogStore<E> {
         }
         if let Some(last) = marks.last() {
             observer.appended(&marks);
-            tell_memberships::<E>(&*observer, cache.entries.values());
+            report_memberships::<E>(&*observer, cache.entries.values());
             observer.synced(last.index);
         }
-        // Nothing but what the log holds: openraft applies up to here at start.
+        // openraft applies up to the commit index at startup, so that entry must be in the log.
         let has = |id: &LogId<E>| {
             cache
                 .entries
                 .get(&id.index)
                 .is_some_and(|entry| entry.log_id == *id)
         };
-        let saved = recovered.committed.as_ref().map(log_id_from::<E>);
+        let saved = recovered.committed.as_ref().map(log_id_from_pb::<E>);
         let committed = saved.and_then(|id| if has(&id) { Some(id) } else { cache.purged });
-        let (committed_first, believed) = committed_first.unzip();
-        let committed = committed.max(believed.flatten());
+        let (commit_file, from_commit_file) = commit_file.unzip();
+        let committed = committed.max(from_commit_file.flatten());
         if let Some(id) = &committed {
             observer.committed(id.index, id.leader_id.term);
         }
@@ -160,21 +163,24 @@ impl<E: Env> LogStore<E> {
             wal,
             cache: Arc::new(Mutex::new(cache)),
             committed,
-            committed_first,
-            removed_after: None,
+            commit_file,
+            pending_truncation: None,
             observer,
             machine: None,
         })
     }
 
-    /// From now on, what is put behind the log's end waits for the snapshot that covers what is between.
-    pub(crate) fn follow(&mut self, machine: StateMachine<E>) {
+    /// Sets the state machine whose snapshots [`Self::wait_for_covering_snapshot`] waits for.
+    pub(crate) fn set_state_machine(&mut self, machine: StateMachine<E>) {
         self.machine = Some(machine);
     }
 
-    /// openraft takes a snapshot for committed when it begins to install it, and appends what comes after. A log with a
-    /// hole must not be acknowledged: the snapshot is durable first, and the log says that it covers the hole.
-    async fn close_the_gap(&mut self, first: u64) -> Result<(), io::Error> {
+    /// If appending at `first` would leave a gap in the log, waits for a durable snapshot that
+    /// covers the gap, and purges up to it.
+    ///
+    /// openraft treats a snapshot as committed when it starts to install it, and appends the
+    /// entries that follow. Those must not be acknowledged while the gap exists.
+    async fn wait_for_covering_snapshot(&mut self, first: u64) -> Result<(), io::Error> {
         let end = locked(&self.cache).last().map_or(0, |id| id.index + 1);
         if first <= end {
             return Ok(());
@@ -187,26 +193,27 @@ impl<E: Env> LogStore<E> {
                 .durable_snapshot()
                 .filter(|id| id.index + 1 >= first)
             {
-                // Boxed, since it is rare: openraft's core copies the room for the future of `append` several times at each step.
+                // Box this rare case, because openraft copies the `append` future several times per
+                // step.
                 return Box::pin(self.purge(id)).await;
             }
-            E::sleep(LOOK_AGAIN).await;
+            E::sleep(SNAPSHOT_POLL_INTERVAL).await;
         }
     }
 
-    /// How much room its disk has.
+    /// Returns the allocator, which tracks the remaining disk space.
     pub(crate) fn space(&self) -> Arc<LogSpace<E>> {
         self.wal.space()
     }
 
-    /// A reader of the log as it is, at any time.
+    /// Returns a reader that always sees the current log.
     pub(crate) fn reader(&self) -> LogReader<E> {
         LogReader {
             cache: self.cache.clone(),
         }
     }
 
-    /// Whether this node has nothing at all: it never ran.
+    /// Returns whether the log has no vote and has never had entries.
     pub(crate) fn is_pristine(&self) -> bool {
         let cache = locked(&self.cache);
         cache.vote.is_none() && cache.last().is_none()
@@ -233,9 +240,12 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     async fn save_vote(&mut self, vote: &Vote<E>) -> Result<(), io::Error> {
         E::failpoint(Failpoint::BeforeVote).await?;
         if !E::bug(Bug::ForgetVote) {
-            self.wal.write(&[Record::Vote(vote_to::<E>(vote))]).await?;
-            // Returning tells openraft that every earlier append is durable too, and it is: one log.
-            self.wal.synced().await?;
+            self.wal
+                .write(&[Record::Vote(vote_to_pb::<E>(vote))])
+                .await?;
+            // Returning tells openraft that all earlier appends are durable too. They are, because
+            // votes and entries share one log.
+            self.wal.sync().await?;
         }
         locked(&self.cache).vote = Some(*vote);
         let (term, node) = (vote.leader_id.term, vote.leader_id.voted_for);
@@ -256,12 +266,12 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
             return Ok(());
         }
         self.committed = Some(id);
-        if let Some(first) = &self.committed_first {
+        if let Some(first) = &self.commit_file {
             first.save(&id).await?;
         }
-        // Not flushed: what is lost of it, the next leader tells again.
+        // No flush is needed: if this record is lost, the leader sends the commit index again.
         self.wal
-            .write(&[Record::Committed(log_id_to::<E>(&id))])
+            .write(&[Record::Committed(log_id_to_pb::<E>(&id))])
             .await?;
         self.observer.committed(id.index, id.leader_id.term);
         Ok(())
@@ -282,20 +292,20 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     {
         let entries: Vec<Entry<E>> = entries.into_iter().collect();
         if let Some(first) = entries.first() {
-            self.close_the_gap(first.log_id.index).await?;
+            self.wait_for_covering_snapshot(first.log_id.index).await?;
         }
-        let removed = self
-            .removed_after
+        let truncation = self
+            .pending_truncation
             .take()
             .map(|after| Record::Truncate { after });
-        let records: Vec<Record> = removed
+        let records: Vec<Record> = truncation
             .into_iter()
-            .chain(entries.iter().map(|e| Record::Entry(entry_to::<E>(e))))
+            .chain(entries.iter().map(|e| Record::Entry(entry_to_pb::<E>(e))))
             .collect();
         self.wal.write(&records).await?;
-        let marks: Vec<_> = entries.iter().map(mark::<E>).collect();
+        let marks: Vec<_> = entries.iter().map(log_mark::<E>).collect();
         self.observer.appended(&marks);
-        tell_memberships::<E>(&*self.observer, &entries);
+        report_memberships::<E>(&*self.observer, &entries);
         {
             let mut cache = locked(&self.cache);
             for entry in entries {
@@ -304,10 +314,10 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
         }
         if E::bug(Bug::AckBeforeSync) {
             callback.io_completed(Ok(()));
-            self.wal.flush(Done::Delete(Vec::new()));
+            self.wal.flush(OnFlushed::Delete(Vec::new()));
         } else {
             let (observer, last) = (self.observer.clone(), marks.last().map(|mark| mark.index));
-            self.wal.flush(Done::Call(Box::new(move |synced| {
+            self.wal.flush(OnFlushed::Call(Box::new(move |synced| {
                 if let (Ok(()), Some(last)) = (&synced, last) {
                     observer.synced(last);
                 }
@@ -326,18 +336,21 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
             after = after.and_then(|index| index.checked_sub(1));
         }
         let from = after.map_or(0, |i| i + 1);
-        let nothing_there = locked(&self.cache).entries.range(from..).next().is_none();
-        if nothing_there {
+        let is_empty = locked(&self.cache).entries.range(from..).next().is_none();
+        if is_empty {
             return Ok(());
         }
         if E::bug(Bug::TruncateEagerly) {
             self.wal.write(&[Record::Truncate { after }]).await?;
-            self.wal.synced().await?;
+            self.wal.sync().await?;
         } else {
-            // Not before what takes its place is written, too. openraft makes room for a snapshot first, from behind what it
-            // knows to be committed on, and what this node has acknowledged may be among that: it must be here still if the
-            // snapshot does not come about.
-            self.removed_after = Some(self.removed_after.map_or(after, |before| before.min(after)));
+            // Defer the truncation until its replacement is written. Before installing a snapshot,
+            // openraft truncates everything after its commit index, which may include entries that
+            // this node has acknowledged. Those must survive if the snapshot is never installed.
+            self.pending_truncation = Some(
+                self.pending_truncation
+                    .map_or(after, |before| before.min(after)),
+            );
         }
         drop(locked(&self.cache).entries.split_off(&from));
         self.observer.truncated(after);
@@ -345,13 +358,13 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     }
 
     async fn purge(&mut self, upto: LogId<E>) -> Result<(), io::Error> {
-        let removed = self
-            .removed_after
+        let truncation = self
+            .pending_truncation
             .take()
             .map(|after| Record::Truncate { after });
-        let records: Vec<Record> = removed
+        let records: Vec<Record> = truncation
             .into_iter()
-            .chain([Record::Purge(log_id_to::<E>(&upto))])
+            .chain([Record::Purge(log_id_to_pb::<E>(&upto))])
             .collect();
         self.wal.write(&records).await?;
         {
@@ -360,7 +373,7 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
             cache.purged = Some(upto);
         }
         let obsolete = self.wal.take_obsolete(upto.index);
-        self.wal.flush(Done::Delete(obsolete));
+        self.wal.flush(OnFlushed::Delete(obsolete));
         self.observer.purged(upto.index, upto.leader_id.term);
         Ok(())
     }

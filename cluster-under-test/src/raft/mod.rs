@@ -1,14 +1,15 @@
-//! Raft, by openraft, on the ports.
+//! Implements openraft's storage, network and runtime traits on top of an `Env`.
 
-mod applying;
+mod announced_commit;
+mod applied_state;
 mod beats;
-mod committed_first;
+mod commit_file;
 pub(crate) mod convert;
 mod handle;
 mod heartbeats;
+mod large_snapshot;
 mod log_reader;
 mod log_store;
-mod long;
 mod mpsc;
 mod mutex;
 mod network;
@@ -16,23 +17,22 @@ mod oneshot;
 mod pipeline;
 mod progress;
 mod recent;
+mod report;
 mod runtime;
 mod server;
 mod snapshot;
 mod state_machine;
-mod tell;
-mod told;
+mod transport;
 mod types;
 mod watch;
-mod wire;
 
-pub(crate) use convert::append_from;
+pub(crate) use announced_commit::AnnouncedCommit;
+pub(crate) use convert::append_from_pb;
 pub(crate) use handle::Raft;
 pub(crate) use log_reader::LogReader;
 pub(crate) use log_store::{LogSpace, LogStore};
-pub(crate) use network::{Peers, Wires};
+pub(crate) use network::{Connections, NetworkFactory};
 pub(crate) use progress::Progress;
-pub(crate) use server::{Heard, RaftService};
+pub(crate) use server::{LeaderContact, RaftService};
 pub(crate) use state_machine::StateMachine;
-pub(crate) use told::Told;
 pub(crate) use types::{Command, Types};

@@ -1,7 +1,7 @@
-//! A bounded channel for openraft, which is cheap to find empty.
+//! A bounded channel for openraft that is cheap to poll when empty.
 //!
-//! openraft's core looks into its three channels about nine times for each message that it finds. Here such a look is one load, and a message
-//! is moved twice on its way. Senders that wait for room are not served in order.
+//! openraft's core polls its three channels about nine times for each message. Here an empty poll
+//! is one atomic load, and a message is moved only twice. Blocked senders are not served in order.
 
 use openraft_rt::{
     Mpsc, MpscReceiver, MpscSender, MpscWeakSender, OptionalSend, SendError, TryRecvError,
@@ -18,29 +18,30 @@ use std::{
 };
 use tokio::task::coop;
 
-/// The family of these channels.
+/// The channel type to plug into openraft's runtime.
 pub struct LockedMpsc;
 
 struct State<T> {
     messages: VecDeque<T>,
     senders: usize,
-    /// Whether the receiver is gone.
+    /// True once the receiver is dropped.
     is_closed: bool,
     receiver: Option<Waker>,
-    /// The senders that wait for room.
+    /// The senders that are waiting for capacity.
     blocked: Vec<Waker>,
 }
 
 struct Shared<T> {
     capacity: usize,
-    /// Whether the receiver's waker is in the state: then there is a sender, and no message. Written under the lock only.
+    /// True while the receiver's waker is registered, which implies an open, empty channel. Written
+    /// only under the lock.
     is_awaited: AtomicBool,
     state: Mutex<State<T>>,
 }
 
 impl<T> Shared<T> {
     fn lock(&self) -> MutexGuard<'_, State<T>> {
-        self.state.lock().expect("nothing panics under this lock")
+        self.state.lock().expect("mutex poisoned")
     }
 
     fn wake_receiver(&self, mut state: MutexGuard<'_, State<T>>) {
@@ -55,7 +56,8 @@ impl<T> Shared<T> {
 
 impl<T> State<T> {
     fn pop(&mut self) -> Option<T> {
-        // All of them: the first may have given up. A waker only puts its task into a queue.
+        // Wake all senders, because the first may have been cancelled. Waking only schedules a
+        // task, so it is safe under the lock.
         if !self.blocked.is_empty() {
             self.blocked.drain(..).for_each(Waker::wake);
         }
@@ -69,10 +71,10 @@ pub struct Sender<T>(Arc<Shared<T>>);
 /// A sender that does not keep the channel open.
 pub struct WeakSender<T>(Arc<Shared<T>>);
 
-/// The receiving half. The messages that are left are dropped with it.
+/// The receiving half. Dropping it drops the remaining messages.
 pub struct Receiver<T> {
     shared: Arc<Shared<T>>,
-    /// The waker that it left in the state last.
+    /// The waker that was registered last.
     waker: Waker,
 }
 
@@ -82,7 +84,7 @@ impl Mpsc for LockedMpsc {
     type WeakSender<T: OptionalSend> = WeakSender<T>;
 
     fn channel<T: OptionalSend>(capacity: usize) -> (Sender<T>, Receiver<T>) {
-        assert!(capacity > 0, "a channel has room for a message");
+        assert!(capacity > 0, "capacity must be greater than 0");
         let state = State {
             messages: VecDeque::new(),
             senders: 1,
@@ -120,9 +122,7 @@ impl<T: OptionalSend> MpscSender<LockedMpsc, T> for Sender<T> {
                 }
                 return Poll::Pending;
             }
-            let message = message
-                .take()
-                .expect("a future is not polled after its end");
+            let message = message.take().expect("future polled after completion");
             if state.is_closed {
                 return Poll::Ready(Err(SendError(message)));
             }
@@ -183,7 +183,7 @@ impl<T> Receiver<T> {
             self.shared.is_awaited.store(true, Ordering::Release);
             return Poll::Pending;
         }
-        // On tokio, a task that always finds a message must let the others run.
+        // Use tokio's cooperative budget, so that a busy receiver still yields to other tasks.
         ready!(coop::poll_proceed(cx)).made_progress();
         Poll::Ready(state.pop())
     }
@@ -218,7 +218,7 @@ impl<T> Drop for Receiver<T> {
         let mut state = self.shared.lock();
         state.is_closed = true;
         let (blocked, messages) = (take(&mut state.blocked), take(&mut state.messages));
-        // A message may hold a sender of this channel.
+        // Unlock first, because a message may own a sender of this channel.
         drop(state);
         blocked.into_iter().for_each(Waker::wake);
         drop(messages);
@@ -242,7 +242,7 @@ mod tests {
         }
     }
 
-    /// Polls a future that has to wait; tells later whether it was woken.
+    /// Asserts that a future is pending, and returns a function that reports whether it was woken.
     fn waits<F: Future>(future: F) -> impl Fn() -> bool + use<F> {
         let task = Arc::new(Task::default());
         assert!(
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_is_a_channel_as_openraft_wants_one() {
+    async fn passes_openraft_mpsc_suite() {
         type Tested = Suite<RaftRuntime<TokioEnv>>;
         Tested::test_mpsc_recv_empty().await;
         Tested::test_mpsc_recv_channel_closed().await;
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receiver_that_moved_to_another_task_is_woken_there() {
+    fn wakes_the_task_that_polled_last() {
         let (sender, mut receiver) = LockedMpsc::channel::<u8>(1);
         drop(waits(receiver.recv()));
         let woken = waits(receiver.recv());
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blocked_sender_is_woken_by_room_and_by_the_end_of_the_receiver() {
+    fn wakes_a_blocked_sender_on_capacity_and_on_close() {
         let (sender, mut receiver) = LockedMpsc::channel(1);
         assert!(matches!(sender.send(1).now_or_never(), Some(Ok(()))));
         let (_gave_up, woken) = (waits(sender.send(2)), waits(sender.send(3)));
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-    async fn between_threads_each_message_comes_once_and_in_the_order_of_its_sender() {
+    async fn delivers_once_and_in_order_across_threads() {
         let (sender, mut receiver) = LockedMpsc::channel(2);
         for (from, sender) in std::iter::repeat_n(sender, 4).enumerate() {
             drop(TokioEnv::spawn(async move {

@@ -1,4 +1,4 @@
-//! tokio's mutex, for openraft. It needs no runtime, and serves tasks in the order in which they came.
+//! Adapts tokio's mutex for openraft. It needs no runtime, and grants the lock in FIFO order.
 
 use openraft_rt::OptionalSend;
 use tokio::sync::{Mutex, MutexGuard};

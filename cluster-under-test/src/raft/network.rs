@@ -1,23 +1,23 @@
-//! openraft's network: Raft's messages as gRPC calls over long-lived channels.
+//! openraft's network layer: Raft messages as gRPC calls over long-lived channels.
 //!
-//! One channel a peer is shared by replication, heartbeats, votes and snapshots; HTTP/2 keeps their
-//! streams apart. Replication is a pipelined bidirectional stream.
+//! Replication, heartbeats, votes and snapshots share one channel per peer, as separate HTTP/2
+//! streams. Replication uses a pipelined bidirectional stream.
 
 use super::{
-    beats::Beats,
+    announced_commit::AnnouncedCommit,
+    beats::BeatClient,
     convert::{
-        SnapshotMeta, Vote, append_reply_from, meta_to, transfer_reply_from, transfer_to,
-        vote_from, vote_reply_from, vote_request_to, vote_to,
+        SnapshotMeta, Vote, append_reply_from_pb, meta_to_pb, transfer_reply_from_pb,
+        transfer_to_pb, vote_from_pb, vote_reply_from_pb, vote_request_to_pb, vote_to_pb,
     },
     heartbeats::Heartbeats,
     pipeline::Pipeline,
-    told::Told,
+    transport::{Duplicator, PIPELINE_DEPTH, rpc_error},
     types::Types,
-    wire::{Again, PIPELINE, failed},
 };
 use crate::Bug;
 use crate::{
-    member::{PeerUrls, channel_options, of_group, request},
+    member::{PeerUrls, channel_options, with_deadline, with_group_header},
     pb::raft::{self as pb, raft_client::RaftClient},
 };
 use bytes::Bytes;
@@ -47,52 +47,53 @@ use std::{
 };
 use tonic::Status;
 
-/// A snapshot travels in pieces of this size.
-const CHUNK: usize = 64 << 10;
+/// The size of the chunks in which a snapshot is sent.
+const CHUNK_BYTES: usize = 64 << 10;
 
-/// How long somebody waits who has no deadline.
-const FOR_EVER: Duration = Duration::from_secs(86_400);
+/// A timeout so long that it never fires in practice. Used by a planted bug.
+const NO_TIMEOUT: Duration = Duration::from_secs(86_400);
 
-/// The connections over which Raft speaks. The groups of a node share them.
-pub(crate) struct Wires<E: Env> {
+/// The connections to peers for Raft traffic. All groups of a node share them.
+pub(crate) struct Connections<E: Env> {
     net: E::Net,
     cluster_id: u64,
-    /// By address: a member may move. The second part tells the planted bug's.
+    /// The channels, keyed by address because a member's address can change. The flag marks the
+    /// separate channels of the planted bug `rpc-without-deadline`.
     channels: Mutex<BTreeMap<(SocketAddr, bool), Channel<E>>>,
-    /// For what is sent twice; nothing is dialled before that.
-    twins: Mutex<BTreeMap<SocketAddr, Channel<E>>>,
+    /// The channels for duplicated requests. They are dialled on first use.
+    duplicate_channels: Mutex<BTreeMap<SocketAddr, Channel<E>>>,
     /// The stream that carries the heartbeats of all groups to each peer.
-    beats: Mutex<BTreeMap<SocketAddr, Arc<Beats<E>>>>,
+    beats: Mutex<BTreeMap<SocketAddr, Arc<BeatClient<E>>>>,
     groups: u64,
-    /// How long one round trip may take.
+    /// The timeout for one round trip.
     round_trip: Duration,
 }
 
-impl<E: Env> Wires<E> {
+impl<E: Env> Connections<E> {
     pub(crate) fn new(
         net: E::Net,
         cluster_id: u64,
         groups: u64,
         round_trip: Duration,
     ) -> Arc<Self> {
-        Arc::new(Wires {
+        Arc::new(Connections {
             net,
             cluster_id,
             channels: Mutex::default(),
-            twins: Mutex::default(),
+            duplicate_channels: Mutex::default(),
             beats: Mutex::default(),
             groups,
             round_trip,
         })
     }
 
-    fn beats(&self, addr: SocketAddr) -> Arc<Beats<E>> {
-        let mut beats = self.beats.lock().expect("no panic under this lock");
+    fn beats(&self, addr: SocketAddr) -> Arc<BeatClient<E>> {
+        let mut beats = self.beats.lock().expect("mutex poisoned");
         beats
             .entry(addr)
             .or_insert_with(|| {
-                Arc::new(Beats::new(
-                    self.to(addr, false),
+                Arc::new(BeatClient::new(
+                    self.channel(addr, false),
                     self.groups,
                     self.round_trip,
                 ))
@@ -100,87 +101,95 @@ impl<E: Env> Wires<E> {
             .clone()
     }
 
-    /// Whether a member of this group has promised its vote for no higher term than this one. Whoever asks has a deadline.
-    pub(crate) async fn follows(
+    /// Returns whether a member of this group has not voted in any term after `term`. The caller
+    /// must apply a deadline.
+    pub(crate) async fn confirms_term(
         &self,
         addr: SocketAddr,
         group: u64,
         term: u64,
     ) -> Result<bool, Status> {
-        self.beats(addr).follows(group, term).await
+        self.beats(addr).confirms_term(group, term).await
     }
 
-    /// Returns whether a member of this group has space for its log. The caller must apply a deadline.
+    /// Returns whether a member of this group has space for its log. The caller must apply a
+    /// deadline.
     pub(crate) async fn has_space(&self, addr: SocketAddr, group: u64) -> Result<bool, Status> {
         self.beats(addr).has_space(group).await
     }
 
-    fn to(&self, addr: SocketAddr, endless: bool) -> Channel<E> {
+    fn channel(&self, addr: SocketAddr, no_deadline: bool) -> Channel<E> {
         let mut options = channel_options(self.cluster_id, self.round_trip, 2 * self.round_trip);
-        if endless {
-            options.ping_after = FOR_EVER;
+        if no_deadline {
+            options.ping_after = NO_TIMEOUT;
         }
-        let mut channels = self.channels.lock().expect("no panic under this lock");
+        let mut channels = self.channels.lock().expect("mutex poisoned");
         channels
-            .entry((addr, endless))
+            .entry((addr, no_deadline))
             .or_insert_with(|| Channel::new(self.net.clone(), addr, options))
             .clone()
     }
 
-    fn twin(&self, addr: SocketAddr) -> Channel<E> {
+    fn duplicate_channel(&self, addr: SocketAddr) -> Channel<E> {
         let options = || channel_options(self.cluster_id, self.round_trip, 2 * self.round_trip);
-        let mut twins = self.twins.lock().expect("no panic under this lock");
-        twins
+        let mut channels = self.duplicate_channels.lock().expect("mutex poisoned");
+        channels
             .entry(addr)
             .or_insert_with(|| Channel::new(self.net.clone(), addr, options()))
             .clone()
     }
 }
 
-/// Makes the clients of one group for every peer.
-pub(crate) struct Peers<E: Env> {
-    pub(crate) wires: Arc<Wires<E>>,
+/// The factory for one group's peer clients.
+pub(crate) struct NetworkFactory<E: Env> {
+    pub(crate) connections: Arc<Connections<E>>,
     pub(crate) group: u64,
-    /// How long an append may go unanswered before its stream is given up.
-    pub(crate) patience: Duration,
-    /// How late a peer may be told what is committed where nobody waits for it.
-    pub(crate) told_within: Duration,
-    pub(crate) told: Told,
+    /// The time to wait for an append's response before abandoning the stream.
+    pub(crate) append_timeout: Duration,
+    /// The maximum delay of a commit index update to a peer that is not waiting for it.
+    pub(crate) commit_delay: Duration,
+    pub(crate) announced_commit: AnnouncedCommit,
 }
 
-impl<E: Env> Peers<E> {
+impl<E: Env> NetworkFactory<E> {
     fn peer(&self, node: &PeerUrls, heartbeat: bool) -> Peer<E> {
-        // The planted bug has a connection of its own, or the heartbeats on it would find out its death.
-        let endless = E::bug(Bug::RpcWithoutDeadline) && !heartbeat;
+        // The planted bug needs its own connection, or heartbeats would detect that it is dead.
+        let no_deadline = E::bug(Bug::RpcWithoutDeadline) && !heartbeat;
         let addr = node
             .addr()
-            .expect("a member's address is checked before it is one");
-        let (patience, pipeline) = if endless {
-            (FOR_EVER, 1)
+            .expect("peer URLs are validated before a member is added");
+        let (append_timeout, pipeline) = if no_deadline {
+            (NO_TIMEOUT, 1)
         } else {
-            (self.patience, PIPELINE)
+            (self.append_timeout, PIPELINE_DEPTH)
         };
-        let client = RaftClient::new(of_group(self.wires.to(addr, endless), self.group));
-        let again = Again {
+        let client = RaftClient::new(with_group_header(
+            self.connections.channel(addr, no_deadline),
+            self.group,
+        ));
+        let duplicate = Duplicator {
             addr,
-            client: RaftClient::new(of_group(self.wires.twin(addr), self.group)),
+            client: RaftClient::new(with_group_header(
+                self.connections.duplicate_channel(addr),
+                self.group,
+            )),
         };
-        let heartbeats =
-            heartbeat.then(|| Heartbeats::new(self.wires.beats(addr), self.group, patience));
-        Peer(Box::new(Way {
+        let heartbeats = heartbeat
+            .then(|| Heartbeats::new(self.connections.beats(addr), self.group, append_timeout));
+        Peer(Box::new(PeerState {
             client,
-            again,
-            patience,
-            told_within: self.told_within,
-            told: self.told.clone(),
-            pipeline,
+            duplicator: duplicate,
+            append_timeout,
+            commit_delay: self.commit_delay,
+            announced_commit: self.announced_commit.clone(),
+            pipeline_depth: pipeline,
             heartbeats,
-            refused: false,
+            snapshot_failed: false,
         }))
     }
 }
 
-impl<E: Env> RaftNetworkFactory<Types<E>> for Peers<E> {
+impl<E: Env> RaftNetworkFactory<Types<E>> for NetworkFactory<E> {
     type Network = Peer<E>;
 
     async fn new_client(&mut self, _target: u64, node: &PeerUrls) -> Peer<E> {
@@ -192,22 +201,21 @@ impl<E: Env> RaftNetworkFactory<Types<E>> for Peers<E> {
     }
 }
 
-/// One peer, for one purpose. A pointer: openraft has room for several of these wherever it waits, and moves all of that about.
-pub(crate) struct Peer<E: Env>(Box<Way<E>>);
+/// A client for one peer. It is boxed, because openraft's futures hold several and are moved often.
+pub(crate) struct Peer<E: Env>(Box<PeerState<E>>);
 
-/// How it is reached.
-struct Way<E: Env> {
+struct PeerState<E: Env> {
     client: RaftClient<Channel<E>>,
-    again: Again<E>,
-    patience: Duration,
-    told_within: Duration,
-    told: Told,
-    /// How many append requests may be unanswered.
-    pipeline: usize,
+    duplicator: Duplicator<E>,
+    append_timeout: Duration,
+    commit_delay: Duration,
+    announced_commit: AnnouncedCommit,
+    /// The maximum number of append requests in flight.
+    pipeline_depth: usize,
     /// Present if this client sends heartbeats, and nothing else.
     heartbeats: Option<Heartbeats<E>>,
-    /// Whether it did not take a snapshot: a planted bug sends no other.
-    refused: bool,
+    /// True if the last snapshot transfer did not succeed. Only a planted bug reads this.
+    snapshot_failed: bool,
 }
 
 impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
@@ -218,25 +226,26 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         rpc: AppendEntriesRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types<E>>, RPCError<Types<E>>> {
-        self.0
-            .again
-            .append(|| self.0.told.append::<E>(&rpc), option.soft_ttl());
-        let append = self.0.told.append::<E>(&rpc);
+        self.0.duplicator.maybe_append(
+            || self.0.announced_commit.encode_append::<E>(&rpc),
+            option.soft_ttl(),
+        );
+        let append = self.0.announced_commit.encode_append::<E>(&rpc);
         let reply = match &mut self.0.heartbeats {
             Some(heartbeats) => heartbeats.send(append, option.soft_ttl()).await,
             None => self
                 .0
                 .client
-                .append_once(request(append, option.soft_ttl()))
+                .append_once(with_deadline(append, option.soft_ttl()))
                 .await
                 .map(tonic::Response::into_inner),
         };
         let result = reply
-            .and_then(|reply| append_reply_from::<E>(&reply))
-            .map_err(failed::<E>)?;
+            .and_then(|reply| append_reply_from_pb::<E>(&reply))
+            .map_err(rpc_error::<E>)?;
         Ok(match result {
             // The response to an earlier heartbeat may name an earlier entry.
-            Ok(matched) if self.0.heartbeats.is_some() || matched == last_of::<E>(&rpc) => {
+            Ok(matched) if self.0.heartbeats.is_some() || matched == last_log_id::<E>(&rpc) => {
                 AppendEntriesResponse::Success
             }
             Ok(matched) => AppendEntriesResponse::PartialSuccess(matched),
@@ -264,19 +273,19 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         }
         let pipeline = Pipeline::<E, S> {
             client: self.0.client.clone(),
-            again: self.0.again.clone(),
-            patience: self.0.patience,
-            depth: self.0.pipeline,
+            duplicator: self.0.duplicator.clone(),
+            append_timeout: self.0.append_timeout,
+            depth: self.0.pipeline_depth,
             input: Some(input),
-            wire: None,
+            stream: None,
             sent_at: VecDeque::new(),
-            held: None,
-            awaited: false,
-            of_members: false,
-            told_within: self.0.told_within,
-            told: self.0.told.clone(),
+            deferred: None,
+            peer_awaits_commit: false,
+            sent_membership: false,
+            commit_delay: self.0.commit_delay,
+            announced_commit: self.0.announced_commit.clone(),
             timer: None,
-            over: false,
+            finished: false,
         };
         let output = stream::unfold(Box::new(pipeline), |mut pipeline| async move {
             pipeline.next().await.map(|item| (item, pipeline))
@@ -289,18 +298,21 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         mut rpc: VoteRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
-        lie::<E>(&mut rpc);
-        let (again, limit) = (vote_request_to::<E>(&rpc), option.soft_ttl());
-        self.0
-            .again
-            .maybe(|mut client| async move { client.vote(request(again, limit)).await.map(drop) });
+        overstate_log::<E>(&mut rpc);
+        let (duplicate, limit) = (vote_request_to_pb::<E>(&rpc), option.soft_ttl());
+        self.0.duplicator.maybe_send(|mut client| async move {
+            client.vote(with_deadline(duplicate, limit)).await.map(drop)
+        });
         let reply = self
             .0
             .client
-            .vote(request(vote_request_to::<E>(&rpc), option.hard_ttl()))
+            .vote(with_deadline(
+                vote_request_to_pb::<E>(&rpc),
+                option.hard_ttl(),
+            ))
             .await
-            .map_err(failed::<E>)?;
-        vote_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
+            .map_err(rpc_error::<E>)?;
+        vote_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
     }
 
     async fn pre_vote(
@@ -308,14 +320,17 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         mut rpc: VoteRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
-        lie::<E>(&mut rpc);
+        overstate_log::<E>(&mut rpc);
         let reply = self
             .0
             .client
-            .pre_vote(request(vote_request_to::<E>(&rpc), option.hard_ttl()))
+            .pre_vote(with_deadline(
+                vote_request_to_pb::<E>(&rpc),
+                option.hard_ttl(),
+            ))
             .await
-            .map_err(failed::<E>)?;
-        vote_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
+            .map_err(rpc_error::<E>)?;
+        vote_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
     }
 
     async fn full_snapshot(
@@ -325,44 +340,44 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<Types<E>>, StreamingError<Types<E>>> {
-        if self.0.refused && E::bug(Bug::SnapshotNeverAgain) {
+        if self.0.snapshot_failed && E::bug(Bug::SnapshotNeverAgain) {
             return Err(StreamingError::Network(NetworkError::from_string(
                 "it has refused one before",
             )));
         }
-        // Until it is answered.
-        self.0.refused = true;
-        // Time for the install, and for the transfer at a few megabytes a second.
+        // This is reset when the response arrives.
+        self.0.snapshot_failed = true;
+        // Allow time for the install, and for a transfer at 4 MB/s.
         let deadline =
             option.soft_ttl() + Duration::from_micros(snapshot.snapshot.len() as u64 / 4);
         let chunks = snapshot_chunks::<E>(&vote, &snapshot.meta, snapshot.snapshot);
-        // Twice, and so late that the peer is ahead of it.
-        let again = chunks.clone();
-        self.0.again.maybe(|mut client| async move {
+        // Delay the duplicate, so that the peer is already ahead of it.
+        let duplicate = chunks.clone();
+        self.0.duplicator.maybe_send(|mut client| async move {
             E::sleep(deadline).await;
             client
-                .install_snapshot(request(stream::iter(again), deadline))
+                .install_snapshot(with_deadline(stream::iter(duplicate), deadline))
                 .await
                 .map(drop)
         });
         let sending = self
             .0
             .client
-            .install_snapshot(request(stream::iter(chunks), deadline));
+            .install_snapshot(with_deadline(stream::iter(chunks), deadline));
         let (mut sending, mut cancel) = (pin!(sending), pin!(cancel));
         let reply = poll_fn(|cx| {
             if let Poll::Ready(closed) = cancel.as_mut().poll(cx) {
                 return Poll::Ready(Err(StreamingError::Closed(closed)));
             }
             sending.as_mut().poll(cx).map(|reply| {
-                reply.map_err(|status| match failed::<E>(status) {
+                reply.map_err(|status| match rpc_error::<E>(status) {
                     RPCError::Unreachable(e) => StreamingError::Unreachable(e),
                     other => StreamingError::Network(NetworkError::from_string(other.to_string())),
                 })
             })
         })
         .await?;
-        self.0.refused = false;
+        self.0.snapshot_failed = false;
         let vote = reply.get_ref().vote.as_ref();
         let vote = vote.ok_or_else(|| {
             StreamingError::Network(NetworkError::from_string(
@@ -370,7 +385,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             ))
         })?;
         Ok(SnapshotResponse {
-            vote: vote_from::<E>(vote),
+            vote: vote_from_pb::<E>(vote),
         })
     }
 
@@ -380,20 +395,22 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types<E>>, RPCError<Types<E>>> {
         if E::bug(Bug::OpenraftTransfer) {
-            return Err(failed::<E>(Status::unimplemented("no member takes over")));
+            return Err(rpc_error::<E>(Status::unimplemented(
+                "no member takes over",
+            )));
         }
         let reply = self
             .0
             .client
-            .transfer_leader(request(transfer_to::<E>(&req), option.soft_ttl()))
+            .transfer_leader(with_deadline(transfer_to_pb::<E>(&req), option.soft_ttl()))
             .await
-            .map_err(failed::<E>)?;
-        transfer_reply_from::<E>(reply.get_ref()).map_err(failed::<E>)
+            .map_err(rpc_error::<E>)?;
+        transfer_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
     }
 }
 
-/// A planted bug: the candidate claims to have what nobody can have yet.
-fn lie<E: Env>(rpc: &mut VoteRequest<Types<E>>) {
+/// Implements the planted bug `candidate-lies`, if enabled: claims a log that no voter can beat.
+fn overstate_log<E: Env>(rpc: &mut VoteRequest<Types<E>>) {
     if E::bug(Bug::CandidateLies)
         && let Some(last) = &mut rpc.last_log_id
     {
@@ -402,7 +419,7 @@ fn lie<E: Env>(rpc: &mut VoteRequest<Types<E>>) {
     }
 }
 
-fn last_of<E: Env>(rpc: &AppendEntriesRequest<Types<E>>) -> Option<super::convert::LogId<E>> {
+fn last_log_id<E: Env>(rpc: &AppendEntriesRequest<Types<E>>) -> Option<super::convert::LogId<E>> {
     rpc.entries.last().map(|e| e.log_id).or(rpc.prev_log_id)
 }
 
@@ -413,15 +430,15 @@ fn snapshot_chunks<E: Env>(
 ) -> Vec<pb::SnapshotChunk> {
     let length = data.len() as u64;
     let head = pb::SnapshotChunk {
-        vote: Some(vote_to::<E>(vote)),
-        meta: Some(meta_to::<E>(meta)),
+        vote: Some(vote_to_pb::<E>(vote)),
+        meta: Some(meta_to_pb::<E>(meta)),
         data: Bytes::new(),
         length,
     };
     let pieces = (0..data.len())
-        .step_by(CHUNK)
+        .step_by(CHUNK_BYTES)
         .map(|from| pb::SnapshotChunk {
-            data: data.slice(from..(from + CHUNK).min(data.len())),
+            data: data.slice(from..(from + CHUNK_BYTES).min(data.len())),
             ..Default::default()
         });
     std::iter::once(head).chain(pieces).collect()

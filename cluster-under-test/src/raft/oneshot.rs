@@ -1,11 +1,12 @@
-//! tokio's channel for one value, for openraft. It needs no runtime.
+//! Adapts tokio's oneshot channel for openraft. It needs no runtime.
 //!
-//! `openraft-rt-tokio` has such a channel, but it brings tokio's multi-thread runtime into every build (ADR 22).
+//! `openraft-rt-tokio` has the same adapter, but would add tokio's multi-thread runtime to every
+//! build (ADR 22).
 
 use openraft_rt::{Oneshot, OneshotSender, OptionalSend};
 use tokio::sync::oneshot::{self, error::RecvError};
 
-/// The family of these channels.
+/// The channel type to plug into openraft's runtime.
 pub struct TokioOneshot;
 
 /// The sending end.

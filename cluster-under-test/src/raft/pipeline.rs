@@ -1,11 +1,11 @@
 //! Replication to one peer: a pipelined stream of appends.
 
 use super::{
-    convert::append_reply_from,
-    runtime::as_of,
-    told::Told,
+    announced_commit::AnnouncedCommit,
+    convert::append_reply_from_pb,
+    runtime::with_now,
+    transport::{AppendStream, Duplicator, open_append_stream, rpc_error},
     types::Types,
-    wire::{Again, Wire, failed, open_wire},
 };
 use crate::{
     Bug,
@@ -31,115 +31,122 @@ use tonic::Status;
 
 /// One replication stream.
 ///
-/// It owns openraft's `input` and polls it in its own `next`, so that dropping the stream drops the
-/// input at once: a transport task that still held it would take requests meant for the next stream.
-/// It awaits the first request before it dials, since openraft's backoff is slept inside `input`.
+/// The pipeline polls openraft's `input` itself, so dropping the pipeline drops the input at once.
+/// A transport task that still held the input would take requests meant for the next stream. The
+/// pipeline waits for the first request before dialling, because openraft sleeps for its backoff
+/// inside `input`.
 pub(super) struct Pipeline<E: Env, S> {
     pub(super) client: RaftClient<Channel<E>>,
-    pub(super) again: Again<E>,
-    pub(super) patience: Duration,
+    pub(super) duplicator: Duplicator<E>,
+    pub(super) append_timeout: Duration,
     pub(super) depth: usize,
-    /// `None` once it ended.
+    /// The requests from openraft, or `None` once they have ended.
     pub(super) input: Option<S>,
-    pub(super) wire: Option<Wire>,
-    /// When each unanswered request was sent.
+    pub(super) stream: Option<AppendStream>,
+    /// The send time of each request in flight, oldest first.
     pub(super) sent_at: VecDeque<LocalInstant>,
-    /// A request that tells how far the log is committed, and nothing else: until when it waits for entries that tell it, too.
-    pub(super) held: Option<(AppendEntriesRequest<Types<E>>, LocalInstant)>,
-    /// Whether the peer wants to know that at once, by its last answer.
-    pub(super) awaited: bool,
-    /// Whether the last request had new members.
-    pub(super) of_members: bool,
-    /// What is held goes after this time.
-    pub(super) told_within: Duration,
-    pub(super) told: Told,
+    /// A request that only updates the commit index, and the time at which to send it. It is
+    /// dropped if a request with entries comes first.
+    pub(super) deferred: Option<(AppendEntriesRequest<Types<E>>, LocalInstant)>,
+    /// True if the peer's last response requested immediate commit index updates.
+    pub(super) peer_awaits_commit: bool,
+    /// True if the last request contained a membership entry.
+    pub(super) sent_membership: bool,
+    /// The maximum time for which a request is deferred.
+    pub(super) commit_delay: Duration,
+    pub(super) announced_commit: AnnouncedCommit,
     pub(super) timer: Option<(LocalInstant, E::Sleep)>,
-    pub(super) over: bool,
+    pub(super) finished: bool,
 }
 
 enum Step<E: Env> {
     Request(Option<AppendEntriesRequest<Types<E>>>),
     Reply(Result<Option<pb::AppendReply>, Status>),
-    /// What was held has waited long enough.
-    Held,
-    TooLong,
+    /// The deferred request must be sent now.
+    DeferredDue,
+    TimedOut,
 }
 
 impl<E: Env, S> Pipeline<E, S>
 where
     S: Stream<Item = AppendEntriesRequest<Types<E>>> + Unpin,
 {
-    /// The next answer; `None` once nothing more comes.
+    /// Sends requests until the next response arrives, and returns it. Returns `None` at the end of
+    /// the stream.
     pub(super) async fn next(
         &mut self,
     ) -> Option<Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>> {
-        if self.over {
+        if self.finished {
             return None;
         }
-        if self.wire.is_none() {
+        if self.stream.is_none() {
             let first = self.input.as_mut()?.next().await?;
-            if let Err(error) = self.open(self.told.append::<E>(&first)).await {
-                self.over = true;
+            if let Err(error) = self
+                .open(self.announced_commit.encode_append::<E>(&first))
+                .await
+            {
+                self.finished = true;
                 return Some(Err(error));
             }
         }
         loop {
             match self.step().await {
-                Step::Request(Some(request)) if self.may_wait(&request) => {
+                Step::Request(Some(request)) if self.can_defer(&request) => {
                     let until = self
-                        .held
+                        .deferred
                         .take()
-                        .map_or_else(|| E::now() + self.told_within, |(_, until)| until);
-                    self.held = Some((request, until));
+                        .map_or_else(|| E::now() + self.commit_delay, |(_, until)| until);
+                    self.deferred = Some((request, until));
                 }
                 Step::Request(Some(request)) => {
-                    // It tells what the held one does.
-                    self.held = None;
+                    // This request carries the commit index too, so it supersedes the deferred one.
+                    self.deferred = None;
                     if let Err(error) = self.send(&request).await {
                         return Some(Err(error));
                     }
                 }
-                Step::Held => {
-                    if let Err(error) = self.send_held().await {
+                Step::DeferredDue => {
+                    if let Err(error) = self.send_deferred().await {
                         return Some(Err(error));
                     }
                 }
                 Step::Request(None) => {
-                    if let Err(error) = self.send_held().await {
+                    if let Err(error) = self.send_deferred().await {
                         return Some(Err(error));
                     }
                     self.input = None;
-                    // The server sees the end of the stream, answers what is left, and ends its own.
-                    if let Some(wire) = &mut self.wire {
-                        wire.requests = mpsc::channel(1).0;
+                    // Close the request stream. The server responds to the remaining requests and
+                    // then closes its side.
+                    if let Some(stream) = &mut self.stream {
+                        stream.requests = mpsc::channel(1).0;
                     }
                 }
                 Step::Reply(Ok(Some(reply))) => {
                     self.sent_at.pop_front();
-                    self.awaited = reply.awaited;
-                    if let Some((_, until)) = self.held.as_mut().filter(|_| reply.awaited) {
+                    self.peer_awaits_commit = reply.awaited;
+                    if let Some((_, until)) = self.deferred.as_mut().filter(|_| reply.awaited) {
                         *until = E::now();
                     }
-                    let result = append_reply_from::<E>(&reply).map_err(failed::<E>);
-                    self.over = !matches!(result, Ok(Ok(_)));
+                    let result = append_reply_from_pb::<E>(&reply).map_err(rpc_error::<E>);
+                    self.finished = !matches!(result, Ok(Ok(_)));
                     return Some(result);
                 }
                 Step::Reply(Ok(None)) => {
-                    self.over = true;
-                    let unanswered = !self.sent_at.is_empty();
-                    return unanswered.then(|| {
-                        Err(failed::<E>(Status::unavailable(
+                    self.finished = true;
+                    let outstanding = !self.sent_at.is_empty();
+                    return outstanding.then(|| {
+                        Err(rpc_error::<E>(Status::unavailable(
                             "the stream ended without an answer",
                         )))
                     });
                 }
                 Step::Reply(Err(status)) => {
-                    self.over = true;
-                    return Some(Err(failed::<E>(status)));
+                    self.finished = true;
+                    return Some(Err(rpc_error::<E>(status)));
                 }
-                Step::TooLong => {
-                    self.over = true;
-                    return Some(Err(failed::<E>(Status::deadline_exceeded(
+                Step::TimedOut => {
+                    self.finished = true;
+                    return Some(Err(rpc_error::<E>(Status::deadline_exceeded(
                         "an append was not answered in time",
                     ))));
                 }
@@ -147,13 +154,14 @@ where
         }
     }
 
-    /// Whether nobody misses this request for a while. Whoever is no member any more is to hear of it.
-    fn may_wait(&self, request: &AppendEntriesRequest<Types<E>>) -> bool {
-        request.entries.is_empty() && !self.awaited && !self.of_members
+    /// Returns whether `request` may be deferred. The commit of a membership change is never
+    /// deferred, so that a removed member learns of it.
+    fn can_defer(&self, request: &AppendEntriesRequest<Types<E>>) -> bool {
+        request.entries.is_empty() && !self.peer_awaits_commit && !self.sent_membership
     }
 
-    async fn send_held(&mut self) -> Result<(), RPCError<Types<E>>> {
-        match self.held.take() {
+    async fn send_deferred(&mut self) -> Result<(), RPCError<Types<E>>> {
+        match self.deferred.take() {
             Some((request, _)) => self.send(&request).await,
             None => Ok(()),
         }
@@ -164,77 +172,87 @@ where
         request: &AppendEntriesRequest<Types<E>>,
     ) -> Result<(), RPCError<Types<E>>> {
         self.sent_at.push_back(E::now());
-        self.of_members = request
+        self.sent_membership = request
             .entries
             .iter()
             .any(|entry| matches!(entry.payload, EntryPayload::Membership(_)));
-        let wire = self
-            .wire
+        let stream = self
+            .stream
             .as_ref()
-            .expect("a pipeline that sends has its wire");
-        self.again
-            .append(|| self.told.append::<E>(request), self.patience);
-        // The channel holds a whole pipeline, so this waits for nobody.
-        let sent = wire.requests.send(self.told.append::<E>(request)).await;
-        self.over = sent.is_err();
-        sent.map_err(|_| failed::<E>(Status::unavailable("the stream ended")))
+            .expect("the stream is opened before `send`");
+        self.duplicator.maybe_append(
+            || self.announced_commit.encode_append::<E>(request),
+            self.append_timeout,
+        );
+        // The channel has capacity for a full pipeline, so this never blocks.
+        let sent = stream
+            .requests
+            .send(self.announced_commit.encode_append::<E>(request))
+            .await;
+        self.finished = sent.is_err();
+        sent.map_err(|_| rpc_error::<E>(Status::unavailable("the stream ended")))
     }
 
     async fn open(&mut self, first: pb::AppendRequest) -> Result<(), RPCError<Types<E>>> {
         self.sent_at.push_back(E::now());
-        self.wire = Some(open_wire::<E>(&mut self.client, first, self.patience).await?);
+        self.stream =
+            Some(open_append_stream::<E>(&mut self.client, first, self.append_timeout).await?);
         Ok(())
     }
 
-    /// Whatever comes first: an answer, another request while the pipeline has room, or that somebody has waited long enough.
+    /// Waits for a response, a new request if the pipeline is not full, or a deadline.
     async fn step(&mut self) -> Step<E> {
         poll_fn(|cx| {
-            let wire = self
-                .wire
+            let stream = self
+                .stream
                 .as_mut()
-                .expect("a pipeline that steps has its wire");
-            if let Poll::Ready(reply) = wire.replies.poll_next_unpin(cx) {
+                .expect("the stream is opened before `step`");
+            if let Poll::Ready(reply) = stream.replies.poll_next_unpin(cx) {
                 return Poll::Ready(Step::Reply(reply.transpose()));
             }
-            // openraft notes when it made a request, and takes the answer to an earlier one that ends at the same entry for a sign of life
-            // since then: with that, a leader that is none any more answers reads (docs/findings; mended in its 0.10.2). So it is told
-            // the time of the oldest request that is not answered.
-            let unanswered = self
+            // openraft records when it created each request, and treats the response to an earlier
+            // request with the same last entry as contact since that time. A deposed leader could
+            // then serve reads (see docs/findings; fixed in openraft 0.10.2). So make openraft
+            // record the send time of the oldest request in flight instead.
+            let outstanding = self
                 .sent_at
                 .front()
                 .copied()
                 .filter(|_| !E::bug(Bug::StaleContact));
             if self.sent_at.len() < self.depth
                 && let Some(input) = &mut self.input
-                && let Poll::Ready(request) = as_of(unanswered, || input.poll_next_unpin(cx))
+                && let Poll::Ready(request) = with_now(outstanding, || input.poll_next_unpin(cx))
             {
                 return Poll::Ready(Step::Request(request));
             }
-            let too_long = self.sent_at.front().map(|sent| *sent + self.patience);
-            let held = self.held.as_ref().map(|(_, until)| *until);
-            let Some(first) = too_long.into_iter().chain(held).min() else {
+            let timeout_at = self.sent_at.front().map(|sent| *sent + self.append_timeout);
+            let deferred = self.deferred.as_ref().map(|(_, until)| *until);
+            let Some(first) = timeout_at.into_iter().chain(deferred).min() else {
                 return Poll::Pending;
             };
-            self.reached(first, cx).map(|()| {
-                if held == Some(first) {
-                    Step::Held
+            self.poll_deadline(first, cx).map(|()| {
+                if deferred == Some(first) {
+                    Step::DeferredDue
                 } else {
-                    Step::TooLong
+                    Step::TimedOut
                 }
             })
         })
         .await
     }
 
-    /// Whether this moment has come. Most that are waited for never do: one timer is for many of them, and set again where it was early.
-    fn reached(&mut self, moment: LocalInstant, cx: &mut Context<'_>) -> Poll<()> {
+    /// Polls until `instant` is reached.
+    ///
+    /// Most deadlines never fire, so an earlier timer is reused, and reset only when it fires too
+    /// early.
+    fn poll_deadline(&mut self, instant: LocalInstant, cx: &mut Context<'_>) -> Poll<()> {
         loop {
             let (at, timer) = match &mut self.timer {
-                Some(timer) if timer.0 <= moment => timer,
-                timer => timer.insert((moment, E::sleep_until(moment))),
+                Some(timer) if timer.0 <= instant => timer,
+                timer => timer.insert((instant, E::sleep_until(instant))),
             };
             ready!(Pin::new(timer).poll(cx));
-            let was_early = *at < moment;
+            let was_early = *at < instant;
             self.timer = None;
             if !was_early {
                 return Poll::Ready(());

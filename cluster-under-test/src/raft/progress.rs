@@ -1,4 +1,7 @@
-//! Who waits for what a node applies. A leader tells such a node at once how far the log is committed, and others with the next entries.
+//! Notifies tasks when more entries have been applied.
+//!
+//! While a node has *urgent* subscribers, its leader sends commit index updates immediately.
+//! Otherwise they wait for the next entries.
 
 use super::watch::{OrderedReceiver, OrderedSender, OrderedWatch};
 use openraft_rt::{
@@ -7,62 +10,63 @@ use openraft_rt::{
 };
 use std::sync::Arc;
 
-/// Tells whoever waits that more was applied.
-pub(super) struct Progressing {
-    progress: OrderedSender<()>,
-    progressed: OrderedReceiver<()>,
-    /// Whoever waits has a clone.
-    awaited: Arc<()>,
+/// The sending side of progress notifications.
+pub(super) struct ProgressNotifier {
+    sender: OrderedSender<()>,
+    receiver: OrderedReceiver<()>,
+    /// Each urgent subscriber holds a clone, so the reference count tracks them.
+    urgent: Arc<()>,
 }
 
-impl Default for Progressing {
+impl Default for ProgressNotifier {
     fn default() -> Self {
-        let (progress, progressed) = OrderedWatch::channel(());
-        Progressing {
-            progress,
-            progressed,
-            awaited: Arc::default(),
+        let (progress, receiver) = OrderedWatch::channel(());
+        ProgressNotifier {
+            sender: progress,
+            receiver,
+            urgent: Arc::default(),
         }
     }
 }
 
-impl Progressing {
-    pub(super) fn tell(&self) {
-        // There is always one receiver: our own.
-        let _ = self.progress.send(());
+impl ProgressNotifier {
+    pub(super) fn notify(&self) {
+        // This cannot fail, because `self` holds a receiver.
+        let _ = self.sender.send(());
     }
 
-    /// For somebody who waits.
-    pub(super) fn awaited(&self) -> Progress {
+    /// Returns a subscription for which the leader sends commit index updates immediately.
+    pub(super) fn urgent(&self) -> Progress {
         Progress {
-            progressed: self.progressed.clone(),
-            _awaited: Some(self.awaited.clone()),
+            receiver: self.receiver.clone(),
+            _urgent: Some(self.urgent.clone()),
         }
     }
 
-    /// For somebody who may be told a little later.
-    pub(super) fn at_leisure(&self) -> Progress {
+    /// Returns a subscription that tolerates delayed commit index updates.
+    pub(super) fn lazy(&self) -> Progress {
         Progress {
-            progressed: self.progressed.clone(),
-            _awaited: None,
+            receiver: self.receiver.clone(),
+            _urgent: None,
         }
     }
 
     pub(super) fn is_awaited(&self) -> bool {
-        Arc::strong_count(&self.awaited) > 1
+        Arc::strong_count(&self.urgent) > 1
     }
 }
 
-/// Changes whenever more was applied.
+/// A subscription that is notified whenever more entries have been applied.
 pub(crate) struct Progress {
-    progressed: OrderedReceiver<()>,
-    _awaited: Option<Arc<()>>,
+    receiver: OrderedReceiver<()>,
+    _urgent: Option<Arc<()>>,
 }
 
 impl Progress {
-    /// Waits until more was applied since it was asked last. It fails once nothing is applied any more.
+    /// Waits until more has been applied since the last call. Fails once the state machine is
+    /// dropped.
     pub(crate) async fn changed(&mut self) -> Result<(), RecvError> {
-        self.progressed.changed().await
+        self.receiver.changed().await
     }
 }
 
@@ -71,13 +75,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_waits_counts_until_he_is_gone() {
-        let progressing = Progressing::default();
-        let _patient = progressing.at_leisure();
-        assert!(!progressing.is_awaited());
-        let waits = progressing.awaited();
-        assert!(progressing.is_awaited());
+    fn only_live_urgent_subscribers_count() {
+        let notifier = ProgressNotifier::default();
+        let _lazy = notifier.lazy();
+        assert!(!notifier.is_awaited());
+        let waits = notifier.urgent();
+        assert!(notifier.is_awaited());
         drop(waits);
-        assert!(!progressing.is_awaited());
+        assert!(!notifier.is_awaited());
     }
 }

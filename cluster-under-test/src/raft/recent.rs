@@ -1,14 +1,16 @@
-//! The last changes, kept beside the store: a watch that is a little behind is served from here, whatever
-//! was compacted meanwhile. What a key held before the compaction it is not told, as in etcd, and as by a node that began anew.
+//! A cache of the latest changes, which serves slightly lagging watches even across a compaction.
+//!
+//! Previous values from before the compaction are withheld. That matches etcd, and a restarted node
+//! whose cache is empty.
 
 use crate::mvcc::{KeyChange, Store, Version};
 use bytes::Bytes;
 use std::{collections::VecDeque, ops::ControlFlow};
 
-/// How many changes are kept.
+/// The maximum number of cached changes.
 const CHANGES_MAX: usize = 4096;
 
-/// How many bytes of keys and values are kept.
+/// The maximum number of cached key and value bytes.
 const BYTES_MAX: usize = 4 << 20;
 
 struct Change {
@@ -27,32 +29,33 @@ impl Change {
     }
 }
 
-/// The last changes of a store, whole revisions.
-pub(crate) struct Recent {
-    /// Boxed: the ring has room for twice as many, and is moved when it grows.
+/// The latest changes of a store, in whole revisions.
+pub(crate) struct RecentChanges {
+    /// The changes, oldest first. They are boxed because the ring may have twice the needed
+    /// capacity, and is copied when it grows.
     changes: VecDeque<Box<Change>>,
     bytes: usize,
-    /// Every change from this revision on is here.
+    /// The first revision whose changes are all cached.
     from: i64,
 }
 
-impl Recent {
-    /// Nothing, of a store that is loaded.
+impl RecentChanges {
+    /// Returns an empty cache that starts after the store's current revision.
     pub(crate) fn after(store: &Store) -> Self {
-        Recent {
+        RecentChanges {
             changes: VecDeque::new(),
             bytes: 0,
             from: store.revision() + 1,
         }
     }
 
-    /// Whether nothing was taken in since the store was loaded.
-    pub(crate) fn is_new(&self) -> bool {
+    /// Returns whether the cache holds no changes, as is the case right after the store is loaded.
+    pub(crate) fn is_empty(&self) -> bool {
         self.changes.is_empty()
     }
 
-    /// Takes in what `revision` changed.
-    pub(crate) fn take_in(&mut self, store: &Store, revision: i64) {
+    /// Adds the changes of `revision`, and evicts the oldest revisions if the cache is full.
+    pub(crate) fn record(&mut self, store: &Store, revision: i64) {
         for KeyChange {
             key,
             version,
@@ -81,8 +84,10 @@ impl Recent {
         }
     }
 
-    /// Visits every change from revision `from` on, in order, until told to stop. `floor`, before which what concerns the visitor is
-    /// compacted away, is the error where a change may be missing.
+    /// Visits every change from revision `from` on, in order, until `visit` breaks.
+    ///
+    /// `floor` is the compaction revision of the keys of interest. Returns `Err(floor)` if changes
+    /// may be missing.
     pub(crate) fn visit(
         &self,
         store: &Store,
@@ -132,9 +137,9 @@ mod tests {
     use squall_env::real::TokioEnv;
 
     #[test]
-    fn whoever_remembers_tells_no_more_of_what_is_compacted_away_than_whoever_does_not() {
+    fn cache_hides_compacted_previous_values() {
         let mut store = Store::default();
-        let mut recent = Recent::after(&store);
+        let mut recent = RecentChanges::after(&store);
         let applied = |store: &mut Store, request| apply::<TokioEnv>(store, &request, 1).revision;
         for value in ["1", "2", "3"] {
             let revision = applied(
@@ -145,7 +150,7 @@ mod tests {
                     ..Default::default()
                 }),
             );
-            recent.take_in(&store, revision);
+            recent.record(&store, revision);
         }
         applied(
             &mut store,
@@ -154,18 +159,18 @@ mod tests {
                 physical: false,
             }),
         );
-        let told = |recent: &Recent| {
-            let mut told = Vec::new();
+        let visited = |recent: &RecentChanges| {
+            let mut visited = Vec::new();
             let seen = recent.visit(&store, 3, store.compacted(), |change| {
-                told.push((
+                visited.push((
                     change.version.mod_revision,
                     change.before.map(|before| before.mod_revision),
                 ));
                 ControlFlow::Continue(())
             });
-            seen.map(|()| told)
+            seen.map(|()| visited)
         };
-        assert_eq!(told(&recent), Ok(vec![(3, None), (4, Some(3))]));
-        assert_eq!(told(&Recent::after(&store)), told(&recent));
+        assert_eq!(visited(&recent), Ok(vec![(3, None), (4, Some(3))]));
+        assert_eq!(visited(&RecentChanges::after(&store)), visited(&recent));
     }
 }

@@ -1,4 +1,4 @@
-//! openraft's `AsyncRuntime` on an Env.
+//! Implements openraft's `AsyncRuntime` on top of an `Env`.
 
 use super::{mpsc::LockedMpsc, mutex::TokioMutex, oneshot::TokioOneshot, watch::OrderedWatch};
 use openraft_rt::{AsyncRuntime, OptionalSend};
@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-/// The runtime marker.
+/// The marker type that selects `E` as openraft's runtime.
 pub struct RaftRuntime<E>(PhantomData<fn() -> E>);
 
 impl<E> fmt::Debug for RaftRuntime<E> {
@@ -22,7 +22,7 @@ impl<E> fmt::Debug for RaftRuntime<E> {
     }
 }
 
-/// A node-local instant that knows its Env, since `Instant::now` takes no `self`.
+/// A node-local instant. It is generic over the `Env`, because `Instant::now` takes no arguments.
 pub struct RaftInstant<E>(pub LocalInstant, PhantomData<fn() -> E>);
 
 impl<E> RaftInstant<E> {
@@ -88,26 +88,26 @@ impl<E> Sub for RaftInstant<E> {
 }
 
 thread_local! {
-    /// What openraft is told that the time is, while it is not now.
-    static AS_OF: Cell<Option<LocalInstant>> = const { Cell::new(None) };
+    /// The time that `RaftInstant::now` returns instead of the real one, if set.
+    static NOW_OVERRIDE: Cell<Option<LocalInstant>> = const { Cell::new(None) };
 }
 
-/// Whatever openraft does in here, it believes to do at that moment.
-pub(super) fn as_of<R>(moment: Option<LocalInstant>, act: impl FnOnce() -> R) -> R {
-    /// Also where it panics.
-    struct Back(Option<LocalInstant>);
-    impl Drop for Back {
+/// Runs `act` while openraft's clock reads `instant`. `None` leaves the clock unchanged.
+pub(super) fn with_now<R>(instant: Option<LocalInstant>, act: impl FnOnce() -> R) -> R {
+    /// A guard that restores the previous override, even on a panic.
+    struct Restore(Option<LocalInstant>);
+    impl Drop for Restore {
         fn drop(&mut self) {
-            AS_OF.set(self.0);
+            NOW_OVERRIDE.set(self.0);
         }
     }
-    let _back = Back(AS_OF.replace(moment));
+    let _restore = Restore(NOW_OVERRIDE.replace(instant));
     act()
 }
 
 impl<E: Env> openraft_rt::Instant for RaftInstant<E> {
     fn now() -> Self {
-        Self::at(AS_OF.get().unwrap_or_else(E::now))
+        Self::at(NOW_OVERRIDE.get().unwrap_or_else(E::now))
     }
 }
 
@@ -170,9 +170,7 @@ impl<E: Env> AsyncRuntime for RaftRuntime<E> {
     where
         F: Future<Output = T>,
     {
-        unreachable!(
-            "a node runs inside its environment's executor; nothing blocks on a future there"
-        )
+        unreachable!("`block_on` is not supported: a node runs on its Env's executor")
     }
 
     async fn spawn_blocking<F, T>(work: F) -> Result<T, io::Error>
@@ -180,7 +178,7 @@ impl<E: Env> AsyncRuntime for RaftRuntime<E> {
         F: FnOnce() -> T + Send + 'static,
         T: Send + 'static,
     {
-        // openraft's core never calls this; a simulation has no threads to give.
+        // Run inline, because a simulation has no threads. openraft's core never calls this.
         Ok(work())
     }
 }

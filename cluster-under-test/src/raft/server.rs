@@ -1,15 +1,15 @@
-//! The Raft service: what peers call.
+//! The gRPC service that handles Raft RPCs from peers.
 
 use super::{
     LogReader, LogSpace, StateMachine,
-    beats::{Answers, Promises, answer},
+    beats::{BeatReplyStream, PeerStatus, serve_beats},
     convert::{
-        Entry, append_from, append_reply_to, meta_from, transfer_from, transfer_reply_to,
-        vote_from, vote_reply_to, vote_request_from, vote_to,
+        Entry, append_from_pb, append_reply_to_pb, meta_from_pb, transfer_from_pb,
+        transfer_reply_to_pb, vote_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
     },
     handle::Raft,
+    transport::decode_appends,
     types::Types,
-    wire::decoded,
 };
 use crate::{
     Bug,
@@ -38,39 +38,39 @@ use std::{
 };
 use tonic::{Request, Response, Status, Streaming};
 
-/// A peer's snapshot may not be longer than this.
-const SNAPSHOT_MAX: usize = 1 << 30;
+/// The maximum size of a snapshot received from a peer.
+const SNAPSHOT_BYTES_MAX: usize = 1 << 30;
 
-/// When this node last took something from whom it takes for its leader. Clones share it.
+/// The time at which this node last accepted a request from its leader. Clones share the value.
 #[derive(Clone, Default)]
-pub(crate) struct Heard(Arc<Mutex<Option<LocalInstant>>>);
+pub(crate) struct LeaderContact(Arc<Mutex<Option<LocalInstant>>>);
 
-impl Heard {
-    fn now<E: Env>(&self) {
-        *self.0.lock().expect("no panic under this lock") = Some(E::now());
+impl LeaderContact {
+    fn record<E: Env>(&self) {
+        *self.0.lock().expect("mutex poisoned") = Some(E::now());
     }
 
-    /// Whether it was within this time.
+    /// Returns whether the last contact was less than `time` ago.
     pub(crate) fn within<E: Env>(&self, time: Duration) -> bool {
         self.0
             .lock()
-            .expect("no panic under this lock")
+            .expect("mutex poisoned")
             .is_some_and(|at| E::now().since(at) < time)
     }
 }
 
-/// The Raft service of one node.
+/// The Raft service of one group on this node.
 pub(crate) struct RaftService<E: Env> {
     raft: Raft<E>,
     log: LogReader<E>,
     space: Arc<LogSpace<E>>,
     machine: StateMachine<E>,
-    heard: Heard,
+    leader_contact: LeaderContact,
 }
 
-impl<E: Env> Promises for RaftService<E> {
-    fn promised(&self) -> u64 {
-        self.log.promised()
+impl<E: Env> PeerStatus for RaftService<E> {
+    fn vote_term(&self) -> u64 {
+        self.log.vote_term()
     }
 
     fn is_disk_full(&self) -> bool {
@@ -85,7 +85,7 @@ impl<E: Env> Clone for RaftService<E> {
             log: self.log.clone(),
             space: self.space.clone(),
             machine: self.machine.clone(),
-            heard: self.heard.clone(),
+            leader_contact: self.leader_contact.clone(),
         }
     }
 }
@@ -96,52 +96,54 @@ impl<E: Env> RaftService<E> {
         log: LogReader<E>,
         space: Arc<LogSpace<E>>,
         machine: StateMachine<E>,
-        heard: Heard,
+        leader_contact: LeaderContact,
     ) -> Self {
         RaftService {
             raft,
             log,
             space,
             machine,
-            heard,
+            leader_contact,
         }
     }
 }
 
 impl<E: Env> RaftService<E> {
     /// Whether somebody stands for election who is no member.
-    fn is_stranger(&self, asked: &VoteRequest<Types<E>>) -> bool {
-        let applying = self.machine.applying();
-        let membership = applying.membership.membership();
+    fn is_from_non_member(&self, vote_request: &VoteRequest<Types<E>>) -> bool {
+        let state = self.machine.state();
+        let membership = state.membership.membership();
         // Before the first election nobody is known.
         membership.nodes().next().is_some()
             && membership
-                .get_node(&asked.vote.leader_id.voted_for)
+                .get_node(&vote_request.vote.leader_id.voted_for)
                 .is_none()
     }
 
-    /// A planted bug: the higher term of a stranger counts, as in Raft before its section 4.2.3. It has no vote for that.
-    async fn give_way(&self, asked: VoteRequest<Types<E>>) -> Status {
+    /// A planted bug: the higher term of a stranger counts, as in Raft before its section 4.2.3. It
+    /// has no vote for that.
+    async fn adopt_term_of_non_member(&self, vote_request: VoteRequest<Types<E>>) -> Status {
         let last_log_id = self.raft.data_metrics().borrow_watched().last_log;
         let _ = self
             .raft
             .vote(VoteRequest {
                 last_log_id,
                 leadership_transfer: true,
-                ..asked
+                ..vote_request
             })
             .await;
-        internal("a vote for whoever is no member")
+        raft_error("a vote for whoever is no member")
     }
 }
 
-/// This node's disk is full: it takes no more entries. Heartbeats and votes need no space to speak of.
+/// Returns the error for entries or snapshots that do not fit on the disk. Heartbeats and votes
+/// need almost no space, so they are still accepted.
 fn no_space() -> Status {
     Status::resource_exhausted("squall: no space left on this member's disk")
 }
 
-/// How much space these entries take, roughly.
-fn size<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> usize {
+/// Estimates the log space that a request's entries need, in bytes.
+fn estimated_size<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> usize {
     let payload = |entry: &Entry<E>| {
         if let EntryPayload::Normal(command) = &entry.payload {
             command.0.len()
@@ -156,7 +158,7 @@ fn size<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> usize {
         .sum()
 }
 
-fn internal(error: impl std::fmt::Display) -> Status {
+fn raft_error(error: impl std::fmt::Display) -> Status {
     Status::unavailable(format!("raft: {error}"))
 }
 
@@ -168,30 +170,30 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         &self,
         request: Request<Streaming<pb::AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
-        let (space, turned_away) = (self.space.clone(), Arc::new(AtomicBool::new(false)));
-        let was_turned_away = turned_away.clone();
-        let admitted = decoded::<E>(request.into_inner()).take_while(move |request| {
-            let admits = request.entries.is_empty() || space.admits(size::<E>(request));
-            turned_away.store(!admits, Ordering::Relaxed);
+        let (space, rejected) = (self.space.clone(), Arc::new(AtomicBool::new(false)));
+        let was_rejected = rejected.clone();
+        let admitted = decode_appends::<E>(request.into_inner()).take_while(move |request| {
+            let admits = request.entries.is_empty() || space.admits(estimated_size::<E>(request));
+            rejected.store(!admits, Ordering::Relaxed);
             ready(admits)
         });
-        let heard = self.heard.clone();
+        let leader_contact = self.leader_contact.clone();
         let results = self.raft.stream_append(admitted).inspect(move |result| {
-            // A conflict is an answer to the leader, too.
+            // A log conflict also counts as contact with the leader.
             if !matches!(result, Ok(Err(StreamAppendError::HigherVote(_))) | Err(_)) {
-                heard.now::<E>();
+                leader_contact.record::<E>();
             }
         });
         let machine = self.machine.clone();
         let replies = results.map(move |result| {
             let reply = |r| pb::AppendReply {
                 awaited: machine.is_awaited(),
-                ..append_reply_to::<E>(&r)
+                ..append_reply_to_pb::<E>(&r)
             };
-            result.map(reply).map_err(internal)
+            result.map(reply).map_err(raft_error)
         });
         let end = stream::once(async move {
-            was_turned_away
+            was_rejected
                 .load(Ordering::Relaxed)
                 .then(|| Err(no_space()))
         });
@@ -200,12 +202,12 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         )))
     }
 
-    type BeatStream = Answers;
+    type BeatStream = BeatReplyStream;
 
     async fn beat(
         &self,
         request: Request<Streaming<pb::Beats>>,
-    ) -> Result<Response<Answers>, Status> {
+    ) -> Result<Response<BeatReplyStream>, Status> {
         ByGroup::new(std::iter::once(self.clone()))
             .beat(request)
             .await
@@ -215,8 +217,8 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         &self,
         request: Request<pb::AppendRequest>,
     ) -> Result<Response<pb::AppendReply>, Status> {
-        let request = append_from::<E>(request.into_inner())?;
-        if !request.entries.is_empty() && !self.space.admits(size::<E>(&request)) {
+        let request = append_from_pb::<E>(request.into_inner())?;
+        if !request.entries.is_empty() && !self.space.admits(estimated_size::<E>(&request)) {
             return Err(no_space());
         }
         let (prev, last) = (
@@ -227,7 +229,12 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
                 .map(|e| e.log_id)
                 .or(request.prev_log_id),
         );
-        let result = match self.raft.append_entries(request).await.map_err(internal)? {
+        let result = match self
+            .raft
+            .append_entries(request)
+            .await
+            .map_err(raft_error)?
+        {
             AppendEntriesResponse::Success => Ok(last),
             AppendEntriesResponse::PartialSuccess(matched) => Ok(matched),
             AppendEntriesResponse::Conflict => {
@@ -238,38 +245,38 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
             AppendEntriesResponse::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote)),
         };
         if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
-            self.heard.now::<E>();
+            self.leader_contact.record::<E>();
         }
-        Ok(Response::new(append_reply_to::<E>(&result)))
+        Ok(Response::new(append_reply_to_pb::<E>(&result)))
     }
 
     async fn vote(
         &self,
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
-        let asked = vote_request_from::<E>(request.get_ref())?;
-        if E::bug(Bug::RemovedCampaigns) && self.is_stranger(&asked) {
-            return Err(self.give_way(asked).await);
+        let vote_request = vote_request_from_pb::<E>(request.get_ref())?;
+        if E::bug(Bug::RemovedCampaigns) && self.is_from_non_member(&vote_request) {
+            return Err(self.adopt_term_of_non_member(vote_request).await);
         }
-        let reply = self.raft.vote(asked).await.map_err(internal)?;
-        Ok(Response::new(vote_reply_to::<E>(&reply)))
+        let reply = self.raft.vote(vote_request).await.map_err(raft_error)?;
+        Ok(Response::new(vote_reply_to_pb::<E>(&reply)))
     }
 
     async fn pre_vote(
         &self,
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
-        let asked = vote_request_from::<E>(request.get_ref())?;
-        if E::bug(Bug::RemovedCampaigns) && self.is_stranger(&asked) {
+        let vote_request = vote_request_from_pb::<E>(request.get_ref())?;
+        if E::bug(Bug::RemovedCampaigns) && self.is_from_non_member(&vote_request) {
             let granted = VoteResponse {
-                vote: asked.vote,
+                vote: vote_request.vote,
                 vote_granted: true,
-                last_log_id: asked.last_log_id,
+                last_log_id: vote_request.last_log_id,
             };
-            return Ok(Response::new(vote_reply_to::<E>(&granted)));
+            return Ok(Response::new(vote_reply_to_pb::<E>(&granted)));
         }
-        let reply = self.raft.pre_vote(asked).await.map_err(internal)?;
-        Ok(Response::new(vote_reply_to::<E>(&reply)))
+        let reply = self.raft.pre_vote(vote_request).await.map_err(raft_error)?;
+        Ok(Response::new(vote_reply_to_pb::<E>(&reply)))
     }
 
     async fn install_snapshot(
@@ -286,15 +293,15 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
                 "a snapshot whose first chunk lacks vote or place",
             ));
         };
-        let (vote, meta) = (vote_from::<E>(vote), meta_from::<E>(meta)?);
+        let (vote, meta) = (vote_from_pb::<E>(vote), meta_from_pb::<E>(meta)?);
         let mut data = BytesMut::new();
         while let Some(chunk) = chunks.message().await? {
-            if data.len() + chunk.data.len() > SNAPSHOT_MAX {
+            if data.len() + chunk.data.len() > SNAPSHOT_BYTES_MAX {
                 return Err(Status::resource_exhausted("a snapshot that is too long"));
             }
             data.extend_from_slice(&chunk.data);
         }
-        // Where the sender gave up in the middle, its stream ends here as a whole one does (tonic takes a cancelled request for its end).
+        // Check the length, because tonic ends a cancelled request stream just like a complete one.
         if data.len() as u64 != head.length && !E::bug(Bug::SnapshotCutShort) {
             return Err(Status::data_loss(format!(
                 "a snapshot of {} bytes of which {} came",
@@ -311,7 +318,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
                 .clone()
                 .install_snapshot(&meta, data.clone())
                 .await
-                .map_err(internal)?;
+                .map_err(raft_error)?;
         }
         let snapshot = openraft::Snapshot {
             meta,
@@ -321,12 +328,12 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
             .raft
             .install_full_snapshot(vote, snapshot)
             .await
-            .map_err(internal)?;
+            .map_err(raft_error)?;
         if reply.vote == vote {
-            self.heard.now::<E>();
+            self.leader_contact.record::<E>();
         }
         Ok(Response::new(pb::SnapshotReply {
-            vote: Some(vote_to::<E>(&reply.vote)),
+            vote: Some(vote_to_pb::<E>(&reply.vote)),
         }))
     }
 
@@ -336,27 +343,27 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
     ) -> Result<Response<pb::TransferLeaderReply>, Status> {
         let reply = self
             .raft
-            .handle_transfer_leader(transfer_from::<E>(request.get_ref())?)
+            .handle_transfer_leader(transfer_from_pb::<E>(request.get_ref())?)
             .await
-            .map_err(internal)?;
-        Ok(Response::new(transfer_reply_to::<E>(&reply)))
+            .map_err(raft_error)?;
+        Ok(Response::new(transfer_reply_to_pb::<E>(&reply)))
     }
 }
 
 impl<E: Env> raft_server::Raft for ByGroup<RaftService<E>> {
     type AppendStream = <RaftService<E> as raft_server::Raft>::AppendStream;
-    type BeatStream = Answers;
+    type BeatStream = BeatReplyStream;
 
     fn beat<'s, 'f>(
         &'s self,
         request: Request<Streaming<pb::Beats>>,
-    ) -> Pin<Box<dyn Future<Output = Result<Response<Answers>, Status>> + Send + 'f>>
+    ) -> Pin<Box<dyn Future<Output = Result<Response<BeatReplyStream>, Status>> + Send + 'f>>
     where
         's: 'f,
         Self: 'f,
     {
-        let answers: Answers = Box::pin(answer(self.clone(), request.into_inner()));
-        Box::pin(ready(Ok(Response::new(answers))))
+        let replies: BeatReplyStream = Box::pin(serve_beats(self.clone(), request.into_inner()));
+        Box::pin(ready(Ok(Response::new(replies))))
     }
 
     by_group! {

@@ -1,8 +1,8 @@
-//! A snapshot, as it lies on the disk and travels to other nodes.
+//! The snapshot file format, which is also used to send snapshots to peers.
 
 use super::{
-    convert::{SnapshotMeta, meta_from},
-    long::{HEAD, Long, PART},
+    convert::{SnapshotMeta, meta_from_pb},
+    large_snapshot::{HEADER_LEN, LargeSnapshot, PART_BYTES},
 };
 use crate::{mvcc::Store, pb::internal};
 use bytes::Bytes;
@@ -13,33 +13,34 @@ use std::io;
 /// The directory of snapshots.
 pub(super) const DIR: &str = "snap";
 
-/// A longer snapshot than this stays on the disk alone, until a peer needs it.
-pub(super) const KEPT_MAX: usize = 4 << 20;
+/// The size above which a snapshot is not cached in memory, but read from disk when a peer needs
+/// it.
+pub(super) const IN_MEMORY_BYTES_MAX: usize = 4 << 20;
 
-/// What is to be on the disk.
+/// The content of a snapshot file that is about to be written.
 pub(super) enum Content<'c> {
-    /// All of it.
-    Whole(&'c Bytes),
-    /// It is encoded while it is written.
-    Long(&'c Long),
+    /// A snapshot that is already encoded.
+    Encoded(&'c Bytes),
+    /// A snapshot that is encoded while it is written.
+    Large(&'c LargeSnapshot),
 }
 
 impl Content<'_> {
-    /// Writes a file, durably but for its name.
+    /// Writes and syncs the file at `path`. Does not sync its directory.
     pub(super) async fn write_new<E: Env>(&self, disk: &E::Disk, path: &str) -> io::Result<()> {
         let file = disk.open(path, OpenMode::OrCreate).await?;
         file.truncate(0).await?;
         match self {
-            // The disk wants a copy: not of all at once.
-            Content::Whole(bytes) => {
-                for part in bytes.chunks(PART) {
+            // Write in parts, because each append needs its own copy of the data.
+            Content::Encoded(bytes) => {
+                for part in bytes.chunks(PART_BYTES) {
                     file.append(part.to_vec()).await?;
                 }
             }
-            Content::Long(long) => {
-                for part in long.parts() {
+            Content::Large(large) => {
+                for part in large.parts() {
                     file.append(part).await?;
-                    // All at once, it would be in the way of what the log has to sync meanwhile.
+                    // Sync each part, because one large sync would delay the log's syncs.
                     file.sync_data().await?;
                 }
             }
@@ -47,19 +48,19 @@ impl Content<'_> {
         file.sync_data().await
     }
 
-    /// What is kept in memory of it.
-    pub(super) fn kept(&self) -> Option<Bytes> {
+    /// Returns the encoded snapshot if it is small enough to cache in memory.
+    pub(super) fn in_memory(&self) -> Option<Bytes> {
         match self {
-            Content::Whole(bytes) if bytes.len() <= KEPT_MAX => Some((*bytes).clone()),
+            Content::Encoded(bytes) if bytes.len() <= IN_MEMORY_BYTES_MAX => Some((*bytes).clone()),
             _ => None,
         }
     }
 }
 
-/// The newest snapshot that is durable.
+/// The newest durable snapshot.
 pub(super) struct CurrentSnapshot<E: Env> {
     pub(super) meta: SnapshotMeta<E>,
-    /// `None`: it is to be read from its file.
+    /// The encoded snapshot, or `None` if it must be read from its file.
     pub(super) bytes: Option<Bytes>,
 }
 
@@ -69,15 +70,15 @@ impl<E: Env> CurrentSnapshot<E> {
     }
 }
 
-/// Reads a snapshot's file. Whether it is as it was written, its checksum says. A long one is memory that the system can take back, if
-/// the machine has that.
-pub(super) async fn read_whole<E: Env>(
+/// Reads a snapshot file and verifies its checksum. A large file is memory-mapped if the disk
+/// supports that.
+pub(super) async fn read_file<E: Env>(
     disk: &E::Disk,
     path: &str,
 ) -> io::Result<(Bytes, Option<Mapped>)> {
     let file = disk.open(path, OpenMode::Existing).await?;
     let length = file.len().await? as usize;
-    let mapped = if length > KEPT_MAX {
+    let mapped = if length > IN_MEMORY_BYTES_MAX {
         file.map().await?
     } else {
         None
@@ -86,40 +87,40 @@ pub(super) async fn read_whole<E: Env>(
         Some(mapped) => mapped.bytes.clone(),
         None => Bytes::from(file.read_at(0, length).await?),
     };
-    body(&bytes).map_err(|e| spoilt(path, &e))?;
+    verified_body(&bytes).map_err(|e| corrupt_file(path, &e))?;
     Ok((bytes, mapped))
 }
 
-/// A file that is not as it was written.
-pub(super) fn spoilt(path: &str, why: &io::Error) -> io::Error {
+/// Returns the error for a corrupt snapshot file.
+pub(super) fn corrupt_file(path: &str, error: &io::Error) -> io::Error {
     bad_data(format!(
-        "{path}: {why}; restore the file, or replace the node"
+        "{path}: {error}; restore the file, or replace the node"
     ))
 }
 
-/// What is on the disk, or came from a peer, cannot be.
+/// Returns the error for invalid data from the disk or a peer.
 pub(super) fn bad_data(what: impl std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what.to_string())
 }
 
-/// A snapshot file is `crc32c u32 | length u64 | squall.internal.Snapshot`.
-pub(super) fn seal(snapshot: &internal::Snapshot) -> Bytes {
+/// Encodes a snapshot file: `crc32c u32 | length u64 | squall.internal.Snapshot`.
+pub(super) fn encode_file(snapshot: &internal::Snapshot) -> Bytes {
     let length = snapshot.encoded_len();
-    let mut sealed = Vec::with_capacity(length + HEAD);
-    sealed.extend_from_slice(&[0; 4]);
-    sealed.extend_from_slice(&(length as u64).to_le_bytes());
-    snapshot.encode_raw(&mut sealed);
-    let sum = crc32c::crc32c(&sealed[HEAD..]);
-    sealed[..4].copy_from_slice(&sum.to_le_bytes());
-    Bytes::from(sealed)
+    let mut file_bytes = Vec::with_capacity(length + HEADER_LEN);
+    file_bytes.extend_from_slice(&[0; 4]);
+    file_bytes.extend_from_slice(&(length as u64).to_le_bytes());
+    snapshot.encode_raw(&mut file_bytes);
+    let sum = crc32c::crc32c(&file_bytes[HEADER_LEN..]);
+    file_bytes[..4].copy_from_slice(&sum.to_le_bytes());
+    Bytes::from(file_bytes)
 }
 
-fn body(sealed: &Bytes) -> io::Result<Bytes> {
-    let (sum, length) = match (sealed.get(..4), sealed.get(4..12)) {
+fn verified_body(file_bytes: &Bytes) -> io::Result<Bytes> {
+    let (sum, length) = match (file_bytes.get(..4), file_bytes.get(4..12)) {
         (Some(sum), Some(length)) => (sum, length),
         _ => return Err(bad_data("a snapshot that is cut short")),
     };
-    let body = sealed.slice(HEAD..);
+    let body = file_bytes.slice(HEADER_LEN..);
     let length = u64::from_le_bytes(length.try_into().map_err(bad_data)?);
     if length != body.len() as u64
         || crc32c::crc32c(&body) != u32::from_le_bytes(sum.try_into().map_err(bad_data)?)
@@ -129,8 +130,8 @@ fn body(sealed: &Bytes) -> io::Result<Bytes> {
     Ok(body)
 }
 
-fn unseal(sealed: &Bytes) -> io::Result<internal::Snapshot> {
-    let snapshot = internal::Snapshot::decode(body(sealed)?).map_err(bad_data)?;
+fn decode_file(file_bytes: &Bytes) -> io::Result<internal::Snapshot> {
+    let snapshot = internal::Snapshot::decode(verified_body(file_bytes)?).map_err(bad_data)?;
     if snapshot.format > 3 {
         return Err(bad_data(format!(
             "a snapshot of format {}, newer than this program: use a newer one",
@@ -140,18 +141,18 @@ fn unseal(sealed: &Bytes) -> io::Result<internal::Snapshot> {
     Ok(snapshot)
 }
 
-/// The place in the log, and the store, of a sealed snapshot.
-pub(super) fn opened<E: Env>(sealed: &Bytes) -> io::Result<(SnapshotMeta<E>, Store)> {
-    let mut snapshot = unseal(sealed)?;
+/// Decodes a snapshot file into its metadata and its store.
+pub(super) fn load_store<E: Env>(file_bytes: &Bytes) -> io::Result<(SnapshotMeta<E>, Store)> {
+    let mut snapshot = decode_file(file_bytes)?;
     let meta = snapshot
         .meta
         .take()
         .ok_or_else(|| bad_data("a snapshot without its place in the log"))?;
-    let meta = meta_from::<E>(&meta).map_err(|status| bad_data(status.message()))?;
+    let meta = meta_from_pb::<E>(&meta).map_err(|status| bad_data(status.message()))?;
     Ok((meta, Store::from_snapshot(snapshot)))
 }
 
-/// Names sort by their place in the log.
+/// Returns a snapshot's file name. Names sort by log index.
 pub(super) fn file_name<E: Env>(meta: &SnapshotMeta<E>) -> String {
     let (term, index) = meta
         .last_log_id

@@ -1,19 +1,19 @@
-//! openraft's state machine: the MVCC store in memory, its snapshots on the disk.
+//! openraft's state machine: the in-memory MVCC store, with snapshots on disk.
 //!
-//! A snapshot is written to a temporary file, synced, renamed, and the directory synced, before
-//! anybody is told of it. After a restart the newest good one is loaded and the log re-applied.
+//! A snapshot is reported only after it is written to a temporary file, synced and renamed, and the
+//! directory is synced. A restart loads the newest snapshot and applies the log after it.
 
 use super::{
-    applying::Applying,
-    convert::{LogId, SnapshotMeta, meta_to},
-    long::Long,
-    progress::{Progress, Progressing},
-    recent::Recent,
+    applied_state::AppliedState,
+    convert::{LogId, SnapshotMeta, meta_to_pb},
+    large_snapshot::LargeSnapshot,
+    progress::{Progress, ProgressNotifier},
+    recent::RecentChanges,
+    report::{report_members, report_slot},
     snapshot::{
-        Content, CurrentSnapshot, DIR, KEPT_MAX, bad_data, file_name, opened, read_whole, seal,
-        spoilt,
+        Content, CurrentSnapshot, DIR, IN_MEMORY_BYTES_MAX, bad_data, corrupt_file, encode_file,
+        file_name, load_store, read_file,
     },
-    tell::{tell_members, tell_slot},
     types::{CommandReply, Types},
 };
 use crate::{Bug, Failpoint};
@@ -39,26 +39,26 @@ use std::{
     time::Duration,
 };
 
-/// The pause before space is looked for again.
-const WAIT_FOR_SPACE: Duration = Duration::from_millis(200);
+/// The delay before retrying a snapshot write when the disk is full.
+const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// So many values are looked up before others have their turn.
-const VALUES_AT_ONCE: usize = 1024;
+/// The number of values to relocate to a mapped file before yielding to other tasks.
+const VALUES_PER_BATCH: usize = 1024;
 
 struct Shared<E: Env> {
-    applying: Mutex<Applying<E>>,
-    progress: Progressing,
-    members: Progressing,
+    state: Mutex<AppliedState<E>>,
+    progress: ProgressNotifier,
+    members: ProgressNotifier,
     current: Mutex<Option<CurrentSnapshot<E>>>,
-    /// The file that most values are in, if they are in one.
+    /// The memory-mapped snapshot file that holds most of the store's values, if any.
     mapped: Mutex<Option<Mapped>>,
-    /// One snapshot is written at a time.
+    /// The lock that serializes snapshot writes.
     writing: tokio::sync::Mutex<()>,
     disk: E::Disk,
     observer: Arc<dyn Observer>,
 }
 
-/// The state machine of one node. Clones share it.
+/// The state machine of one Raft group. Clones share the same state.
 pub struct StateMachine<E: Env> {
     shared: Arc<Shared<E>>,
 }
@@ -72,11 +72,11 @@ impl<E: Env> Clone for StateMachine<E> {
 }
 
 impl<E: Env> StateMachine<E> {
-    /// Loads the newest good snapshot of the disk; an empty state without one.
+    /// Loads the newest snapshot from disk, or starts with an empty store if there is none.
     pub(crate) async fn open(disk: E::Disk, observer: Arc<dyn Observer>) -> io::Result<Self> {
         disk.create_dir(DIR).await?;
-        // The process before may have died between a rename and its sync: nothing that is only in the
-        // cache may be trusted, or the log would be purged behind a snapshot that a power loss takes away.
+        // The previous process may have crashed between a rename and its sync. Sync now, or the log
+        // could be purged up to a snapshot that a power loss then removes.
         sync_dir::<E>(&disk, DIR).await?;
         let mut names: Vec<String> = disk
             .list(DIR)
@@ -85,25 +85,25 @@ impl<E: Env> StateMachine<E> {
             .filter(|n| n.ends_with(".snap"))
             .collect();
         let newest = names.pop();
-        let mut applying = Applying::<E>::at(Store::default(), None, StoredMembership::default());
+        let mut state = AppliedState::<E>::new(Store::default(), None, StoredMembership::default());
         let (mut current, mut mapped) = (None, None);
         if let Some(name) = newest {
-            // A snapshot has its name only once it is durable and whole: a bad one is corruption.
+            // A snapshot gets its name only once it is durable, so an invalid one is corrupt.
             let path = format!("{DIR}/{name}");
-            let (bytes, is_mapped) = read_whole::<E>(&disk, &path).await?;
-            let (meta, store) = opened::<E>(&bytes).map_err(|e| spoilt(&path, &e))?;
-            is_mapped.iter().for_each(Mapped::give_back);
-            mapped = is_mapped;
-            applying = Applying::at(store, meta.last_log_id, meta.last_membership.clone());
+            let (bytes, mapping) = read_file::<E>(&disk, &path).await?;
+            let (meta, store) = load_store::<E>(&bytes).map_err(|e| corrupt_file(&path, &e))?;
+            mapping.iter().for_each(Mapped::give_back);
+            mapped = mapping;
+            state = AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());
             current = Some(CurrentSnapshot {
                 meta,
-                bytes: Content::Whole(&bytes).kept(),
+                bytes: Content::Encoded(&bytes).in_memory(),
             });
         }
         let shared = Shared {
-            applying: Mutex::new(applying),
-            progress: Progressing::default(),
-            members: Progressing::default(),
+            state: Mutex::new(state),
+            progress: ProgressNotifier::default(),
+            members: ProgressNotifier::default(),
             current: Mutex::new(current),
             mapped: Mutex::new(mapped),
             writing: tokio::sync::Mutex::new(()),
@@ -115,96 +115,100 @@ impl<E: Env> StateMachine<E> {
         })
     }
 
-    /// Tells what state was found on the disk.
-    pub(crate) fn tell_restored(&self) {
-        let applying = self.applying();
+    /// Reports the state that was restored from disk to the observer.
+    pub(crate) fn report_restored(&self) {
+        let state = self.state();
         self.shared
             .observer
-            .compacted(applying.store.compacted().max(0).unsigned_abs());
-        if let Some(id) = &applying.last_applied {
+            .compacted(state.store.compacted().max(0).unsigned_abs());
+        if let Some(id) = &state.last_applied {
             self.shared
                 .observer
-                .restored(id.index, id.leader_id.term, applying.store.chain());
-            tell_members::<E>(&*self.shared.observer, &applying.membership);
+                .restored(id.index, id.leader_id.term, state.store.chain());
+            report_members::<E>(&*self.shared.observer, &state.membership);
         }
     }
 
-    /// The state, as applied so far.
-    pub(crate) fn applying(&self) -> MutexGuard<'_, Applying<E>> {
-        self.shared
-            .applying
-            .lock()
-            .expect("applying does not panic")
+    /// Locks and returns the applied state.
+    pub(crate) fn state(&self) -> MutexGuard<'_, AppliedState<E>> {
+        self.shared.state.lock().expect("mutex poisoned")
     }
 
-    /// Changes whenever more was applied. As long as somebody has it, the leader tells this node at once what is committed.
+    /// Subscribes to applied entries. While the subscription exists, the leader sends this node
+    /// commit index updates immediately.
     pub(crate) fn progress(&self) -> Progress {
-        self.shared.progress.awaited()
+        self.shared.progress.urgent()
     }
 
-    /// The same, for whoever may be told a little later.
-    pub(crate) fn progress_at_leisure(&self) -> Progress {
-        self.shared.progress.at_leisure()
+    /// Like [`Self::progress`], but lets the leader delay commit index updates.
+    pub(crate) fn lazy_progress(&self) -> Progress {
+        self.shared.progress.lazy()
     }
 
-    /// The same, of who is a member.
-    pub(crate) fn changes_of_members(&self) -> Progress {
-        self.shared.members.at_leisure()
+    /// Subscribes to applied membership changes.
+    pub(crate) fn membership_changes(&self) -> Progress {
+        self.shared.members.lazy()
     }
 
-    /// Whether somebody waits for what is applied here.
+    /// Returns whether any subscription from [`Self::progress`] exists.
     pub(crate) fn is_awaited(&self) -> bool {
         self.shared.progress.is_awaited()
     }
 
-    /// Waits until everything up to a log index is applied here.
-    pub(crate) async fn applied(&self, index: u64, mut progress: Progress) {
+    /// Waits until the entry at `index` is applied on this node.
+    pub(crate) async fn wait_applied(&self, index: u64, mut progress: Progress) {
         while self
-            .applying()
+            .state()
             .last_applied
             .as_ref()
             .is_none_or(|id| id.index < index)
         {
             if progress.changed().await.is_err() {
-                // Nothing is applied any more: whoever waits has a deadline.
+                // The state machine has stopped. Leave it to the caller's deadline.
                 std::future::pending::<()>().await;
             }
         }
     }
 
-    /// Where the snapshot ends that is on the disk, if there is one.
+    /// Returns the last log id of the durable snapshot, if there is one.
     pub(crate) fn durable_snapshot(&self) -> Option<LogId<E>> {
         self.shared
             .current
             .lock()
-            .expect("no panic under this lock")
+            .expect("mutex poisoned")
             .as_ref()
             .and_then(|current| current.meta.last_log_id)
     }
 
-    /// From now on the values that a long snapshot holds are looked up in its file: that is memory which the system can take back.
-    async fn lean_on(&self, meta: &SnapshotMeta<E>, long: &Long) -> io::Result<()> {
-        let Some(mapped) = self.mapped(meta).await? else {
+    /// Points the store's values into a large snapshot's mapped file, so that the operating system
+    /// can reclaim their memory.
+    async fn map_values_from_file(
+        &self,
+        meta: &SnapshotMeta<E>,
+        large: &LargeSnapshot,
+    ) -> io::Result<()> {
+        let Some(mapped) = self.map_file(meta).await? else {
             return Ok(());
         };
-        let mut values = long.values().peekable();
+        let mut values = large.values().peekable();
         while values.peek().is_some() {
             {
-                let mut applying = self.applying();
-                for (version, value, at) in values.by_ref().take(VALUES_AT_ONCE) {
-                    applying
+                let mut state = self.state();
+                for (version, value, at) in values.by_ref().take(VALUES_PER_BATCH) {
+                    state
                         .store
-                        .replace(version, value, mapped.bytes.slice(at));
+                        .relocate_value(version, value, mapped.bytes.slice(at));
                 }
             }
             E::sleep(Duration::ZERO).await;
         }
-        *self.shared.mapped.lock().expect("no panic under this lock") = Some(mapped);
+        *self.shared.mapped.lock().expect("mutex poisoned") = Some(mapped);
         Ok(())
     }
 
-    /// The file of a snapshot as memory, if it is there still and the machine has that.
-    async fn mapped(&self, meta: &SnapshotMeta<E>) -> io::Result<Option<Mapped>> {
+    /// Maps a snapshot's file into memory. Returns `None` if the file is gone or the disk does not
+    /// support mapping.
+    async fn map_file(&self, meta: &SnapshotMeta<E>) -> io::Result<Option<Mapped>> {
         match self
             .shared
             .disk
@@ -219,27 +223,21 @@ impl<E: Env> StateMachine<E> {
         }
     }
 
-    /// Makes a snapshot durable, then the current one, then deletes older ones.
+    /// Writes a snapshot durably, makes it the current one, and deletes older ones.
     async fn publish(&self, meta: &SnapshotMeta<E>, content: Content<'_>) -> io::Result<()> {
-        let _one_at_a_time = self.shared.writing.lock().await;
+        let _guard = self.shared.writing.lock().await;
         let disk = &self.shared.disk;
         let newer = |current: &Option<CurrentSnapshot<E>>| {
             current
                 .as_ref()
                 .is_some_and(|c| c.meta.last_log_id > meta.last_log_id)
         };
-        if newer(
-            &self
-                .shared
-                .current
-                .lock()
-                .expect("no panic under this lock"),
-        ) {
+        if newer(&self.shared.current.lock().expect("mutex poisoned")) {
             return Ok(());
         }
         let name = file_name::<E>(meta);
         let (temporary, path) = (format!("{DIR}/{name}.tmp"), format!("{DIR}/{name}"));
-        // What is not durable yet can wait for space; what it would have let go stays.
+        // Wait for space if the disk is full. The older snapshot and the log remain meanwhile.
         while let Err(e) = content.write_new::<E>(disk, &temporary).await {
             if e.kind() != io::ErrorKind::StorageFull || E::bug(Bug::FullDiskIsFatal) {
                 return Err(e);
@@ -251,18 +249,14 @@ impl<E: Env> StateMachine<E> {
                     Err(e)
                 }
             })?;
-            E::sleep(WAIT_FOR_SPACE).await;
+            E::sleep(SPACE_RETRY_INTERVAL).await;
         }
         E::failpoint(Failpoint::DuringSnapshotWrite).await?;
         disk.rename(&temporary, &path).await?;
         sync_dir::<E>(disk, DIR).await?;
-        *self
-            .shared
-            .current
-            .lock()
-            .expect("no panic under this lock") = Some(CurrentSnapshot {
+        *self.shared.current.lock().expect("mutex poisoned") = Some(CurrentSnapshot {
             meta: meta.clone(),
-            bytes: content.kept(),
+            bytes: content.in_memory(),
         });
         for old in disk
             .list(DIR)
@@ -276,16 +270,17 @@ impl<E: Env> StateMachine<E> {
     }
 }
 
-/// A frozen view of the state, on its way into a snapshot.
+/// A point-in-time copy of the state, from which a snapshot is built.
 pub struct SnapshotBuilder<E: Env> {
     machine: StateMachine<E>,
     meta: SnapshotMeta<E>,
-    /// Not a copy of the store: that would be an allocation for each key.
+    /// The store in snapshot form. Cloning the store itself would allocate once for each key.
     snapshot: internal::Snapshot,
 }
 
 impl<E: Env> SnapshotBuilder<E> {
-    /// A planted bug: the data goes to the disk as it was, then the applied index is looked up, as it is now.
+    /// A planted bug: the data goes to the disk as it was, then the applied index is looked up, as
+    /// it is now.
     async fn write_data_first(&mut self) -> io::Result<()> {
         let file = self
             .machine
@@ -294,9 +289,9 @@ impl<E: Env> SnapshotBuilder<E> {
             .open(&format!("{DIR}/data.tmp"), OpenMode::OrCreate)
             .await?;
         file.truncate(0).await?;
-        file.append(seal(&self.snapshot).to_vec()).await?;
+        file.append(encode_file(&self.snapshot).to_vec()).await?;
         file.sync_data().await?;
-        self.meta = self.machine.applying().meta();
+        self.meta = self.machine.state().meta();
         Ok(())
     }
 }
@@ -317,27 +312,31 @@ impl<E: Env> RaftSnapshotBuilder<Types<E>> for SnapshotBuilder<E> {
                 .iter_mut()
                 .for_each(|session| session.answers.clear());
         }
-        self.snapshot.meta = Some(meta_to::<E>(&self.meta));
-        let older = self
+        self.snapshot.meta = Some(meta_to_pb::<E>(&self.meta));
+        let previous_file = self
             .machine
             .shared
             .mapped
             .lock()
-            .expect("no panic under this lock")
+            .expect("mutex poisoned")
             .clone();
-        // What was long and no longer is must let go of its file, too.
-        let bytes = if self.snapshot.encoded_len() > KEPT_MAX || older.is_some() {
-            let long = Long::new::<E>(std::mem::take(&mut self.snapshot), older).await;
+        // If the previous snapshot was large, take this path too, so that its file is released.
+        let bytes = if self.snapshot.encoded_len() > IN_MEMORY_BYTES_MAX || previous_file.is_some()
+        {
+            let large =
+                LargeSnapshot::new::<E>(std::mem::take(&mut self.snapshot), previous_file).await;
             self.machine
-                .publish(&self.meta, Content::Long(&long))
+                .publish(&self.meta, Content::Large(&large))
                 .await?;
-            self.machine.lean_on(&self.meta, &long).await?;
-            // openraft wants to know what it is of, and nothing else.
+            self.machine
+                .map_values_from_file(&self.meta, &large)
+                .await?;
+            // openraft only uses the metadata of this result.
             Bytes::new()
         } else {
-            let bytes = seal(&self.snapshot);
+            let bytes = encode_file(&self.snapshot);
             self.machine
-                .publish(&self.meta, Content::Whole(&bytes))
+                .publish(&self.meta, Content::Encoded(&bytes))
                 .await?;
             bytes
         };
@@ -361,8 +360,8 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
     async fn applied_state(
         &mut self,
     ) -> Result<(Option<LogId<E>>, StoredMembershipOf<Types<E>>), io::Error> {
-        let applying = self.applying();
-        Ok((applying.last_applied, applying.membership.clone()))
+        let state = self.state();
+        Ok((state.last_applied, state.membership.clone()))
     }
 
     async fn apply<S>(&mut self, mut entries: S) -> Result<(), io::Error>
@@ -378,29 +377,29 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                 E::failpoint(Failpoint::DuringCompaction).await?;
             }
             let reply = {
-                let mut applying = self.applying();
+                let mut state = self.state();
                 let is_first = E::bug(Bug::DivergedButReady)
-                    && applying.recent.is_new()
-                    && self.durable_snapshot() == applying.last_applied;
-                applying.last_applied = Some(entry.log_id);
-                applying.store.fold(&entry.log_id.index.to_le_bytes());
+                    && state.recent.is_empty()
+                    && self.durable_snapshot() == state.last_applied;
+                state.last_applied = Some(entry.log_id);
+                state.store.fold(&entry.log_id.index.to_le_bytes());
                 let reply = match entry.payload {
                     EntryPayload::Blank => CommandReply(None),
                     EntryPayload::Membership(membership) => {
-                        applying.membership = StoredMembership::new(Some(entry.log_id), membership);
-                        tell_members::<E>(&*self.shared.observer, &applying.membership);
-                        self.shared.members.tell();
+                        state.membership = StoredMembership::new(Some(entry.log_id), membership);
+                        report_members::<E>(&*self.shared.observer, &state.membership);
+                        self.shared.members.notify();
                         CommandReply(None)
                     }
                     EntryPayload::Normal(command) => {
                         let command = internal::Command::decode(command.0).map_err(bad_data)?;
-                        let Applying { store, recent, .. } = &mut *applying;
+                        let AppliedState { store, recent, .. } = &mut *state;
                         if is_first {
-                            let again =
+                            let duplicate =
                                 apply_once::<E>(store, &command, entry.log_id.leader_id.term);
-                            again
+                            duplicate
                                 .into_iter()
-                                .for_each(|applied| recent.take_in(store, applied.revision));
+                                .for_each(|applied| recent.record(store, applied.revision));
                         }
                         let (before, floor, slots) =
                             (store.revision(), store.compacted(), store.slot_changes());
@@ -411,11 +410,12 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                             && let Some(internal::command::Request::SlotStep(step)) =
                                 &command.request
                         {
-                            // What came with a slot is older than what was changed here last.
-                            *recent = Recent::after(store);
-                            tell_slot(&*self.shared.observer, store, Slot(step.slot as u16));
+                            // An imported slot has changes older than the cached ones, so reset the
+                            // cache.
+                            *recent = RecentChanges::after(store);
+                            report_slot(&*self.shared.observer, store, Slot(step.slot as u16));
                         } else if applied.revision > before {
-                            recent.take_in(store, applied.revision);
+                            recent.record(store, applied.revision);
                         }
                         if store.compacted() > floor {
                             self.shared
@@ -426,7 +426,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                     }
                 };
                 first.get_or_insert(entry.log_id.index);
-                chain.push(applying.store.chain());
+                chain.push(state.store.chain());
                 reply
             };
             if let Some(responder) = responder {
@@ -435,17 +435,17 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
         }
         if let Some(first) = first {
             self.shared.observer.applied(first, &chain);
-            self.shared.progress.tell();
+            self.shared.progress.notify();
         }
         Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<E> {
-        let applying = self.applying();
+        let state = self.state();
         SnapshotBuilder {
             machine: self.clone(),
-            meta: applying.meta(),
-            snapshot: applying.store.to_snapshot(),
+            meta: state.meta(),
+            snapshot: state.store.to_snapshot(),
         }
     }
 
@@ -454,32 +454,32 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
         meta: &SnapshotMeta<E>,
         snapshot: Bytes,
     ) -> Result<(), io::Error> {
-        let (_, mut store) = opened::<E>(&snapshot)?;
+        let (_, mut store) = load_store::<E>(&snapshot)?;
         E::failpoint(Failpoint::DuringSnapshotInstall).await?;
-        self.publish(meta, Content::Whole(&snapshot)).await?;
-        if snapshot.len() > KEPT_MAX
-            && let Some(mapped) = self.mapped(meta).await?
+        self.publish(meta, Content::Encoded(&snapshot)).await?;
+        if snapshot.len() > IN_MEMORY_BYTES_MAX
+            && let Some(mapped) = self.map_file(meta).await?
         {
-            store = opened::<E>(&mapped.bytes)?.1;
+            store = load_store::<E>(&mapped.bytes)?.1;
             mapped.give_back();
-            *self.shared.mapped.lock().expect("no panic under this lock") = Some(mapped);
+            *self.shared.mapped.lock().expect("mutex poisoned") = Some(mapped);
         }
         if E::bug(Bug::ShardEpochFromSnapshot) {
             store.take_for_epochs(meta.last_log_id.map_or(0, |id| id.index));
         }
         let chain = store.chain();
         {
-            let mut applying = self.applying();
-            *applying = Applying::at(store, meta.last_log_id, meta.last_membership.clone());
+            let mut state = self.state();
+            *state = AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());
         }
-        self.shared.progress.tell();
-        self.shared.members.tell();
+        self.shared.progress.notify();
+        self.shared.members.notify();
         if let Some(id) = &meta.last_log_id {
             self.shared
                 .observer
                 .snapshot_installed(id.index, id.leader_id.term, chain);
         }
-        tell_members::<E>(&*self.shared.observer, &meta.last_membership);
+        report_members::<E>(&*self.shared.observer, &meta.last_membership);
         Ok(())
     }
 
@@ -490,7 +490,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             self.shared
                 .current
                 .lock()
-                .expect("no panic under this lock")
+                .expect("mutex poisoned")
                 .as_ref()
                 .map(CurrentSnapshot::parts)
         };
@@ -498,12 +498,12 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             None => Ok(None),
             Some((meta, Some(snapshot))) => Ok(Some(openraft::Snapshot { meta, snapshot })),
             Some((_, None)) => {
-                // Nobody takes its file away meanwhile.
-                let _one_at_a_time = self.shared.writing.lock().await;
+                // Hold the lock so that a newer snapshot cannot delete the file during the read.
+                let _guard = self.shared.writing.lock().await;
                 let Some((meta, _)) = current() else {
                     return Ok(None);
                 };
-                let (snapshot, _) = read_whole::<E>(
+                let (snapshot, _) = read_file::<E>(
                     &self.shared.disk,
                     &format!("{DIR}/{}", file_name::<E>(&meta)),
                 )

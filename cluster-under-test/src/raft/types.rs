@@ -1,4 +1,5 @@
-//! openraft's type configuration, generic over the Env: written by hand, the macro cannot be.
+//! openraft's type configuration. It is written by hand, because openraft's macro cannot be generic
+//! over the `Env`.
 
 use super::runtime::RaftRuntime;
 use crate::member::PeerUrls;
@@ -8,7 +9,7 @@ use openraft::{EntryPayload, OptionalSend};
 use squall_env::Env;
 use std::{fmt, marker::PhantomData};
 
-/// A marker type over `E` with every trait that openraft asks for, whatever `E` is.
+/// Defines a marker type that implements the traits that openraft requires, with no bounds on `E`.
 macro_rules! marker {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
@@ -50,22 +51,23 @@ macro_rules! marker {
 }
 
 marker!(
-    /// The type configuration.
+    /// The type configuration for openraft.
     Types
 );
 
-/// A replicated command: an encoded `squall.internal.Command`. Encoded once, where it is proposed;
-/// the log and the wire carry these very bytes.
+/// A replicated command: an encoded `squall.internal.Command`. It is encoded once by the proposer,
+/// and the log and the network carry the same bytes.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Command(pub Bytes);
 
 impl Command {
-    /// One that came from elsewhere, in memory of its own: values in the store are parts of it, and would keep the buffer that it came in.
+    /// Copies a received command into its own allocation. The store's values are slices of the
+    /// command, and would otherwise keep the whole receive buffer alive.
     pub(crate) fn received(bytes: &[u8]) -> Command {
         Command(Bytes::copy_from_slice(bytes))
     }
 
-    /// Whether it is a compaction, by the first field of its encoding.
+    /// Returns whether the command is a compaction, by inspecting its first field tag.
     pub(super) fn is_compaction(&self) -> bool {
         // Field 4, length-delimited.
         self.0.first() == Some(&(4 << 3 | 2))
@@ -84,11 +86,11 @@ impl fmt::Display for Command {
     }
 }
 
-/// What a proposal is answered with once it is applied.
+/// The result of applying an entry. It is `None` for blank and membership entries.
 #[derive(Debug)]
 pub struct CommandReply(pub Option<Applied>);
 
-// One leader a term, as in the Raft paper: the default `leader_id_adv` allows several.
+// Allow one leader per term, as in the Raft paper. The default, `leader_id_adv`, allows several.
 type LeaderId = openraft::vote::leader_id_std::LeaderId<u64, u64>;
 type CommittedLeaderId = openraft::vote::leader_id_std::CommittedLeaderId<u64>;
 

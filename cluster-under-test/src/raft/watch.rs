@@ -1,7 +1,7 @@
-//! A watch channel that wakes its receivers in the order of their subscription.
+//! A watch channel that wakes its receivers in subscription order.
 //!
-//! tokio's wakes them in an order drawn from a thread-local generator: three repeats of one seed gave
-//! three digests. Nothing else here is unusual: a value, a version, wakers.
+//! tokio's watch channel wakes them in an order drawn from a thread-local generator, so runs of the
+//! same seed would differ.
 
 use openraft_rt::{OptionalSend, OptionalSync, watch};
 use smallvec::SmallVec;
@@ -14,26 +14,27 @@ use std::{
     task::{Context, Poll, Waker},
 };
 
-/// The family of these channels.
+/// The channel type to plug into openraft's runtime.
 pub struct OrderedWatch;
 
-struct Turn {
+struct State {
     version: u64,
     subscriptions: u64,
     receivers: usize,
     senders: usize,
-    /// Whom to wake, in the order of their subscription. Whoever waited once waits again and again: his place stays.
+    /// The wakers, sorted by subscription id. An entry remains after a wake-up, because its
+    /// receiver usually waits again.
     wakers: Vec<(u64, Option<Waker>)>,
 }
 
-/// Few wait for one value.
+/// The wakers of one notification. There are usually only a few.
 type Woken = SmallVec<[Waker; 4]>;
 
-impl Turn {
-    fn wakes(&mut self, id: u64, waker: &Waker) {
+impl State {
+    fn register(&mut self, id: u64, waker: &Waker) {
         match self.wakers.binary_search_by_key(&id, |(id, _)| *id) {
             Ok(at) => match &mut self.wakers[at].1 {
-                Some(known) => known.clone_from(waker),
+                Some(stored) => stored.clone_from(waker),
                 none => *none = Some(waker.clone()),
             },
             Err(at) => self.wakers.insert(at, (id, Some(waker.clone()))),
@@ -43,56 +44,54 @@ impl Turn {
 
 struct Shared<T> {
     value: RwLock<T>,
-    turn: Mutex<Turn>,
-    /// How often the wakers were taken. Written under the lock only.
-    wakings: AtomicU64,
+    state: Mutex<State>,
+    /// The number of times that the wakers were taken. Written only under the lock.
+    wake_count: AtomicU64,
 }
 
 impl<T> Shared<T> {
-    fn turn(&self) -> MutexGuard<'_, Turn> {
-        self.turn.lock().expect("nothing panics under this lock")
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("mutex poisoned")
     }
 
     fn value(&self) -> RwLockReadGuard<'_, T> {
-        self.value
-            .read()
-            .expect("a writer of the watched value does not panic")
+        self.value.read().expect("lock poisoned")
     }
 
-    fn wake_all(&self, mut turn: MutexGuard<'_, Turn>) {
-        if turn.wakers.is_empty() {
+    fn wake_all(&self, mut state: MutexGuard<'_, State>) {
+        if state.wakers.is_empty() {
             return;
         }
-        self.wakings.fetch_add(1, Ordering::Release);
-        if let [(_, only)] = &mut turn.wakers[..] {
+        self.wake_count.fetch_add(1, Ordering::Release);
+        if let [(_, only)] = &mut state.wakers[..] {
             let waker = only.take();
-            drop(turn);
+            drop(state);
             return waker.into_iter().for_each(Waker::wake);
         }
-        let wakers: Woken = turn
+        let wakers: Woken = state
             .wakers
             .iter_mut()
             .filter_map(|(_, waker)| waker.take())
             .collect();
-        drop(turn);
+        drop(state);
         wakers.into_iter().for_each(Waker::wake);
     }
 
     fn changed(&self) {
-        let mut turn = self.turn();
-        turn.version += 1;
-        self.wake_all(turn);
+        let mut state = self.state();
+        state.version += 1;
+        self.wake_all(state);
     }
 
     fn subscribe(self: &Arc<Self>, seen: Option<u64>) -> OrderedReceiver<T> {
-        let mut turn = self.turn();
-        turn.subscriptions += 1;
-        turn.receivers += 1;
+        let mut state = self.state();
+        state.subscriptions += 1;
+        state.receivers += 1;
         OrderedReceiver {
             shared: self.clone(),
-            id: turn.subscriptions,
-            seen: seen.unwrap_or(turn.version),
-            waits_since: None,
+            id: state.subscriptions,
+            seen: seen.unwrap_or(state.version),
+            registered_at: None,
             waker: Waker::noop().clone(),
         }
     }
@@ -103,17 +102,17 @@ pub struct OrderedSender<T>(Arc<Shared<T>>);
 
 impl<T> Clone for OrderedSender<T> {
     fn clone(&self) -> Self {
-        self.0.turn().senders += 1;
+        self.0.state().senders += 1;
         OrderedSender(self.0.clone())
     }
 }
 
 impl<T> Drop for OrderedSender<T> {
     fn drop(&mut self) {
-        let mut turn = self.0.turn();
-        turn.senders -= 1;
-        if turn.senders == 0 {
-            self.0.wake_all(turn);
+        let mut state = self.0.state();
+        state.senders -= 1;
+        if state.senders == 0 {
+            self.0.wake_all(state);
         }
     }
 }
@@ -123,30 +122,31 @@ pub struct OrderedReceiver<T> {
     shared: Arc<Shared<T>>,
     id: u64,
     seen: u64,
-    /// After how many wakings it left a waker last, and which one.
-    waits_since: Option<u64>,
+    /// The value of `wake_count` when `waker` was last registered.
+    registered_at: Option<u64>,
     waker: Waker,
 }
 
 impl<T> OrderedReceiver<T> {
-    /// Whether nothing has happened since this task asked last. Mostly so: a task waits for several things.
-    fn still_waits(&self, cx: &Context<'_>) -> bool {
-        self.waits_since == Some(self.shared.wakings.load(Ordering::Acquire))
+    /// Returns whether this task's waker is still registered, so that nothing has changed. This is
+    /// the common case, because a task waits for several things at once.
+    fn is_registered(&self, cx: &Context<'_>) -> bool {
+        self.registered_at == Some(self.shared.wake_count.load(Ordering::Acquire))
             && self.waker.will_wake(cx.waker())
     }
 
     fn poll_locked(&mut self, cx: &Context<'_>) -> Poll<Result<(), watch::RecvError>> {
-        let mut turn = self.shared.turn();
-        if turn.version != self.seen {
-            self.seen = turn.version;
+        let mut state = self.shared.state();
+        if state.version != self.seen {
+            self.seen = state.version;
             return Poll::Ready(Ok(()));
         }
-        if turn.senders == 0 {
+        if state.senders == 0 {
             return Poll::Ready(Err(watch::RecvError(())));
         }
-        turn.wakes(self.id, cx.waker());
+        state.register(self.id, cx.waker());
         self.waker.clone_from(cx.waker());
-        self.waits_since = Some(self.shared.wakings.load(Ordering::Relaxed));
+        self.registered_at = Some(self.shared.wake_count.load(Ordering::Relaxed));
         Poll::Pending
     }
 }
@@ -159,11 +159,11 @@ impl<T> Clone for OrderedReceiver<T> {
 
 impl<T> Drop for OrderedReceiver<T> {
     fn drop(&mut self) {
-        let mut turn = self.shared.turn();
-        turn.receivers -= 1;
+        let mut state = self.shared.state();
+        state.receivers -= 1;
         let id = self.id;
-        if let Ok(at) = turn.wakers.binary_search_by_key(&id, |(id, _)| *id) {
-            turn.wakers.remove(at);
+        if let Ok(at) = state.wakers.binary_search_by_key(&id, |(id, _)| *id) {
+            state.wakers.remove(at);
         }
     }
 }
@@ -174,7 +174,7 @@ impl watch::Watch for OrderedWatch {
     type Ref<'a, T: OptionalSend + 'a> = RwLockReadGuard<'a, T>;
 
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (OrderedSender<T>, OrderedReceiver<T>) {
-        let turn = Turn {
+        let state = State {
             version: 0,
             subscriptions: 0,
             receivers: 0,
@@ -183,8 +183,8 @@ impl watch::Watch for OrderedWatch {
         };
         let shared = Arc::new(Shared {
             value: RwLock::new(init),
-            turn: Mutex::new(turn),
-            wakings: AtomicU64::new(0),
+            state: Mutex::new(state),
+            wake_count: AtomicU64::new(0),
         });
         let receiver = shared.subscribe(Some(0));
         (OrderedSender(shared), receiver)
@@ -193,10 +193,10 @@ impl watch::Watch for OrderedWatch {
 
 impl<T: OptionalSend + OptionalSync> watch::WatchSender<OrderedWatch, T> for OrderedSender<T> {
     fn send(&self, value: T) -> Result<(), watch::SendError<T>> {
-        if self.0.turn().receivers == 0 {
+        if self.0.state().receivers == 0 {
             return Err(watch::SendError(value));
         }
-        *self.0.value.write().expect("a reader does not panic") = value;
+        *self.0.value.write().expect("lock poisoned") = value;
         self.0.changed();
         Ok(())
     }
@@ -205,7 +205,7 @@ impl<T: OptionalSend + OptionalSync> watch::WatchSender<OrderedWatch, T> for Ord
     where
         F: FnOnce(&mut T) -> bool,
     {
-        let modified = modify(&mut self.0.value.write().expect("a reader does not panic"));
+        let modified = modify(&mut self.0.value.write().expect("lock poisoned"));
         if modified {
             self.0.changed();
         }
@@ -224,7 +224,7 @@ impl<T: OptionalSend + OptionalSync> watch::WatchSender<OrderedWatch, T> for Ord
 impl<T: OptionalSend + OptionalSync> watch::WatchReceiver<OrderedWatch, T> for OrderedReceiver<T> {
     fn changed(&mut self) -> impl Future<Output = Result<(), watch::RecvError>> + Send {
         poll_fn(|cx| {
-            if self.still_waits(cx) {
+            if self.is_registered(cx) {
                 Poll::Pending
             } else {
                 self.poll_locked(cx)
@@ -237,7 +237,7 @@ impl<T: OptionalSend + OptionalSync> watch::WatchReceiver<OrderedWatch, T> for O
     }
 
     fn borrow_and_update(&mut self) -> RwLockReadGuard<'_, T> {
-        self.seen = self.shared.turn().version;
+        self.seen = self.shared.state().version;
         self.shared.value()
     }
 }
@@ -251,7 +251,7 @@ mod tests {
     type Tested = Suite<RaftRuntime<TokioEnv>>;
 
     #[tokio::test]
-    async fn it_is_a_watch_and_the_runtime_is_a_runtime_as_openraft_wants_them() {
+    async fn passes_openraft_watch_and_runtime_suites() {
         Tested::test_spawn_join_handle().await;
         Tested::test_sleep().await;
         Tested::test_sleep_until().await;

@@ -1,4 +1,4 @@
-//! A node's own view of Raft, for an engineer.
+//! The Admin service, which exposes a node's Raft state and manages shards.
 
 use super::{Shards, replica::Replica};
 use crate::{
@@ -18,12 +18,12 @@ use prost::Message as _;
 use squall_env::Env;
 use tonic::{Request, Response, Status};
 
-/// How many entries an answer has at most.
+/// The maximum number of log entries in a response.
 const ENTRIES_MAX: usize = 1000;
 
 /// The Admin service of one node.
 pub(crate) struct AdminService<E: Env> {
-    /// Each Raft group of it, and its log.
+    /// The replica and the log of each Raft group.
     pub(crate) groups: Vec<(Replica<E>, LogReader<E>)>,
     pub(crate) shards: Shards<E>,
 }
@@ -60,7 +60,7 @@ impl<E: Env> admin_server::Admin for AdminService<E> {
 
     async fn shards(&self, _: Request<ShardsRequest>) -> Result<Response<ShardsResponse>, Status> {
         Ok(Response::new(ShardsResponse {
-            shards: self.shards.all().await?,
+            shards: self.shards.list().await?,
         }))
     }
 
@@ -74,19 +74,19 @@ impl<E: Env> admin_server::Admin for AdminService<E> {
             .and_then(|group| self.groups.get(group))
         else {
             let last = self.groups.len() - 1;
-            let there = if last == 0 {
+            let available = if last == 0 {
                 "group 0".to_string()
             } else {
                 format!("groups 0 to {last}")
             };
             return Err(Status::not_found(format!(
-                "there is no Raft group {group}: this member has {there}"
+                "there is no Raft group {group}: this member has {available}"
             )));
         };
         let entries = if last < first || last == 0 {
             vec![]
         } else {
-            log.some(first..=last, ENTRIES_MAX)
+            log.entries(first..=last, ENTRIES_MAX)
         };
         let entries = entries.iter().map(|entry| {
             let (kind, bytes) = match &entry.payload {

@@ -1,12 +1,12 @@
-//! etcd's Cluster service: members, added as learners, promoted, removed, by openraft's membership.
+//! etcd's Cluster service, which adds, promotes, updates and removes members through openraft.
 //!
-//! A member that is added to vote is a learner first, and the leader promotes it once it has caught up:
-//! adding a member that is not there yet never costs the quorum, as it does in etcd. `MemberList` shows
-//! it as etcd would, as a member that has not started.
+//! A new voter starts as a learner, and the leader promotes it once it has caught up. So unlike in
+//! etcd, adding a member that is not running never costs the quorum. `MemberList` shows it as etcd
+//! would: as a voter that has not started.
 
 use super::{
     Shards,
-    replica::{Refused, Replica, leader, leader_changed, timed_out},
+    replica::{LeaderError, Replica, leader_changed, leader_hint, timed_out},
 };
 use crate::Bug;
 use crate::{
@@ -42,43 +42,43 @@ use std::{
 };
 use tonic::{Request, Response, Status};
 
-/// How often the leader looks for members that may vote now.
-const CHECKED_EVERY: Duration = Duration::from_millis(500);
+/// The interval at which the leader checks for learners to promote.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A learner that lags by no more entries may vote.
+/// The maximum number of entries by which a learner may lag and still be promoted.
 const LAG_MAX: u64 = 1000;
 
-/// etcd: `--experimental-max-learners`.
+/// The maximum number of learners (etcd's `--experimental-max-learners`).
 const LEARNERS_MAX: usize = 1;
 
 /// The membership of a cluster, as one node sees it.
 pub(crate) struct Members<E: Env> {
     pub(crate) replica: Replica<E>,
-    /// The groups whose members are to be the same ([`super::follow`]).
-    pub(super) followers: Arc<[Replica<E>]>,
+    /// The groups that copy this group's membership ([`super::mirror`]).
+    pub(super) data_groups: Arc<[Replica<E>]>,
 }
 
 impl<E: Env> Clone for Members<E> {
     fn clone(&self) -> Self {
         Members {
             replica: self.replica.clone(),
-            followers: self.followers.clone(),
+            data_groups: self.data_groups.clone(),
         }
     }
 }
 
-fn not_found() -> Refused {
-    Refused::Status(Status::not_found("etcdserver: member not found"))
+fn not_found() -> LeaderError {
+    LeaderError::Status(Status::not_found("etcdserver: member not found"))
 }
 
-fn refused(text: &str) -> Refused {
-    Refused::Status(Status::failed_precondition(text))
+fn failed_precondition(text: &str) -> LeaderError {
+    LeaderError::Status(Status::failed_precondition(text))
 }
 
-fn checked(urls: &[String]) -> Result<(), Refused> {
-    let bad = |why: String| {
-        Refused::Status(Status::invalid_argument(format!(
-            "etcdserver: given member URLs are invalid: {why}"
+fn check_peer_urls(urls: &[String]) -> Result<(), LeaderError> {
+    let bad = |reason: String| {
+        LeaderError::Status(Status::invalid_argument(format!(
+            "etcdserver: given member URLs are invalid: {reason}"
         )))
     };
     if urls.is_empty() {
@@ -87,50 +87,46 @@ fn checked(urls: &[String]) -> Result<(), Refused> {
     urls.iter().try_for_each(|url| match member::url_addr(url) {
         Ok(_) if url.contains(',') => Err(bad(format!("{url:?} has a comma"))),
         Ok(_) => Ok(()),
-        Err(why) => Err(bad(why)),
+        Err(reason) => Err(bad(reason)),
     })
 }
 
-/// A change of voters has two steps: whoever lost the leadership may have lost it between them.
-fn half_done(refused: Refused) -> Refused {
-    match refused {
-        Refused::NotLeader(_) => Refused::Status(leader_changed()),
-        other @ Refused::Status(_) => other,
+/// Turns "not leader" into an unknown outcome. A voter change has two steps, and leadership may
+/// have been lost between them.
+fn maybe_applied(error: LeaderError) -> LeaderError {
+    match error {
+        LeaderError::NotLeader(_) => LeaderError::Status(leader_changed()),
+        other @ LeaderError::Status(_) => other,
     }
 }
 
-type Changed<E> =
+type ChangeResult<E> =
     Result<ClientWriteResponse<Types<E>>, RaftError<Types<E>, ClientWriteError<Types<E>>>>;
 
 impl<E: Env> Members<E> {
-    /// Those of one Raft group, whatever the others have.
-    pub(crate) fn alone(replica: Replica<E>) -> Self {
+    /// Returns the membership of one Raft group, ignoring the other groups.
+    pub(crate) fn of_group(replica: Replica<E>) -> Self {
         Members {
             replica,
-            followers: Arc::default(),
+            data_groups: Arc::default(),
         }
     }
 
-    /// Those of a node: of its first group, which the others follow.
-    pub(crate) fn of(shards: &Shards<E>) -> Self {
+    /// Returns the membership of group 0, which the node's other groups copy.
+    pub(crate) fn of_node(shards: &Shards<E>) -> Self {
         Members {
             replica: shards.first().clone(),
-            followers: shards.groups()[1..].into(),
+            data_groups: shards.groups()[1..].into(),
         }
     }
 
-    /// Every member, in order of id.
+    /// Returns all members, ordered by id.
     pub(crate) fn list(&self) -> Vec<Member> {
-        let applying = self.replica.machine.applying();
-        let membership = applying.membership.membership();
+        let state = self.replica.machine.state();
+        let membership = state.membership.membership();
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
         let members = membership.nodes().map(|(id, node)| {
-            let info = applying
-                .store
-                .members()
-                .get(id)
-                .cloned()
-                .unwrap_or_default();
+            let info = state.store.members().get(id).cloned().unwrap_or_default();
             Member {
                 id: *id,
                 name: info.name,
@@ -142,46 +138,52 @@ impl<E: Env> Members<E> {
         members.collect()
     }
 
-    /// As in etcd, what is said of the members has no revision.
+    /// Returns a response header. As in etcd, membership responses have no revision.
     fn header(&self) -> Option<ResponseHeader> {
-        self.replica
-            .header(0, self.replica.machine.applying().term())
+        self.replica.header(0, self.replica.machine.state().term())
     }
 
-    /// Changes the membership, wherever the leader is; answers which member was changed.
+    /// Changes the membership through the leader, and returns the id of the affected member.
     pub(crate) async fn change(&self, change: Change) -> Result<u64, Status> {
-        let there = |leader, left| {
+        let forward = |leader, time_left| {
             let mut leader = self.replica.peer(leader);
-            let request = member::request(
+            let request = member::with_deadline(
                 ChangeMembersRequest {
                     change: Some(change.clone()),
                 },
-                left,
+                time_left,
             );
             async move { Ok(leader.change_members(request).await?.into_inner()) }
         };
-        let deadline = E::now() + self.replica.patience;
-        // One after the other, everywhere: who was let go may be gone for good, and the next one, too.
-        self.all_follow(deadline).await?;
+        let deadline = E::now() + self.replica.request_timeout;
+        // Wait until all groups have applied the previous change. A removed member may be gone for
+        // good, so overlapping removals could cost a group its quorum.
+        self.wait_groups_match(deadline).await?;
         let changed = self
             .replica
-            .at_leader(|| self.change_here(&change), there)
+            .at_leader(|| self.change_as_leader(&change), forward)
             .await?;
         if matches!(change, Change::Remove(id) if id == self.replica.id) {
-            // Nobody tells a member that was removed any more.
+            // A removed member receives no more entries, so do not wait to apply this one.
             return Ok(changed.id);
         }
         let machine = &self.replica.machine;
-        timeout_at::<E, _>(deadline, machine.applied(changed.index, machine.progress()))
-            .await
-            .map_err(|_| timed_out())?;
-        self.all_follow(deadline).await?;
+        timeout_at::<E, _>(
+            deadline,
+            machine.wait_applied(changed.index, machine.progress()),
+        )
+        .await
+        .map_err(|_| timed_out())?;
+        self.wait_groups_match(deadline).await?;
         Ok(changed.id)
     }
 
-    /// As the leader.
-    pub(crate) async fn change_here(&self, change: &Change) -> Result<ChangeMembersReply, Refused> {
-        self.replica.read_barrier_here().await?;
+    /// Changes the membership. Fails if this node is not the leader.
+    pub(crate) async fn change_as_leader(
+        &self,
+        change: &Change,
+    ) -> Result<ChangeMembersReply, LeaderError> {
+        self.replica.read_barrier_as_leader().await?;
         match change {
             Change::Add(add) => self.add(add).await,
             Change::Remove(id) => self.remove(*id).await,
@@ -197,20 +199,22 @@ impl<E: Env> Members<E> {
             peer_urls,
             learner,
         }: &Add,
-    ) -> Result<ChangeMembersReply, Refused> {
-        checked(peer_urls)?;
+    ) -> Result<ChangeMembersReply, LeaderError> {
+        check_peer_urls(peer_urls)?;
         let members = self.list();
         if members
             .iter()
             .any(|m| m.peer_ur_ls.iter().any(|url| peer_urls.contains(url)))
         {
-            return Err(refused("etcdserver: Peer URLs already exists"));
+            return Err(failed_precondition("etcdserver: Peer URLs already exists"));
         }
         if members.iter().any(|m| m.id == *id) {
-            return Err(refused("etcdserver: member ID already exist"));
+            return Err(failed_precondition("etcdserver: member ID already exist"));
         }
         if *learner && members.iter().filter(|m| m.is_learner).count() >= LEARNERS_MAX {
-            return Err(refused("etcdserver: too many learner members in cluster"));
+            return Err(failed_precondition(
+                "etcdserver: too many learner members in cluster",
+            ));
         }
         let id = if *id == 0 {
             E::rng().next_u64().max(1)
@@ -227,32 +231,33 @@ impl<E: Env> Members<E> {
             ..Default::default()
         };
         self.replica
-            .propose_here(Command(command.encode_to_vec().into()))
+            .propose_as_leader(Command(command.encode_to_vec().into()))
             .await?;
         let node = PeerUrls::new(peer_urls.join(","));
-        self.settled(id, || {
+        self.apply_change(id, || {
             self.replica.raft.add_learner(id, node.clone(), false)
         })
         .await
     }
 
-    async fn remove(&self, id: u64) -> Result<ChangeMembersReply, Refused> {
-        let (voters, known) = self.voters(id);
-        if !known {
+    async fn remove(&self, id: u64) -> Result<ChangeMembersReply, LeaderError> {
+        let (voters, is_member) = self.voters(id);
+        if !is_member {
             return Err(not_found());
         }
         if voters.len() == 1 && voters.contains(&id) {
             let text = "etcdserver: re-configuration failed due to not enough started members";
-            return Err(Refused::Status(Status::unknown(text)));
+            return Err(LeaderError::Status(Status::unknown(text)));
         }
-        // etcd's strict check: a change that could not be committed would stop everything.
+        // etcd's strict reconfiguration check: a change that cannot be committed would block the
+        // cluster.
         let staying = voters.iter().filter(|voter| **voter != id);
         let active = staying
             .clone()
             .filter(|voter| self.is_active(**voter))
             .count();
         if voters.contains(&id) && active < staying.count() / 2 + 1 {
-            return Err(Refused::Status(Status::unavailable(
+            return Err(LeaderError::Status(Status::unavailable(
                 "etcdserver: unhealthy cluster",
             )));
         }
@@ -260,42 +265,44 @@ impl<E: Env> Members<E> {
             true => ChangeMembers::RemoveVoters([id].into()),
             false => ChangeMembers::RemoveNodes([id].into()),
         };
-        self.settled(id, || {
+        self.apply_change(id, || {
             self.replica
                 .raft
                 .change_membership(change.clone(), E::bug(Bug::OpenraftRetain))
         })
         .await
-        .map_err(half_done)
+        .map_err(maybe_applied)
     }
 
-    async fn promote(&self, id: u64) -> Result<ChangeMembersReply, Refused> {
-        let (voters, known) = self.voters(id);
-        if !known {
+    async fn promote(&self, id: u64) -> Result<ChangeMembersReply, LeaderError> {
+        let (voters, is_member) = self.voters(id);
+        if !is_member {
             return Err(not_found());
         }
         if voters.contains(&id) {
-            return Err(refused("etcdserver: can only promote a learner member"));
+            return Err(failed_precondition(
+                "etcdserver: can only promote a learner member",
+            ));
         }
         if !self.in_sync(id) {
-            return Err(refused(
+            return Err(failed_precondition(
                 "etcdserver: can only promote a learner member which is in sync with leader",
             ));
         }
-        self.settled(id, || {
+        self.apply_change(id, || {
             self.replica
                 .raft
                 .change_membership(ChangeMembers::AddVoterIds([id].into()), true)
         })
         .await
-        .map_err(half_done)
+        .map_err(maybe_applied)
     }
 
     async fn update(
         &self,
         Update { id, peer_urls }: &Update,
-    ) -> Result<ChangeMembersReply, Refused> {
-        checked(peer_urls)?;
+    ) -> Result<ChangeMembersReply, LeaderError> {
+        check_peer_urls(peer_urls)?;
         if !self.voters(*id).1 {
             return Err(not_found());
         }
@@ -304,10 +311,10 @@ impl<E: Env> Members<E> {
             .iter()
             .any(|m| m.id != *id && m.peer_ur_ls.iter().any(|url| peer_urls.contains(url)))
         {
-            return Err(refused("etcdserver: Peer URLs already exists"));
+            return Err(failed_precondition("etcdserver: Peer URLs already exists"));
         }
         let nodes: BTreeMap<u64, PeerUrls> = [(*id, PeerUrls::new(peer_urls.join(",")))].into();
-        self.settled(*id, || {
+        self.apply_change(*id, || {
             self.replica
                 .raft
                 .change_membership(ChangeMembers::SetNodes(nodes.clone()), true)
@@ -315,29 +322,31 @@ impl<E: Env> Members<E> {
         .await
     }
 
-    /// The voters, and whether this one is a member at all.
+    /// Returns the voters, and whether `id` is a member.
     fn voters(&self, id: u64) -> (BTreeSet<u64>, bool) {
-        let applying = self.replica.machine.applying();
-        let membership = applying.membership.membership();
+        let state = self.replica.machine.state();
+        let membership = state.membership.membership();
         (
             membership.voter_ids().collect(),
             membership.get_node(&id).is_some(),
         )
     }
 
-    /// Whether a member answered the leader not long ago. The leader itself is there.
+    /// Returns whether a member has responded to this leader recently. The leader itself is always
+    /// active.
     pub(crate) fn is_active(&self, id: u64) -> bool {
         let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let heard = metrics
+        let last_contact = metrics
             .heartbeat
             .as_ref()
             .and_then(|all| all.get(&id))
             .and_then(|at| *at);
-        id == self.replica.id || heard.is_some_and(|at| at.elapsed() < 2 * self.replica.leaderless)
+        id == self.replica.id
+            || last_contact.is_some_and(|at| at.elapsed() < 2 * self.replica.election_timeout)
     }
 
-    /// Who could take over from this leader at once: a voter that is there, and whose log is long enough.
+    /// Returns another voter that is active and up to date, and so could take over leadership.
     pub(crate) fn successor(&self) -> Option<u64> {
         let voters = self.voters(self.replica.id).0;
         voters
@@ -345,7 +354,7 @@ impl<E: Env> Members<E> {
             .find(|id| *id != self.replica.id && self.in_sync(*id))
     }
 
-    /// Whether a member is there, and its log about as long as the leader's.
+    /// Returns whether a member is active and lags by at most [`LAG_MAX`] entries.
     pub(crate) fn in_sync(&self, id: u64) -> bool {
         if !self.is_active(id) {
             return false;
@@ -361,8 +370,9 @@ impl<E: Env> Members<E> {
             .is_some_and(|matched| matched.index + LAG_MAX >= metrics.last_log_index.unwrap_or(0))
     }
 
-    /// Whether this node is a member by the last membership in its log, which may not be applied yet, and by what that becomes.
-    fn is_to_stay(&self) -> bool {
+    /// Returns whether this node is a voter in the target configuration of the latest membership
+    /// entry, which may not be applied yet.
+    fn remains_voter(&self) -> bool {
         let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();
@@ -371,17 +381,17 @@ impl<E: Env> Members<E> {
             && wanted.is_none_or(|voters| voters.contains(&self.replica.id))
     }
 
-    /// One change after the other: waits while another one is on the way.
-    async fn settled<F: Future<Output = Changed<E>>>(
+    /// Runs a membership change, and retries while another one is in progress.
+    async fn apply_change<F: Future<Output = ChangeResult<E>>>(
         &self,
         id: u64,
         change: impl Fn() -> F,
-    ) -> Result<ChangeMembersReply, Refused> {
+    ) -> Result<ChangeMembersReply, LeaderError> {
         loop {
-            // Who is on the way out leads on for a while, and changes nobody else: openraft takes for granted that who changes members is
-            // one of them.
-            if !self.is_to_stay() {
-                return Err(Refused::NotLeader(None));
+            // A leader that is being removed keeps leading for a while. It must not start a change,
+            // because openraft assumes that the proposer is a member.
+            if !self.remains_voter() {
+                return Err(LeaderError::NotLeader(None));
             }
             let error = match change().await {
                 Ok(done) => {
@@ -394,14 +404,14 @@ impl<E: Env> Members<E> {
             };
             match error {
                 RaftError::APIError(ClientWriteError::ForwardToLeader(to)) => {
-                    return Err(Refused::NotLeader(leader::<E>(&to)));
+                    return Err(LeaderError::NotLeader(leader_hint::<E>(&to)));
                 }
                 RaftError::APIError(ClientWriteError::ChangeMembershipError(
                     ChangeMembershipError::InProgress(_)
                     | ChangeMembershipError::UncommittedLeaderLog(_),
-                )) => E::sleep(CHECKED_EVERY / 10).await,
+                )) => E::sleep(CHECK_INTERVAL / 10).await,
                 other => {
-                    return Err(Refused::Status(Status::unavailable(format!(
+                    return Err(LeaderError::Status(Status::unavailable(format!(
                         "etcdserver: {other}"
                     ))));
                 }
@@ -409,20 +419,21 @@ impl<E: Env> Members<E> {
         }
     }
 
-    /// While Raft runs: the leader promotes who waits for it, and ends changes that an earlier leader began.
-    pub(crate) async fn keep_watch(self) {
+    /// While this node leads, promotes new voters that have caught up, and completes joint changes
+    /// that an earlier leader began. Runs until Raft stops.
+    pub(crate) async fn run_promoter(self) {
         let mut joint_for = 0;
-        while self.replica.runs() {
-            E::sleep(CHECKED_EVERY).await;
-            if self.replica.leads().is_none() {
+        while self.replica.is_running() {
+            E::sleep(CHECK_INTERVAL).await;
+            if self.replica.leader_term().is_none() {
                 joint_for = 0;
                 continue;
             }
             let (waiting, joint): (Vec<u64>, _) = {
-                let applying = self.replica.machine.applying();
-                let membership = applying.membership.membership();
+                let state = self.replica.machine.state();
+                let membership = state.membership.membership();
                 let wanted = |id: &u64| {
-                    applying
+                    state
                         .store
                         .members()
                         .get(id)
@@ -435,11 +446,11 @@ impl<E: Env> Members<E> {
             };
             joint_for = if joint { joint_for + 1 } else { 0 };
             if joint_for > 4 {
-                // Its last configuration is the one that was wanted.
+                // The last configuration of a joint membership is its target.
                 let last = self
                     .replica
                     .machine
-                    .applying()
+                    .state()
                     .membership
                     .membership()
                     .get_joint_config()
@@ -447,40 +458,41 @@ impl<E: Env> Members<E> {
                     .cloned();
                 let whole = ChangeMembers::ReplaceAllVoters(last.unwrap_or_default());
                 let _ = timeout::<E, _>(
-                    self.replica.patience,
+                    self.replica.request_timeout,
                     self.replica.raft.change_membership(whole, false),
                 )
                 .await;
             }
             for id in waiting.into_iter().filter(|id| self.in_sync(*id)) {
-                // Refused or lost, it comes again.
-                let _ = timeout::<E, _>(self.replica.patience, self.promote(id)).await;
+                // On failure, the next round tries again.
+                let _ = timeout::<E, _>(self.replica.request_timeout, self.promote(id)).await;
             }
         }
     }
 
-    /// Tells the cluster this member's name and where clients find it, until it knows.
+    /// Publishes this member's name and client URLs to the cluster, and retries until that
+    /// succeeds.
     pub(crate) async fn publish(self, name: String, client_urls: Vec<String>) {
         let id = self.replica.id;
-        while self.replica.runs() {
+        while self.replica.is_running() {
             if self.replica.read_barrier().await.is_ok() {
-                let known = self
+                let stored = self
                     .replica
                     .machine
-                    .applying()
+                    .state()
                     .store
                     .members()
                     .get(&id)
                     .cloned()
                     .unwrap_or_default();
-                if known.name == name && known.client_urls == client_urls {
+                if stored.name == name && stored.client_urls == client_urls {
                     return;
                 }
                 let info = MemberInfo {
                     id,
                     name: name.clone(),
                     client_urls: client_urls.clone(),
-                    vote_wanted: known.vote_wanted,
+                    vote_wanted: stored.vote_wanted,
                 };
                 if self
                     .replica
@@ -491,26 +503,26 @@ impl<E: Env> Members<E> {
                     return;
                 }
             }
-            // Soon: somebody may wait for it.
-            E::sleep(CHECKED_EVERY / 10).await;
+            // Retry soon, because `MemberList` may be waiting for this.
+            E::sleep(CHECK_INTERVAL / 10).await;
         }
     }
 
-    /// Waits until the cluster was told of this member, once in its life: before that, etcd answers nobody.
-    async fn published(&self) {
+    /// Waits until this member's name has been published. etcd serves no requests before that.
+    async fn wait_published(&self) {
         let mut progress = self.replica.machine.progress();
-        let is_known = || {
+        let is_published = || {
             self.replica
                 .machine
-                .applying()
+                .state()
                 .store
                 .members()
                 .get(&self.replica.id)
                 .is_some_and(|info| !info.name.is_empty())
         };
-        let known = async { while !is_known() && progress.changed().await.is_ok() {} };
-        // Without the others it answers what it has.
-        let _ = timeout::<E, _>(self.replica.patience, known).await;
+        let published = async { while !is_published() && progress.changed().await.is_ok() {} };
+        // If the other members are unreachable, give up and serve the local state.
+        let _ = timeout::<E, _>(self.replica.request_timeout, published).await;
     }
 }
 
@@ -580,7 +592,7 @@ impl<E: Env> cluster_server::Cluster for Members<E> {
             self.replica.read_barrier().await?;
         }
         if self.replica.has_name {
-            self.published().await;
+            self.wait_published().await;
         }
         Ok(Response::new(MemberListResponse {
             header: self.header(),

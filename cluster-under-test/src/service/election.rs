@@ -1,9 +1,9 @@
-//! etcd's election service, on lines: the head leads.
+//! etcd's Election service. The candidate at the head of a wait queue is the leader.
 
 use super::{
     Shards,
-    line::{Lines, Place, head, prefix, prefix_end},
     shards::Route,
+    wait_queue::{Ticket, WaitQueues, head, prefix, prefix_end},
 };
 use crate::Bug;
 use crate::{
@@ -23,19 +23,19 @@ use squall_env::Env;
 use std::{collections::VecDeque, ops::ControlFlow, pin::Pin, time::Duration};
 use tonic::{Request, Response, Status};
 
-/// The Election service of one node. Its errors have code Unknown, as etcd's.
+/// The Election service of one node. As in etcd, its errors have the code `Unknown`.
 pub(crate) struct ElectionService<E: Env> {
-    pub(crate) lines: Lines<E>,
+    pub(crate) queues: WaitQueues<E>,
 }
 
-fn place(leader: Option<LeaderKey>) -> Result<Place, Status> {
+fn ticket_from(leader: Option<LeaderKey>) -> Result<Ticket, Status> {
     let leader = leader.ok_or_else(|| Status::unknown(r#""leader" field must be provided"#))?;
-    Ok(Place {
+    Ok(Ticket {
         key: leader.key,
         revision: leader.rev,
         lease: leader.lease,
         header: None,
-        held: None,
+        acquired: None,
     })
 }
 
@@ -46,13 +46,16 @@ impl<E: Env> election_server::Election for ElectionService<E> {
         request: Request<CampaignRequest>,
     ) -> Result<Response<CampaignResponse>, Status> {
         let CampaignRequest { name, lease, value } = request.into_inner();
-        let Place {
+        let Ticket {
             key,
             revision,
             lease,
             header,
             ..
-        } = self.lines.queue(name.clone(), lease, Some(value)).await?;
+        } = self
+            .queues
+            .acquire(name.clone(), lease, Some(value))
+            .await?;
         Ok(Response::new(CampaignResponse {
             header,
             leader: Some(LeaderKey {
@@ -69,8 +72,8 @@ impl<E: Env> election_server::Election for ElectionService<E> {
         request: Request<ProclaimRequest>,
     ) -> Result<Response<ProclaimResponse>, Status> {
         let ProclaimRequest { leader, value } = request.into_inner();
-        match self.lines.proclaim(&place(leader)?, value).await? {
-            // Of the revision that it made.
+        match self.queues.proclaim(&ticket_from(leader)?, value).await? {
+            // The header has the revision of the proclamation.
             Some(header) => Ok(Response::new(ProclaimResponse {
                 header: Some(header),
             })),
@@ -83,22 +86,22 @@ impl<E: Env> election_server::Election for ElectionService<E> {
         request: Request<LeaderRequest>,
     ) -> Result<Response<LeaderResponse>, Status> {
         let prefix = prefix(&request.into_inner().name);
-        let (slot, end) = (self.lines.slot(&prefix)?, prefix_end(&prefix));
+        let (slot, end) = (self.queues.slot(&prefix)?, prefix_end(&prefix));
         let (prefix, end) = (&prefix, &end);
-        let ask = |route: Route<E>| async move {
+        let read_leader = |route: Route<E>| async move {
             route.replica.read_barrier().await?;
-            let applying = route.replica.machine.applying();
-            route.check(&applying.store)?;
-            let revision = applying.store.revision();
-            let (key, version) = head(&applying.store, prefix, end, revision)
+            let state = route.replica.machine.state();
+            route.check(&state.store)?;
+            let revision = state.store.revision();
+            let (key, version) = head(&state.store, prefix, end, revision)
                 .ok_or_else(|| Status::unknown("election: no leader"))?;
-            let header = route.replica.header(revision, applying.term());
+            let header = route.replica.header(revision, state.term());
             Ok(LeaderResponse {
                 header,
                 kv: Some(version.to_kv(key, false)),
             })
         };
-        self.lines.lessor.shards.routed(slot, ask).await
+        self.queues.lessor.shards.routed(slot, read_leader).await
     }
 
     type ObserveStream = Pin<Box<dyn Stream<Item = Result<LeaderResponse, Status>> + Send>>;
@@ -108,14 +111,17 @@ impl<E: Env> election_server::Election for ElectionService<E> {
         request: Request<LeaderRequest>,
     ) -> Result<Response<Self::ObserveStream>, Status> {
         let prefix = prefix(&request.into_inner().name);
-        let (shards, slot) = (self.lines.lessor.shards.clone(), self.lines.slot(&prefix)?);
+        let (shards, slot) = (
+            self.queues.lessor.shards.clone(),
+            self.queues.slot(&prefix)?,
+        );
         let route = shards.route(slot);
         let progress = route.replica.machine.progress();
         if !E::bug(Bug::ObserveOldLeader) {
             route.replica.read_barrier().await?;
         }
         let (end, proclaimed) = (prefix_end(&prefix), VecDeque::new());
-        let observer = Observing::<E> {
+        let observer = LeaderObserver::<E> {
             shards,
             slot,
             route,
@@ -124,71 +130,71 @@ impl<E: Env> election_server::Election for ElectionService<E> {
             progress,
             seen: None,
             leader: None,
-            proclaimed,
+            pending: proclaimed,
         };
-        let answers = stream::unfold(observer, |mut observer| async move {
+        let responses = stream::unfold(observer, |mut observer| async move {
             Some((observer.next().await, observer))
         });
-        Ok(Response::new(Box::pin(answers)))
+        Ok(Response::new(Box::pin(responses)))
     }
 
     async fn resign(
         &self,
         request: Request<ResignRequest>,
     ) -> Result<Response<ResignResponse>, Status> {
-        // Of a place that is somebody else's by now, it is done already.
-        let place = place(request.into_inner().leader)?;
+        // If the key is gone or was created again, there is nothing to resign, and this succeeds.
+        let ticket = ticket_from(request.into_inner().leader)?;
         if E::bug(Bug::ResignAnsweredEarly) {
-            let lines = self.lines.clone();
-            let header = lines.lessor.replica.header_now();
+            let queues = self.queues.clone();
+            let header = queues.lessor.replica.header_now();
             drop(E::spawn(async move {
                 E::sleep(Duration::from_millis(200)).await;
-                drop(lines.resign(&place).await);
+                drop(queues.resign(&ticket).await);
             }));
             return Ok(Response::new(ResignResponse { header }));
         }
-        let header = self.lines.resign(&place).await?;
+        let header = self.queues.resign(&ticket).await?;
         Ok(Response::new(ResignResponse { header }))
     }
 }
 
-/// How often a planted bug looks who leads, and how often a line is looked for that nobody can find.
-const POLLED_EVERY: Duration = Duration::from_millis(300);
+/// The delay before retrying a failed route lookup. Also the polling interval of a planted bug.
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// Follows who leads, and what they proclaim: every change, in order.
-struct Observing<E: Env> {
+/// The state of an `Observe` stream, which reports every leader and proclamation in order.
+struct LeaderObserver<E: Env> {
     shards: Shards<E>,
     slot: Option<Slot>,
-    /// Where the line is.
+    /// The route to the group that holds the election's keys.
     route: Route<E>,
     prefix: Bytes,
     end: Bytes,
     progress: Progress,
-    /// Up to which revision it has looked; `None` at first.
+    /// The last revision examined, or `None` before the first check.
     seen: Option<i64>,
     leader: Option<Bytes>,
-    proclaimed: VecDeque<KeyValue>,
+    pending: VecDeque<KeyValue>,
 }
 
-impl<E: Env> Observing<E> {
+impl<E: Env> LeaderObserver<E> {
     async fn next(&mut self) -> Result<LeaderResponse, Status> {
         loop {
-            if let Some(kv) = self.proclaimed.pop_front() {
+            if let Some(kv) = self.pending.pop_front() {
                 return Ok(LeaderResponse {
                     header: self.route.replica.header_now(),
                     kv: Some(kv),
                 });
             }
-            self.follow().await;
+            self.reroute().await;
             if E::bug(Bug::ObservePolls) && self.seen.take().is_some() {
-                E::sleep(POLLED_EVERY).await;
+                E::sleep(POLL_INTERVAL).await;
                 let last = self.leader.take();
-                self.look();
-                self.proclaimed.retain(|kv| last.as_ref() != Some(&kv.key));
+                self.collect_changes();
+                self.pending.retain(|kv| last.as_ref() != Some(&kv.key));
             } else {
-                self.look();
+                self.collect_changes();
             }
-            if self.proclaimed.is_empty() {
+            if self.pending.is_empty() {
                 self.progress
                     .changed()
                     .await
@@ -197,63 +203,64 @@ impl<E: Env> Observing<E> {
         }
     }
 
-    /// Goes where the line has gone. It comes with its past.
-    async fn follow(&mut self) {
+    /// Updates the route if the election's slot has moved. The slot's history moves with it.
+    async fn reroute(&mut self) {
         while self
             .route
-            .check(&self.route.replica.machine.applying().store)
+            .check(&self.route.replica.machine.state().store)
             .is_err()
         {
             if self
                 .shards
-                .moved_on(self.slot, self.route.mark)
+                .refresh_route(self.slot, self.route.mark)
                 .await
                 .is_err()
             {
-                E::sleep(POLLED_EVERY).await;
+                E::sleep(POLL_INTERVAL).await;
             }
             self.route = self.shards.route(self.slot);
             self.progress = self.route.replica.machine.progress();
         }
     }
 
-    /// Takes in what changed since it last looked. Where that is compacted away, begins again with now.
-    fn look(&mut self) {
-        let Observing {
+    /// Queues the changes since the last call. If those are compacted, restarts from the current
+    /// leader.
+    fn collect_changes(&mut self) {
+        let LeaderObserver {
             prefix,
             end,
             seen,
             leader,
-            proclaimed,
+            pending: proclaimed,
             ..
         } = self;
-        let applying = self.route.replica.machine.applying();
-        let store = &applying.store;
+        let state = self.route.replica.machine.state();
+        let store = &state.store;
         let now = store.revision();
         let floor = store.floor_at(prefix);
         let at_head = |at: i64| {
             head(store, prefix, end, at.max(floor)).map(|(key, version)| version.to_kv(key, false))
         };
-        let mut news: Vec<KeyValue> = Vec::new();
+        let mut updates: Vec<KeyValue> = Vec::new();
         let followed = seen.is_some_and(|seen| {
-            let visited = applying.recent.visit(store, seen + 1, floor, |change| {
+            let visited = state.recent.visit(store, seen + 1, floor, |change| {
                 if !change.key.starts_with(prefix) {
                     return ControlFlow::Continue(());
                 }
                 match (&*leader, &change.version.value) {
-                    (Some(who), Some(_)) if who == change.key => {
+                    (Some(leader_key), Some(_)) if leader_key == change.key => {
                         let kv = change.version.to_kv(change.key, false);
-                        // It may have become the head in this very revision.
-                        if news.last() != Some(&kv) {
-                            news.push(kv);
+                        // Skip a duplicate, in case the key became the head in this same revision.
+                        if updates.last() != Some(&kv) {
+                            updates.push(kv);
                         }
                     }
-                    (Some(who), _) if who != change.key => {}
-                    // The first one to come, or the one who went.
+                    (Some(leader_key), _) if leader_key != change.key => {}
+                    // The first candidate arrived, or the leader left.
                     _ => {
                         let found = at_head(change.version.mod_revision);
                         *leader = found.as_ref().map(|kv| kv.key.clone());
-                        news.extend(found);
+                        updates.extend(found);
                     }
                 }
                 ControlFlow::Continue(())
@@ -261,10 +268,10 @@ impl<E: Env> Observing<E> {
             visited.is_ok()
         });
         if !followed {
-            news = at_head(now).into_iter().collect();
-            *leader = news.first().map(|kv| kv.key.clone());
+            updates = at_head(now).into_iter().collect();
+            *leader = updates.first().map(|kv| kv.key.clone());
         }
-        proclaimed.extend(news);
+        proclaimed.extend(updates);
         *seen = Some(now);
     }
 }

@@ -1,7 +1,8 @@
-//! Epochs of shards, as clients speak of them. Each time that a shard moves, its epoch grows by one.
+//! The `squall-epoch` metadata. A shard's epoch increases by one each time the shard moves.
 //!
-//! Revisions are promised by the Raft group that has the shard. A client that goes by revisions which it was told before says in which epoch
-//! that was: then it is served in that epoch, or told the present one.
+//! Revisions are specific to the Raft group that owns the shard. A client that relies on earlier
+//! revisions sends the epoch in which it saw them. The request is then served in that epoch, or
+//! rejected with the current one.
 
 use crate::{mvcc::RequestError, slot::Slot};
 use tonic::{
@@ -9,73 +10,80 @@ use tonic::{
     metadata::{Ascii, MetadataMap, MetadataValue},
 };
 
-/// The metadata's name, in requests and in answers.
+/// The metadata key, in both requests and responses.
 const HEADER: &str = "squall-epoch";
-/// The same, parsed once: a lookup by text parses it in each request.
+/// [`HEADER`] in parsed form, because a lookup by string would parse it on every request.
 static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
-/// The metadata of a request about a shard that its client knows in this epoch, with its name.
+/// Returns the metadata key and value that make a request valid only in this epoch of its shard.
 pub fn epoch_header(epoch: u64) -> (&'static str, MetadataValue<Ascii>) {
     (HEADER, epoch.into())
 }
 
-/// In which epoch a shard was served, by the metadata of the answer; or in which it is now, by that of a refusal. `None`: data that is in one
-/// place has none.
+/// Returns the shard's epoch from the metadata of a response or a rejection. Returns `None` if the
+/// cluster is not sharded.
 pub fn epoch_of(metadata: &MetadataMap) -> Option<u64> {
     metadata.as_ref().get(&NAME)?.to_str().ok()?.parse().ok()
 }
 
-/// What a request is about.
+/// The shard that a request addresses.
 #[derive(Clone, Copy)]
-pub(crate) struct About {
-    /// The slot of its keys, where slots matter.
+pub(crate) struct ShardTarget {
+    /// The slot of the request's keys, or `None` if routing does not depend on slots.
     pub(super) slot: Option<Slot>,
-    /// The epoch in which the client knows it, if the client cares.
-    known: Option<u64>,
+    /// The epoch that the client requires, if any.
+    client_epoch: Option<u64>,
 }
 
-impl From<Option<Slot>> for About {
-    fn from(slot: Option<Slot>) -> About {
-        About { slot, known: None }
+impl From<Option<Slot>> for ShardTarget {
+    fn from(slot: Option<Slot>) -> ShardTarget {
+        ShardTarget {
+            slot,
+            client_epoch: None,
+        }
     }
 }
 
-impl About {
-    /// Adds the epoch that the request names.
+impl ShardTarget {
+    /// Combines `slot` with the epoch in the request's metadata.
     ///
     /// # Errors
-    /// Where it names one that is no number, or where nothing has an epoch.
-    pub(crate) fn of<T>(request: &Request<T>, slot: Option<Slot>) -> Result<About, Status> {
+    /// Fails if the epoch is not a number, or if the request has an epoch but no slot.
+    pub(crate) fn from_request<T>(
+        request: &Request<T>,
+        slot: Option<Slot>,
+    ) -> Result<ShardTarget, Status> {
         let Some(value) = request.metadata().as_ref().get(&NAME) else {
             return Ok(slot.into());
         };
         if slot.is_none() {
             return Err(Status::invalid_argument(format!(
-                "squall: this request is about no shard that could move: leave {HEADER} out of the metadata"
+                "squall: this request is about no shard that could move: leave {HEADER} out of \
+                 the metadata"
             )));
         }
-        let known = value.to_str().ok().and_then(|value| value.parse().ok());
+        let epoch = value.to_str().ok().and_then(|value| value.parse().ok());
         let wrong = || {
             Status::invalid_argument(format!(
                 "squall: {HEADER} is a number, from the metadata of an earlier answer"
             ))
         };
-        known
-            .map(|known| About {
+        epoch
+            .map(|epoch| ShardTarget {
                 slot,
-                known: Some(known),
+                client_epoch: Some(epoch),
             })
             .ok_or_else(wrong)
     }
 
-    /// Whether the client goes by a later epoch than this.
+    /// Returns whether the client requires a later epoch than `epoch`.
     pub(super) fn is_after(self, epoch: u64) -> bool {
-        self.known > Some(epoch)
+        self.client_epoch > Some(epoch)
     }
 
-    /// Refuses where the client goes by another epoch than that of now, which it is told.
+    /// Fails if the client requires an epoch other than `now`. The error's metadata carries `now`.
     pub(super) fn check(self, now: u64) -> Result<(), Status> {
-        if self.known.is_none_or(|known| known == now) {
+        if self.client_epoch.is_none_or(|epoch| epoch == now) {
             return Ok(());
         }
         let mut status = Status::from(RequestError::ShardMoved);
@@ -84,9 +92,9 @@ impl About {
     }
 }
 
-/// An answer, and in which epoch of its shard it was given, if it has any.
-pub(super) fn given<T>(answer: T, epoch: Option<u64>) -> Response<T> {
-    let mut response = Response::new(answer);
+/// Builds a response with the shard's epoch, if any, in its metadata.
+pub(super) fn response_with_epoch<T>(message: T, epoch: Option<u64>) -> Response<T> {
+    let mut response = Response::new(message);
     if let Some(epoch) = epoch {
         response.metadata_mut().insert(HEADER, epoch.into());
     }
@@ -99,31 +107,31 @@ mod tests {
     use tonic::Code;
 
     #[test]
-    fn who_goes_by_another_epoch_is_told_the_present_one() {
-        let about = |epoch: &'static str, slot: Option<Slot>| {
+    fn epoch_mismatch_reports_the_current_epoch() {
+        let target = |epoch: &'static str, slot: Option<Slot>| {
             let mut request = Request::new(());
             request
                 .metadata_mut()
                 .insert(HEADER, MetadataValue::from_static(epoch));
-            About::of(&request, slot)
+            ShardTarget::from_request(&request, slot)
         };
-        let told = |known: &'static str, now: u64| {
-            about(known, Some(Slot(1)))
+        let check = |epoch: &'static str, now: u64| {
+            target(epoch, Some(Slot(1)))
                 .unwrap()
                 .check(now)
                 .map_err(|status| epoch_of(status.metadata()))
         };
         assert_eq!(
-            [told("3", 3), told("2", 3), told("4", 3)],
+            [check("3", 3), check("2", 3), check("4", 3)],
             [Ok(()), Err(Some(3)), Err(Some(3))]
         );
         assert_eq!(
-            About::of(&Request::new(()), Some(Slot(1)))
+            ShardTarget::from_request(&Request::new(()), Some(Slot(1)))
                 .unwrap()
                 .check(9)
                 .map_err(|_| ()),
             Ok(()),
-            "who says none does not care"
+            "a request without an epoch is valid in any epoch"
         );
         for (epoch, slot) in [
             ("x", Some(Slot(1))),
@@ -132,12 +140,15 @@ mod tests {
             ("1", None),
         ] {
             assert_eq!(
-                about(epoch, slot).map(drop).unwrap_err().code(),
+                target(epoch, slot).map(drop).unwrap_err().code(),
                 Code::InvalidArgument,
                 "{epoch:?}"
             );
         }
-        assert_eq!(epoch_of(given((), Some(7)).metadata()), Some(7));
-        assert_eq!(epoch_of(given((), None).metadata()), None);
+        assert_eq!(
+            epoch_of(response_with_epoch((), Some(7)).metadata()),
+            Some(7)
+        );
+        assert_eq!(epoch_of(response_with_epoch((), None).metadata()), None);
     }
 }

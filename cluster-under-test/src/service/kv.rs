@@ -1,10 +1,10 @@
 //! etcd's KV service.
 //!
-//! A write is checked, proposed, and answered once it is applied here. A linearizable read asks the
-//! leader, which asks a quorum (read index), and waits until this node has applied that far.
+//! A write is validated and proposed, and returns once it is applied on this node. A linearizable
+//! read gets a read index from the leader, and waits until this node has applied that index.
 
 use super::{
-    epoch::About,
+    epoch::ShardTarget,
     replica::unexpected,
     session,
     shards::{Applied, Route, Shards},
@@ -31,22 +31,21 @@ pub(crate) struct KvService<E: Env> {
 }
 
 fn read<E: Env>(route: &Route<E>, request: &RangeRequest) -> Result<RangeResponse, RequestError> {
-    let applying = route.replica.machine.applying();
-    route.check(&applying.store)?;
+    let state = route.replica.machine.state();
+    route.check(&state.store)?;
     if E::bug(Bug::FloorRefused)
         && request.revision > 1
-        && request.revision == applying.store.compacted()
+        && request.revision == state.store.compacted()
     {
         return Err(RequestError::Compacted);
     }
-    let mut response = range(&applying.store, request)?;
-    response.header = route
-        .replica
-        .header(applying.store.revision(), applying.term());
+    let mut response = range(&state.store, request)?;
+    response.header = route.replica.header(state.store.revision(), state.term());
     Ok(response)
 }
 
-/// etcd: a transaction that reads only what may be stale asks nobody.
+/// Returns whether a transaction has only serializable reads. As in etcd, it then needs no read
+/// index.
 fn is_serializable(txn: &TxnRequest) -> bool {
     txn.success
         .iter()
@@ -54,7 +53,7 @@ fn is_serializable(txn: &TxnRequest) -> bool {
         .all(|op| matches!(&op.request, Some(OpRequest::RequestRange(range)) if range.serializable))
 }
 
-/// A transaction that cannot write needs no log entry.
+/// Returns whether a transaction cannot write, and so needs no log entry.
 fn is_read_only(txn: &TxnRequest) -> bool {
     txn.success
         .iter()
@@ -66,8 +65,8 @@ fn is_read_only(txn: &TxnRequest) -> bool {
         })
 }
 
-/// The answer of its own kind, with its header.
-fn answered<T>(
+/// Converts an applied result to the RPC's response type, and keeps the metadata.
+fn map_response<T>(
     applied: Response<Applied>,
     own: impl FnOnce(Applied) -> Result<T, Status>,
 ) -> Result<Response<T>, Status> {
@@ -85,31 +84,34 @@ impl<E: Env> kv_server::Kv for KvService<E> {
         let slot = self
             .shards
             .slot_of_range(&request.get_ref().key, &request.get_ref().range_end)?;
-        let (about, request) = (About::of(&request, slot)?, &request.into_inner());
-        let ask = |route: Route<E>| async move {
+        let (target, request) = (
+            ShardTarget::from_request(&request, slot)?,
+            &request.into_inner(),
+        );
+        let run = |route: Route<E>| async move {
             if !request.serializable {
                 route.replica.read_barrier().await?;
             }
             let mut response = read(&route, request)?;
-            // A planted bug: what the header tells is looked up later.
+            // Planted bug: read the header's revision later than the data.
             if E::bug(Bug::SerializableHeaderLate) && request.serializable {
                 E::sleep(Duration::from_millis(2)).await;
                 response.header = route.replica.header_now();
             }
             Ok(response)
         };
-        self.shards.routed(about, ask).await
+        self.shards.routed(target, run).await
     }
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
-        let session = session::mark(request.metadata())?;
-        let about = About::of(
+        let session = session::session_mark(request.metadata())?;
+        let target = ShardTarget::from_request(
             &request,
             self.shards.slot_of_range(&request.get_ref().key, &[])?,
         )?;
         let put = internal::command::Request::Put(request.into_inner());
-        answered(
-            self.shards.propose(about, session, put).await?,
+        map_response(
+            self.shards.propose(target, session, put).await?,
             |applied| match applied {
                 (AppliedResponse::Put(put), header) => Ok(PutResponse { header, ..put }),
                 (other, _) => unexpected(other),
@@ -121,15 +123,15 @@ impl<E: Env> kv_server::Kv for KvService<E> {
         &self,
         request: Request<DeleteRangeRequest>,
     ) -> Result<Response<DeleteRangeResponse>, Status> {
-        let session = session::mark(request.metadata())?;
-        let about = About::of(
+        let session = session::session_mark(request.metadata())?;
+        let target = ShardTarget::from_request(
             &request,
             self.shards
                 .slot_of_range(&request.get_ref().key, &request.get_ref().range_end)?,
         )?;
         let delete = internal::command::Request::DeleteRange(request.into_inner());
-        answered(
-            self.shards.propose(about, session, delete).await?,
+        map_response(
+            self.shards.propose(target, session, delete).await?,
             |applied| match applied {
                 (AppliedResponse::DeleteRange(delete), header) => {
                     Ok(DeleteRangeResponse { header, ..delete })
@@ -141,32 +143,33 @@ impl<E: Env> kv_server::Kv for KvService<E> {
 
     async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
         let read_only = is_read_only(request.get_ref());
-        let asks_nobody = is_serializable(request.get_ref()) || E::bug(Bug::ReadTxnLocal);
-        let session = session::mark(request.metadata())?;
-        let about = About::of(&request, self.shards.slot_of_txn(request.get_ref())?)?;
+        let is_local = is_serializable(request.get_ref()) || E::bug(Bug::ReadTxnLocal);
+        let session = session::session_mark(request.metadata())?;
+        let target =
+            ShardTarget::from_request(&request, self.shards.slot_of_txn(request.get_ref())?)?;
         let command = internal::command::Request::Txn(request.into_inner());
-        // Of a session, the first answer is to be given again: it must be in the log.
+        // A session must cache the response for retries, so its transactions go through the log.
         if read_only && session.is_none() {
             check_command(&command)?;
             let command = &command;
-            let ask = |route: Route<E>| async move {
-                if !asks_nobody {
+            let run = |route: Route<E>| async move {
+                if !is_local {
                     route.replica.read_barrier().await?;
                 }
-                let mut applying = route.replica.machine.applying();
-                route.check(&applying.store)?;
-                let term = applying.term();
-                let header = route.replica.header(applying.store.revision(), term);
-                // It cannot change anything: checked above.
-                match crate::mvcc::apply::<E>(&mut applying.store, command, term).result? {
+                let mut state = route.replica.machine.state();
+                route.check(&state.store)?;
+                let term = state.term();
+                let header = route.replica.header(state.store.revision(), term);
+                // The transaction is read-only, so applying it outside the log is safe.
+                match crate::mvcc::apply::<E>(&mut state.store, command, term).result? {
                     AppliedResponse::Txn(txn) => Ok(TxnResponse { header, ..txn }),
                     other => unexpected(other),
                 }
             };
-            return self.shards.routed(about, ask).await;
+            return self.shards.routed(target, run).await;
         }
-        answered(
-            self.shards.propose(about, session, command).await?,
+        map_response(
+            self.shards.propose(target, session, command).await?,
             |applied| match applied {
                 (AppliedResponse::Txn(txn), header) => Ok(TxnResponse { header, ..txn }),
                 (other, _) => unexpected(other),
@@ -178,14 +181,14 @@ impl<E: Env> kv_server::Kv for KvService<E> {
         &self,
         request: Request<CompactionRequest>,
     ) -> Result<Response<CompactionResponse>, Status> {
-        let session = session::mark(request.metadata())?;
+        let session = session::session_mark(request.metadata())?;
         let route = Route {
             replica: self.shards.named(&request)?.clone(),
             mark: None,
         };
         match self
             .shards
-            .propose_there(
+            .propose_on_route(
                 route,
                 session,
                 internal::command::Request::Compact(request.into_inner()),

@@ -1,4 +1,4 @@
-//! What a replica knows about its group's leader, from Raft's metrics.
+//! A replica's view of its group's leadership, derived from Raft's metrics.
 
 use super::replica::Replica;
 use openraft::ServerState;
@@ -7,8 +7,8 @@ use squall_env::Env;
 use std::time::Duration;
 
 impl<E: Env> Replica<E> {
-    /// The term in which this node leads, as far as it knows.
-    pub(crate) fn leads(&self) -> Option<u64> {
+    /// Returns the current term if this node believes that it is the leader.
+    pub(crate) fn leader_term(&self) -> Option<u64> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         (metrics.state == ServerState::Leader).then(|| metrics.vote.leader_id.term)
@@ -16,7 +16,7 @@ impl<E: Env> Replica<E> {
 
     /// Returns whether this node is a leader that no quorum has acknowledged yet.
     pub(crate) fn is_new_leader(&self) -> bool {
-        self.leads().is_some()
+        self.leader_term().is_some()
             && self
                 .raft
                 .metrics()
@@ -25,7 +25,8 @@ impl<E: Env> Replica<E> {
                 .is_none()
     }
 
-    /// Returns the members that have acknowledged an entry, or `None` if this node is not the leader.
+    /// Returns the members that have acknowledged an entry, or `None` if this node is not the
+    /// leader.
     pub(crate) fn replicated(&self) -> Option<Vec<u64>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -42,24 +43,25 @@ impl<E: Env> Replica<E> {
         )
     }
 
-    /// Returns whether every other member has acknowledged a request sent within this time. False if there are no other members.
-    pub(crate) fn is_heard_by_all(&self, within: Duration) -> bool {
+    /// Returns whether every other member has acknowledged a request sent within this time. False
+    /// if there are no other members.
+    pub(crate) fn is_acked_by_all(&self, within: Duration) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let answered = metrics
+        let acks = metrics
             .heartbeat
             .iter()
             .flatten()
             .filter(|(id, _)| **id != self.id);
-        let (mut others, mut heard) = (0, 0);
-        for (_, sent) in answered {
+        let (mut others, mut last_contact) = (0, 0);
+        for (_, sent) in acks {
             others += 1;
-            heard += usize::from(sent.is_some_and(|sent| sent.elapsed() < within));
+            last_contact += usize::from(sent.is_some_and(|sent| sent.elapsed() < within));
         }
-        others > 0 && heard == others
+        others > 0 && last_contact == others
     }
 
-    /// As the leader: returns whether a quorum has acknowledged a request that was sent within this time.
+    /// Returns whether a quorum has acknowledged a request that this leader sent within this time.
     pub(crate) fn has_quorum_contact(&self, within: Duration) -> bool {
         self.raft
             .metrics()
@@ -81,8 +83,8 @@ impl<E: Env> Replica<E> {
                 .is_some()
     }
 
-    /// Whether Raft has not ended.
-    pub(crate) fn runs(&self) -> bool {
+    /// Returns whether Raft is still running.
+    pub(crate) fn is_running(&self) -> bool {
         self.raft.metrics().borrow_watched().running_state.is_ok()
     }
 
@@ -91,24 +93,24 @@ impl<E: Env> Replica<E> {
         self.raft.server_metrics().borrow_watched().current_leader
     }
 
-    /// Returns the leader to report to clients. This is `None` after two election timeouts without contact with the leader or, on the
-    /// leader, with a quorum.
-    pub(crate) fn served_leader(&self) -> Option<u64> {
+    /// Returns the leader to report to clients. This is `None` after two election timeouts without
+    /// contact with the leader or, on the leader, with a quorum.
+    pub(crate) fn reported_leader(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let mut voters = metrics.membership_config.voter_ids();
         let is_alone = voters.next() == Some(self.id) && voters.next().is_none();
-        let is_heard = || {
+        let has_quorum_contact = || {
             metrics
                 .last_quorum_acked
-                .is_some_and(|at| at.elapsed() < 2 * self.leaderless)
+                .is_some_and(|at| at.elapsed() < 2 * self.election_timeout)
         };
-        let hears = || self.heard.within::<E>(2 * self.leaderless);
+        let has_leader_contact = || self.leader_contact.within::<E>(2 * self.election_timeout);
         metrics.current_leader.filter(|id| {
             if *id == self.id {
-                is_alone || is_heard()
+                is_alone || has_quorum_contact()
             } else {
-                hears()
+                has_leader_contact()
             }
         })
     }

@@ -1,26 +1,27 @@
-//! etcd's leases: a time to live, and keys that go when it is over.
+//! etcd's Lease service. A lease has a TTL, and its keys are deleted when it expires.
 //!
 //! ```text
-//!   grant, revoke ──► the log ──► every node's store: which leases there are, which keys hang on them
-//!   keep-alive    ──► the leader's memory: until when, on its monotonic clock
-//!   it is over    ──► the leader proposes a revocation, which takes effect through the log
+//!   grant, revoke ──► the log ──► every node's store: the leases and their keys
+//!   keep-alive    ──► the leader's memory: a deadline on its monotonic clock
+//!   expiry        ──► the leader proposes a revocation, which takes effect through the log
 //! ```
 //!
-//! A lease never ends early: a keep-alive counts from the moment at which it came in, and is answered
-//! only once a quorum has confirmed that this node still led then (a read barrier). So a later leader
-//! began later, and it gives every lease its whole time again. It may end late: by the time without a
-//! leader, and by twice the time between two checks, for the first one finds it, and another one its end.
+//! A lease never expires early. A keep-alive counts from its arrival, and succeeds only after a
+//! read barrier confirms that this node was still the leader. Any later leader therefore starts
+//! later, and resets every lease to its full TTL. The leader also adds 10 % to each TTL, in case
+//! its clock runs fast.
 //!
-//! Clocks may run up to a tenth too fast: a leader waits that much longer. It goes by the monotonic clock alone.
+//! A lease may expire late: by the time without a leader, plus two check intervals. One check
+//! notices the new lease, and another its expiry.
 //!
-//! As in etcd, no time to live is shorter than one and a half election timeouts. Other members ask the
-//! leader for what only it knows.
+//! As in etcd, the minimum TTL is 1.5 election timeouts. Followers forward renewals and TTL queries
+//! to the leader.
 
 use super::{
     Shards,
-    replica::{Refused, Replica, leader_changed, timed_out, unexpected},
+    replica::{LeaderError, Replica, leader_changed, timed_out, unexpected},
     require_leader, session,
-    shards::is_no_lease,
+    shards::is_lease_not_found,
 };
 use crate::{Bug, Failpoint};
 use crate::{
@@ -49,56 +50,61 @@ use std::{
 };
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 
-/// How often a leader looks for leases that are over (as etcd), unless its node is told to do so more often.
-pub(crate) const CHECKED_EVERY: Duration = Duration::from_millis(500);
+/// The default interval at which a leader checks for expired leases, as in etcd.
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Under which name a planted bug tells the leader the time.
-const TIME: &str = "squall-time";
+const TIME_HEADER: &str = "squall-time";
 
-/// What a leader knows of the leases' ends.
+/// The lease deadlines that a leader tracks in memory.
 #[derive(Default)]
-struct Reign {
-    /// In which term; what is known from another one is worth nothing.
+struct Deadlines {
+    /// The term in which these deadlines were set. They are invalid in any other term.
     term: u64,
-    ends: BTreeMap<Grant, LocalInstant>,
-    /// The leases whose end is proposed: nothing can renew them now.
-    ending: BTreeSet<Grant>,
-    /// How many leases had been granted when it was brought up to the store, and how many were there.
-    seen: Option<(u64, usize)>,
+    expires_at: BTreeMap<Grant, LocalInstant>,
+    /// The leases whose expiry has been proposed. They can no longer be renewed.
+    expiring: BTreeSet<Grant>,
+    /// The store's grant count and lease count at the last sync, used to detect changes.
+    store_version: Option<(u64, usize)>,
 }
 
-/// A lease's id, and the number of its grant.
+/// A lease's id and grant number.
 type Grant = (i64, u64);
 
-/// Keeps the ends of leases while its node leads. Clones share them.
+/// The lease manager, which tracks deadlines while this node leads. Clones share the same state.
 pub(crate) struct Lessor<E: Env> {
-    /// The group of the leases.
+    /// The replica of group 0, which stores the leases.
     pub(crate) replica: Replica<E>,
     pub(crate) shards: Shards<E>,
     ttl_min: i64,
-    check: Duration,
-    reign: Arc<Mutex<Reign>>,
+    check_interval: Duration,
+    deadlines: Arc<Mutex<Deadlines>>,
 }
 
 impl<E: Env> Clone for Lessor<E> {
     fn clone(&self) -> Self {
-        let Lessor { ttl_min, check, .. } = *self;
+        let Lessor {
+            ttl_min,
+            check_interval: check,
+            ..
+        } = *self;
         Lessor {
             replica: self.replica.clone(),
             shards: self.shards.clone(),
             ttl_min,
-            check,
-            reign: self.reign.clone(),
+            check_interval: check,
+            deadlines: self.deadlines.clone(),
         }
     }
 }
 
-/// How long a leader waits, on a clock that may run a tenth too fast.
-fn life(ttl: i64) -> Duration {
+/// Returns the TTL plus 10 %, to allow for a fast clock.
+fn padded_ttl(ttl: i64) -> Duration {
     Duration::from_secs(u64::try_from(ttl).unwrap_or(0)) * 11 / 10
 }
 
-/// The clock that leases go by: a planted bug takes the wall clock for it.
+/// Returns the time for lease deadlines. It is monotonic, unless a planted bug selects the wall
+/// clock.
 fn now<E: Env>() -> LocalInstant {
     match E::bug(Bug::LeaseByWallClock) {
         true => LocalInstant(E::wall_now().0.unsigned_abs()),
@@ -113,156 +119,171 @@ impl<E: Env> Lessor<E> {
             replica: shards.first().clone(),
             shards,
             ttl_min: ttl_min.max(1),
-            check,
-            reign: Arc::default(),
+            check_interval: check,
+            deadlines: Arc::default(),
         }
     }
 
-    fn reign(&self) -> MutexGuard<'_, Reign> {
-        self.reign.lock().expect("no panic under this lock")
+    fn deadlines(&self) -> MutexGuard<'_, Deadlines> {
+        self.deadlines.lock().expect("mutex poisoned")
     }
 
-    /// Brings what is known up to the store: new leases get their whole time, and so does every lease in
-    /// a new term. Refused when a later term is known.
-    fn catch_up(&self, reign: &mut Reign, term: u64) -> Result<(), Status> {
-        if term < reign.term {
+    /// Updates the deadlines to match the store. New leases get their full TTL, and so do all
+    /// leases in a new term. Fails if a later term has been seen.
+    fn sync_with_store(&self, deadlines: &mut Deadlines, term: u64) -> Result<(), Status> {
+        if term < deadlines.term {
             return Err(leader_changed());
         }
         let now = now::<E>();
-        let applying = self.replica.machine.applying();
-        let leases = applying.store.leases();
-        if reign.term != term && E::bug(Bug::DeposedLeaderRevokes) {
-            reign.term = term;
+        let state = self.replica.machine.state();
+        let leases = state.store.leases();
+        if deadlines.term != term && E::bug(Bug::DeposedLeaderRevokes) {
+            deadlines.term = term;
         }
-        if reign.term != term {
-            *reign = Reign {
+        if deadlines.term != term {
+            *deadlines = Deadlines {
                 term,
-                ..Reign::default()
+                ..Deadlines::default()
             };
         }
         if E::bug(Bug::LeaseNeverExpires) {
-            reign.ends.clear();
-            reign.seen = None;
+            deadlines.expires_at.clear();
+            deadlines.store_version = None;
         }
-        let seen = Some((applying.store.grants(), leases.len()));
-        if reign.seen == seen {
+        let seen = Some((state.store.grants(), leases.len()));
+        if deadlines.store_version == seen {
             return Ok(());
         }
-        reign.seen = seen;
-        let is_there =
+        deadlines.store_version = seen;
+        let exists =
             |&(id, grant): &Grant| leases.get(&id).is_some_and(|lease| lease.grant == grant);
-        reign.ends.retain(|grant, _| is_there(grant));
+        deadlines.expires_at.retain(|grant, _| exists(grant));
         for (id, lease) in leases {
-            reign
-                .ends
+            deadlines
+                .expires_at
                 .entry((*id, lease.grant))
-                .or_insert_with(|| now + life(lease.ttl));
+                .or_insert_with(|| now + padded_ttl(lease.ttl));
         }
         Ok(())
     }
 
-    /// While Raft runs: ends what is over.
-    pub(crate) async fn keep_watch(self) {
-        let mut left = Vec::new();
-        let rounds = CHECKED_EVERY.div_duration_f64(self.check).max(1.0) as u64;
+    /// Expires leases while this node leads. Runs until Raft stops.
+    pub(crate) async fn run_expiry(self) {
+        let mut ending_before = Vec::new();
+        let rounds = CHECK_INTERVAL
+            .div_duration_f64(self.check_interval)
+            .max(1.0) as u64;
         for round in 1.. {
-            if !self.replica.runs() {
+            if !self.replica.is_running() {
                 return;
             }
-            E::sleep(self.check).await;
-            let Some(term) = self.replica.leads() else {
+            E::sleep(self.check_interval).await;
+            let Some(term) = self.replica.leader_term() else {
                 continue;
             };
-            let over: Vec<Grant> = {
-                let mut reign = self.reign();
-                if self.catch_up(&mut reign, term).is_err() {
+            let expired: Vec<Grant> = {
+                let mut deadlines = self.deadlines();
+                if self.sync_with_store(&mut deadlines, term).is_err() {
                     continue;
                 }
                 let now = now::<E>();
-                let over = reign
-                    .ends
+                let expired = deadlines
+                    .expires_at
                     .iter()
-                    .filter(|(grant, end)| **end <= now && !reign.ending.contains(*grant));
-                let over: Vec<Grant> = over.map(|(grant, _)| *grant).collect();
-                reign.ending.extend(&over);
-                over
+                    .filter(|(grant, end)| **end <= now && !deadlines.expiring.contains(*grant));
+                let expired: Vec<Grant> = expired.map(|(grant, _)| *grant).collect();
+                deadlines.expiring.extend(&expired);
+                expired
             };
-            for grant in over {
-                drop(E::spawn(self.clone().end(grant, term)));
+            for grant in expired {
+                drop(E::spawn(self.clone().expire(grant, term)));
             }
             if round % rounds != 0 {
                 continue;
             }
-            // Whoever ended a lease sees to its keys; what is left of it after that is the leader's.
-            let still = self.shards.ending();
-            for (id, grant, groups) in still.iter().filter(|still| left.contains(*still)).cloned() {
+            // The node that revoked a lease deletes its keys in other groups. If any remain after a
+            // full interval, the leader takes over.
+            let ending = self.shards.ending_leases();
+            for (id, grant, groups) in ending
+                .iter()
+                .filter(|ending| ending_before.contains(*ending))
+                .cloned()
+            {
                 let shards = self.shards.clone();
                 drop(E::spawn(async move {
-                    drop(shards.end(id, grant, groups).await)
+                    drop(shards.end_lease(id, grant, groups).await)
                 }));
             }
-            left = still;
+            ending_before = ending;
         }
     }
 
-    /// Until its outcome is certain a lease stays among the ending ones, however long that takes: what
-    /// was proposed may still take effect. In a later term it cannot.
-    async fn end(self, (id, grant): Grant, term: u64) {
-        let over = internal::LeaseExpiry { id, grant, term };
+    /// Proposes a lease's expiry, and then deletes its keys in other groups.
+    ///
+    /// The lease stays in `expiring` until the outcome is certain, because the proposal may still
+    /// take effect. In a later term it cannot.
+    async fn expire(self, (id, grant): Grant, term: u64) {
+        let expiry = internal::LeaseExpiry { id, grant, term };
         let command = internal::Command {
-            request: Some(command::Request::LeaseExpiry(over)),
+            request: Some(command::Request::LeaseExpiry(expiry)),
             ..Default::default()
         };
-        // A failure would end the proposal; this seam only takes time.
+        // This failpoint can only delay, so ignore its result.
         let _ = E::failpoint(Failpoint::BeforeLeaseEnd).await;
-        // Refused because another node leads: it was not written, or not in this term.
+        // If another node leads, the expiry was not logged, or not in this term, so it has no
+        // effect.
         let _ = self
             .replica
             .raft
             .client_write(Command(command.encode_to_vec().into()))
             .await;
-        // What fails of it comes again.
-        let _ = self.shards.end_keys_of(id).await;
-        let mut reign = self.reign();
-        if reign.term == term {
-            reign.ending.remove(&(id, grant));
+        // On failure, `run_expiry` tries again.
+        let _ = self.shards.delete_lease_keys(id).await;
+        let mut deadlines = self.deadlines();
+        if deadlines.term == term {
+            deadlines.expiring.remove(&(id, grant));
         }
     }
 
-    /// A planted bug: whoever passes on a keep-alive says what time it is, and all leases go by that.
-    pub(crate) fn is_told_the_time(&self, metadata: &MetadataMap) {
-        let told = metadata
-            .get(TIME)
+    /// A planted bug: whoever passes on a keep-alive says what time it is, and all leases go by
+    /// that.
+    pub(crate) fn expire_by_peer_clock(&self, metadata: &MetadataMap) {
+        let peer_time = metadata
+            .get(TIME_HEADER)
             .and_then(|time| time.to_str().ok()?.parse::<i64>().ok());
-        let ahead = told.map_or(0, |time| time - E::wall_now().0);
-        let (now, theirs) = (
+        let ahead = peer_time.map_or(0, |time| time - E::wall_now().0);
+        let (now, peer_now) = (
             now::<E>(),
             now::<E>() + Duration::from_nanos(ahead.max(0).unsigned_abs()),
         );
-        self.reign()
-            .ends
+        self.deadlines()
+            .expires_at
             .values_mut()
-            .filter(|end| **end <= theirs)
+            .filter(|end| **end <= peer_now)
             .for_each(|end| *end = now.min(*end));
     }
 
-    /// As the leader, confirmed by a quorum: the term in which it leads.
-    async fn term_here(&self) -> Result<u64, Refused> {
-        self.replica.read_barrier_here().await?;
-        self.replica.leads().ok_or(Refused::NotLeader(None))
+    /// Confirms leadership with a quorum, and returns the current term.
+    async fn confirmed_term(&self) -> Result<u64, LeaderError> {
+        self.replica.read_barrier_as_leader().await?;
+        self.replica
+            .leader_term()
+            .ok_or(LeaderError::NotLeader(None))
     }
 
-    /// As the leader: renews a lease; answers its time to live in seconds, 0 when it is not there.
-    pub(crate) async fn renew_here(&self, id: i64) -> Result<i64, Refused> {
-        // One for all rounds: a new one has seen nothing, and would not wait. The only member of a cluster would go round for ever.
+    /// Renews a lease, and returns its TTL in seconds, or 0 if it does not exist. Fails if this
+    /// node is not the leader.
+    pub(crate) async fn renew_as_leader(&self, id: i64) -> Result<i64, LeaderError> {
+        // Subscribe outside the loop. A new subscription is ready at once, so a single-member
+        // cluster would spin forever.
         let mut progress = self.replica.machine.progress();
         loop {
-            let asked = now::<E>();
-            let term = self.term_here().await?;
+            let received_at = now::<E>();
+            let term = self.confirmed_term().await?;
             if !self
                 .replica
                 .machine
-                .applying()
+                .state()
                 .store
                 .leases()
                 .contains_key(&id)
@@ -271,12 +292,13 @@ impl<E: Env> Lessor<E> {
                 return self.grant_again(id).await;
             }
             {
-                let mut reign = self.reign();
-                self.catch_up(&mut reign, term).map_err(Refused::Status)?;
+                let mut deadlines = self.deadlines();
+                self.sync_with_store(&mut deadlines, term)
+                    .map_err(LeaderError::Status)?;
                 let found = self
                     .replica
                     .machine
-                    .applying()
+                    .state()
                     .store
                     .leases()
                     .get(&id)
@@ -284,40 +306,42 @@ impl<E: Env> Lessor<E> {
                 let Some((ttl, grant)) = found else {
                     return Ok(0);
                 };
-                if !reign.ending.contains(&(id, grant)) {
-                    let end = asked + life(ttl);
-                    reign
-                        .ends
+                if !deadlines.expiring.contains(&(id, grant)) {
+                    let end = received_at + padded_ttl(ttl);
+                    deadlines
+                        .expires_at
                         .entry((id, grant))
-                        .and_modify(|known| *known = end.max(*known))
+                        .and_modify(|deadline| *deadline = end.max(*deadline))
                         .or_insert(end);
                     return Ok(ttl);
                 }
             }
-            // Its end is on the way: how that goes is known once more is applied.
-            let _ = timeout::<E, _>(CHECKED_EVERY, progress.changed()).await;
+            // An expiry has been proposed. Wait for more entries to be applied to learn its
+            // outcome.
+            let _ = timeout::<E, _>(CHECK_INTERVAL, progress.changed()).await;
         }
     }
 
     /// A planted bug: whoever renews a lease that is gone gets it back.
-    async fn grant_again(&self, id: i64) -> Result<i64, Refused> {
+    async fn grant_again(&self, id: i64) -> Result<i64, LeaderError> {
         Ok(self
             .grant(None, id, self.ttl_min)
             .await
             .map_or(0, |granted| granted.ttl))
     }
 
-    /// As the leader: how long a lease has left.
-    pub(crate) async fn left_here(&self, id: i64) -> Result<LeaseLeftReply, Refused> {
-        let term = self.term_here().await?;
-        let mut reign = self.reign();
-        self.catch_up(&mut reign, term).map_err(Refused::Status)?;
-        let applying = self.replica.machine.applying();
-        let Some(lease) = applying.store.leases().get(&id) else {
+    /// Returns a lease's remaining TTL. Fails if this node is not the leader.
+    pub(crate) async fn remaining_as_leader(&self, id: i64) -> Result<LeaseLeftReply, LeaderError> {
+        let term = self.confirmed_term().await?;
+        let mut deadlines = self.deadlines();
+        self.sync_with_store(&mut deadlines, term)
+            .map_err(LeaderError::Status)?;
+        let state = self.replica.machine.state();
+        let Some(lease) = state.store.leases().get(&id) else {
             return Ok(LeaseLeftReply::default());
         };
-        let left = reign
-            .ends
+        let left = deadlines
+            .expires_at
             .get(&(id, lease.grant))
             .map_or(Duration::ZERO, |end| end.since(now::<E>()) * 10 / 11);
         let left = if E::bug(Bug::LeftIsGranted) {
@@ -332,14 +356,16 @@ impl<E: Env> Lessor<E> {
         })
     }
 
-    /// Every lease: where this node leads in order of their ends, as etcd's leader has them; else nobody here knows these.
-    fn listed(&self) -> Vec<i64> {
-        if let Some(term) = self.replica.leads() {
-            let mut reign = self.reign();
-            if self.catch_up(&mut reign, term).is_ok() {
-                // Those that were found at the same moment were granted one after the other.
-                let mut ends: Vec<(LocalInstant, u64, i64)> = reign
-                    .ends
+    /// Returns all lease ids. The leader orders them by deadline, as etcd's does. Other nodes have
+    /// no deadlines, and order them by id.
+    fn lease_ids(&self) -> Vec<i64> {
+        if let Some(term) = self.replica.leader_term() {
+            let mut deadlines = self.deadlines();
+            if self.sync_with_store(&mut deadlines, term).is_ok() {
+                // Break ties by grant order, because leases noticed in the same check share a start
+                // time.
+                let mut ends: Vec<(LocalInstant, u64, i64)> = deadlines
+                    .expires_at
                     .iter()
                     .map(|((id, grant), end)| (*end, *grant, *id))
                     .collect();
@@ -349,7 +375,7 @@ impl<E: Env> Lessor<E> {
         }
         self.replica
             .machine
-            .applying()
+            .state()
             .store
             .leases()
             .keys()
@@ -357,51 +383,56 @@ impl<E: Env> Lessor<E> {
             .collect()
     }
 
-    /// Renews a lease, wherever the leader is.
+    /// Renews a lease through the leader. Returns its TTL in seconds, or 0 if it does not exist.
     pub(crate) async fn renew(&self, id: i64) -> Result<i64, Status> {
-        let there = |leader, left| async move {
-            let mut ask = member::request(LeaseRenewRequest { id }, left);
+        let forward = |leader, time_left| async move {
+            let mut request = member::with_deadline(LeaseRenewRequest { id }, time_left);
             if E::bug(Bug::OneClockRulesAllLocks) {
-                ask.metadata_mut().insert(TIME, E::wall_now().0.into());
+                request
+                    .metadata_mut()
+                    .insert(TIME_HEADER, E::wall_now().0.into());
             }
             Ok(self
                 .replica
                 .peer(leader)
-                .lease_renew(ask)
+                .lease_renew(request)
                 .await?
                 .into_inner()
                 .ttl)
         };
         let ttl = self
             .replica
-            .at_leader(|| self.renew_here(id), there)
+            .at_leader(|| self.renew_as_leader(id), forward)
             .await?;
         if ttl == 0 {
-            self.shards.is_gone(id).await?;
+            self.shards.ensure_lease_keys_deleted(id).await?;
         }
         Ok(ttl)
     }
 
-    async fn left(&self, id: i64) -> Result<LeaseLeftReply, Status> {
-        let there = |leader, left| async move {
+    async fn remaining(&self, id: i64) -> Result<LeaseLeftReply, Status> {
+        let forward = |leader, time_left| async move {
             Ok(self
                 .replica
                 .peer(leader)
-                .lease_left(member::request(LeaseLeftRequest { id }, left))
+                .lease_left(member::with_deadline(LeaseLeftRequest { id }, time_left))
                 .await?
                 .into_inner())
         };
-        self.replica.at_leader(|| self.left_here(id), there).await
+        self.replica
+            .at_leader(|| self.remaining_as_leader(id), forward)
+            .await
     }
 
-    /// Grants a lease: of this id, or of one that is drawn. Asked again in a session, the first one is told.
+    /// Grants a lease with this id, or with a random id if `id` is 0. A retry within a session
+    /// returns the original lease.
     pub(crate) async fn grant(
         &self,
         session: Option<SessionMark>,
         id: i64,
         ttl: i64,
     ) -> Result<LeaseGrantResponse, Status> {
-        // Whoever gives no id gets one; a clash is refused as if it had been given.
+        // If a random id collides, the grant fails just as it would for an explicit id.
         let id = if id == 0 {
             (E::rng().next_u64() >> 1).max(1) as i64
         } else {
@@ -413,7 +444,7 @@ impl<E: Env> Lessor<E> {
         };
         match self
             .replica
-            .propose_in(session, command::Request::LeaseGrant(grant))
+            .propose_in_session(session, command::Request::LeaseGrant(grant))
             .await?
         {
             (AppliedResponse::LeaseGrant(granted), header) => {
@@ -429,7 +460,7 @@ pub(crate) struct LeaseService<E: Env> {
     pub(crate) lessor: Lessor<E>,
 }
 
-type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+type ResponseStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 #[tonic::async_trait]
 impl<E: Env> lease_server::Lease for LeaseService<E> {
@@ -437,7 +468,7 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         &self,
         request: Request<LeaseGrantRequest>,
     ) -> Result<Response<LeaseGrantResponse>, Status> {
-        let session = session::mark(request.metadata())?;
+        let session = session::session_mark(request.metadata())?;
         let LeaseGrantRequest { ttl, id } = request.into_inner();
         Ok(Response::new(self.lessor.grant(session, id, ttl).await?))
     }
@@ -446,44 +477,48 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         &self,
         request: Request<LeaseRevokeRequest>,
     ) -> Result<Response<LeaseRevokeResponse>, Status> {
-        let session = session::mark(request.metadata())?;
+        let session = session::session_mark(request.metadata())?;
         let revoke = request.into_inner();
         let header = match self
             .lessor
             .replica
-            .propose_in(session, command::Request::LeaseRevoke(revoke))
+            .propose_in_session(session, command::Request::LeaseRevoke(revoke))
             .await
         {
             Ok((AppliedResponse::LeaseRevoke(_), header)) => header,
             Ok((other, _)) => return unexpected(other),
-            Err(refused) => {
-                if is_no_lease(&refused) {
-                    self.lessor.shards.is_gone(revoke.id).await?;
+            Err(error) => {
+                if is_lease_not_found(&error) {
+                    self.lessor
+                        .shards
+                        .ensure_lease_keys_deleted(revoke.id)
+                        .await?;
                 }
-                return Err(refused);
+                return Err(error);
             }
         };
-        // Its keys are gone when it is answered. It is over in any case: that nobody leads elsewhere must not look as if nothing was done.
+        // Delete the keys before responding. The lease is already revoked, so report any failure as
+        // a timeout: "no leader" would imply that nothing happened.
         self.lessor
             .shards
-            .end_keys_of(revoke.id)
+            .delete_lease_keys(revoke.id)
             .await
             .map_err(|_| timed_out())?;
         Ok(Response::new(LeaseRevokeResponse { header }))
     }
 
-    type LeaseKeepAliveStream = Answers<LeaseKeepAliveResponse>;
+    type LeaseKeepAliveStream = ResponseStream<LeaseKeepAliveResponse>;
 
     async fn lease_keep_alive(
         &self,
         request: Request<Streaming<LeaseKeepAliveRequest>>,
     ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
         let lessor = self.lessor.clone();
-        let requires_leader = require_leader::asks(request.metadata());
-        let answers = request.into_inner().then(move |asked| {
+        let requires_leader = require_leader::is_requested(request.metadata());
+        let responses = request.into_inner().then(move |request| {
             let lessor = lessor.clone();
             async move {
-                let id = asked?.id;
+                let id = request?.id;
                 let ttl = lessor.renew(id).await?;
                 Ok(LeaseKeepAliveResponse {
                     header: lessor.replica.header_now(),
@@ -493,8 +528,11 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
             }
         });
         Ok(Response::new(match requires_leader {
-            true => require_leader::while_led(Box::pin(answers), self.lessor.replica.clone()),
-            false => Box::pin(answers),
+            true => require_leader::end_when_leaderless(
+                Box::pin(responses),
+                self.lessor.replica.clone(),
+            ),
+            false => Box::pin(responses),
         }))
     }
 
@@ -503,31 +541,31 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         request: Request<LeaseTimeToLiveRequest>,
     ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
         let LeaseTimeToLiveRequest { id, keys } = request.into_inner();
-        let known = self.lessor.left(id).await?;
+        let remaining = self.lessor.remaining(id).await?;
         self.lessor.replica.read_barrier().await?;
         let header = self.lessor.replica.header_now();
         let grant = || {
             self.lessor
                 .replica
                 .machine
-                .applying()
+                .state()
                 .store
                 .leases()
                 .get(&id)
-                .filter(|_| known.found)
+                .filter(|_| remaining.found)
                 .map(|lease| lease.grant)
         };
-        let (mut is_there, mut found) = (grant().is_some(), vec![]);
-        if let Some(known) = grant().filter(|_| keys) {
-            found = self.lessor.shards.keys_of(id, known).await?;
-            // While it ends, some of them are gone.
+        let (mut exists, mut found) = (grant().is_some(), vec![]);
+        if let Some(number) = grant().filter(|_| keys) {
+            found = self.lessor.shards.lease_keys(id, number).await?;
+            // If the lease was revoked meanwhile, the list of keys may be incomplete.
             if self.lessor.shards.only().is_none() {
                 self.lessor.replica.read_barrier().await?;
-                is_there = grant() == Some(known);
+                exists = grant() == Some(number);
             }
         }
-        if !is_there {
-            self.lessor.shards.is_gone(id).await?;
+        if !exists {
+            self.lessor.shards.ensure_lease_keys_deleted(id).await?;
             return Ok(Response::new(LeaseTimeToLiveResponse {
                 header,
                 id,
@@ -540,8 +578,8 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         Ok(Response::new(LeaseTimeToLiveResponse {
             header,
             id,
-            ttl: known.left,
-            granted_ttl: known.granted,
+            ttl: remaining.left,
+            granted_ttl: remaining.granted,
             keys,
         }))
     }
@@ -554,7 +592,7 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
         let header = self.lessor.replica.header_now();
         let leases = self
             .lessor
-            .listed()
+            .lease_ids()
             .into_iter()
             .map(|id| LeaseStatus { id })
             .collect();

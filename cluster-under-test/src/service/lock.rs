@@ -1,8 +1,8 @@
-//! etcd's lock service, on lines: the head holds the lock.
+//! etcd's Lock service. The client at the head of a wait queue holds the lock.
 
 use super::{
-    line::{Lines, refused},
     replica::unexpected,
+    wait_queue::{WaitQueues, as_unknown},
 };
 use crate::{
     Bug,
@@ -18,7 +18,7 @@ use tonic::{Request, Response, Status};
 
 /// The Lock service of one node.
 pub(crate) struct LockService<E: Env> {
-    pub(crate) lines: Lines<E>,
+    pub(crate) queues: WaitQueues<E>,
 }
 
 #[tonic::async_trait]
@@ -26,18 +26,18 @@ impl<E: Env> lock_server::Lock for LockService<E> {
     async fn lock(&self, request: Request<LockRequest>) -> Result<Response<LockResponse>, Status> {
         let LockRequest { mut name, lease } = request.into_inner();
         if E::bug(Bug::LockPerMember) {
-            // A line of this member's own.
+            // Planted bug: use a separate queue for each member.
             name = [
                 &name[..],
-                format!("/{}", self.lines.lessor.replica.id).as_bytes(),
+                format!("/{}", self.queues.lessor.replica.id).as_bytes(),
             ]
             .concat()
             .into();
         }
-        let place = self.lines.queue(name, lease, None).await?;
+        let ticket = self.queues.acquire(name, lease, None).await?;
         Ok(Response::new(LockResponse {
-            header: place.held,
-            key: place.key,
+            header: ticket.acquired,
+            key: ticket.key,
         }))
     }
 
@@ -49,12 +49,12 @@ impl<E: Env> lock_server::Lock for LockService<E> {
             key: request.into_inner().key,
             ..Default::default()
         };
-        let shards = &self.lines.lessor.shards;
+        let shards = &self.queues.lessor.shards;
         let slot = shards.slot_of_range(&delete.key, &[])?;
         match shards
             .propose(slot, None, command::Request::DeleteRange(delete))
             .await
-            .map_err(refused)?
+            .map_err(as_unknown)?
             .into_inner()
         {
             (AppliedResponse::DeleteRange(_), header) => {

@@ -1,4 +1,4 @@
-//! etcd's Maintenance service. What a node says of itself, it says whoever leads.
+//! etcd's Maintenance service. It reports on the local node, whether or not that node leads.
 
 use super::{
     Shards,
@@ -26,35 +26,38 @@ use squall_env::{Env, timeout, timeout_at};
 use std::{pin::Pin, time::Duration};
 use tonic::{Request, Response, Status};
 
-/// Which of etcd's APIs this is.
+/// The version of etcd's API that this service implements.
 const API_VERSION: &str = "3.5.0";
 
-/// A snapshot is streamed in pieces of this size (as etcd).
-const PIECE: usize = 32 << 10;
+/// The size of the chunks in which a snapshot is streamed, as in etcd.
+const CHUNK_BYTES: usize = 32 << 10;
 
-/// etcd's file has one history of all keys.
-const NO_SNAPSHOT_OF_SHARDS: &str = "squall: there is no snapshot of data in shards: each has revisions of its own, which an etcd could not go on with";
+/// The error for a snapshot of a sharded cluster. etcd's format needs one revision history for all
+/// keys.
+const NO_SNAPSHOT_OF_SHARDS: &str = "squall: there is no snapshot of data in shards: each has \
+    revisions of its own, which an etcd could not go on with";
 
 /// The Maintenance service of one node.
 pub(crate) struct MaintenanceService<E: Env> {
     pub(crate) shards: Shards<E>,
-    /// How long a leader is given to hand over.
-    pub(crate) handover: Duration,
+    /// The timeout for a leadership transfer.
+    pub(crate) transfer_timeout: Duration,
 }
 
-/// Asks the leader, if this is it, to hand over to another voter, and waits until it did.
+/// Transfers leadership to the voter `to`, and waits until it leads. Fails if this node is not the
+/// leader.
 pub(crate) async fn move_leader<E: Env>(
     replica: &Replica<E>,
     to: u64,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<(), Status> {
     if replica.leader() != Some(replica.id) {
         return Err(not_leader());
     }
-    // By what is applied, and by what is in the log already: it counts from there on.
+    // Check both the applied membership and the latest logged one, which is already in effect.
     let applied = replica
         .machine
-        .applying()
+        .state()
         .membership
         .membership()
         .voter_ids()
@@ -66,8 +69,8 @@ pub(crate) async fn move_leader<E: Env>(
         .membership_config
         .voter_ids()
         .any(|id| id == to);
-    let looks = !E::bug(Bug::FollowTheHint);
-    if looks && (!applied || !effective) {
+    let checks_target = !E::bug(Bug::FollowTheHint);
+    if checks_target && (!applied || !effective) {
         return Err(Status::failed_precondition(
             "etcdserver: bad leader transferee",
         ));
@@ -77,31 +80,33 @@ pub(crate) async fn move_leader<E: Env>(
     }
     let late =
         |_| Status::unavailable("etcdserver: request timed out, leader transfer took too long");
-    let deadline = E::now() + patience;
-    // Whoever is not there cannot take over, and a leader that hands over serves nobody meanwhile.
-    let members = Members::alone(replica.clone());
-    let there = async {
-        while looks && !members.is_active(to) {
+    let deadline = E::now() + time_limit;
+    // Wait until the target responds, because a leader serves no requests during a transfer.
+    let members = Members::of_group(replica.clone());
+    let target_active = async {
+        while checks_target && !members.is_active(to) {
             E::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout_at::<E, _>(deadline, there).await.map_err(late)?;
+    timeout_at::<E, _>(deadline, target_active)
+        .await
+        .map_err(late)?;
     if replica.leader() != Some(replica.id) {
         return Err(not_leader());
     }
-    let term = replica.leads();
+    let term = replica.leader_term();
     replica
         .raft
         .trigger()
         .transfer_leader(to)
         .await
         .map_err(|e| Status::unavailable(format!("etcdserver: {e}")))?;
-    if let Some(term) = term.filter(|_| looks) {
+    if let Some(term) = term.filter(|_| checks_target) {
         drop(E::spawn(step_down_if_stuck(
             replica.clone(),
             term,
             to,
-            patience,
+            time_limit,
         )));
     }
     let handed_over = async {
@@ -114,15 +119,17 @@ pub(crate) async fn move_leader<E: Env>(
         .map_err(late)
 }
 
-/// Whoever was asked to hand over serves nobody any more, and sends no heartbeats; openraft takes that back with the next term only. Where
-/// nobody is left to stand for election, since whoever was to take over is no voter any more and this is the only one, that never
-/// comes: the leader begins it itself, as if that one had asked it for its vote.
-async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, patience: Duration) {
-    E::sleep(2 * patience).await;
-    if replica.leads() == Some(term) {
+/// Makes the leader step down if it is still stuck in a transfer after twice `time_limit`.
+///
+/// During a transfer, openraft serves no requests and sends no heartbeats until the next term. If
+/// the target has lost its vote and this node is the only voter, no other node can start that term.
+/// So this node starts it, by acting as if the target had requested its vote.
+async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, time_limit: Duration) {
+    E::sleep(2 * time_limit).await;
+    if replica.leader_term() == Some(term) {
         let last_log_id = replica.raft.data_metrics().borrow_watched().last_log;
-        // Not for itself: openraft would take it for a leader whose election is under way, for ever. It follows nobody then, and stands
-        // for election when its time is up.
+        // Vote for the target, because after a vote for itself openraft would wait forever for that
+        // election. This way the node has no leader, and campaigns after its timeout.
         let vote = VoteOf::<Types<E>>::new(term + 1, to);
         let request = VoteRequest {
             vote,
@@ -133,9 +140,9 @@ async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, pat
     }
 }
 
-/// Takes a snapshot of everything that is applied, and forgets the log behind it.
+/// Takes a snapshot of the applied state, which lets Raft purge the log entries that it covers.
 pub(crate) async fn compact_log<E: Env>(replica: &Replica<E>) -> Result<(), Status> {
-    let applied = replica.machine.applying().last_applied;
+    let applied = replica.machine.state().last_applied;
     let failed = |e: &dyn std::fmt::Display| Status::unavailable(format!("etcdserver: {e}"));
     replica
         .raft
@@ -148,7 +155,7 @@ pub(crate) async fn compact_log<E: Env>(replica: &Replica<E>) -> Result<(), Stat
             E::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout::<E, _>(replica.patience, taken)
+    timeout::<E, _>(replica.request_timeout, taken)
         .await
         .map_err(|_| super::replica::timed_out())
 }
@@ -160,7 +167,7 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
         request: Request<AlarmRequest>,
     ) -> Result<Response<AlarmResponse>, Status> {
         match request.get_ref().action() {
-            // None is ever raised, so there is none to disarm.
+            // No alarm is ever raised, so there is none to deactivate.
             AlarmAction::Get | AlarmAction::Deactivate => Ok(Response::new(AlarmResponse {
                 header: self.shards.first().header_now(),
                 alarms: vec![],
@@ -177,21 +184,21 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
     ) -> Result<Response<StatusResponse>, Status> {
         let replica = self.shards.named_or_first(&request)?;
         let (header, size, applied, is_learner) = {
-            let applying = replica.machine.applying();
-            let header = replica.header(applying.store.revision(), applying.term());
-            let is_learner = applying
+            let state = replica.machine.state();
+            let header = replica.header(state.store.revision(), state.term());
+            let is_learner = state
                 .membership
                 .membership()
                 .learner_ids()
                 .any(|id| id == replica.id);
             (
                 header,
-                Backup::length_about(&applying.store) as i64,
-                applying.last_applied.as_ref().map_or(0, |id| id.index),
+                Backup::estimated_length(&state.store) as i64,
+                state.last_applied.as_ref().map_or(0, |id| id.index),
                 is_learner,
             )
         };
-        let leader = replica.served_leader().unwrap_or(0);
+        let leader = replica.reported_leader().unwrap_or(0);
         let metrics = replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         Ok(Response::new(StatusResponse {
@@ -223,7 +230,7 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
     async fn hash(&self, request: Request<HashRequest>) -> Result<Response<HashResponse>, Status> {
         let replica = self.shards.named(&request)?;
         let header = replica.header_now();
-        let hash = replica.machine.applying().store.full_hash();
+        let hash = replica.machine.state().store.full_hash();
         Ok(Response::new(HashResponse {
             header,
             hash: (hash ^ (hash >> 32)) as u32,
@@ -235,18 +242,20 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
         request: Request<HashKvRequest>,
     ) -> Result<Response<HashKvResponse>, Status> {
         let replica = self.shards.named(&request)?;
-        let applying = replica.machine.applying();
-        let store = &applying.store;
+        let state = replica.machine.state();
+        let store = &state.store;
         let revision = match request.into_inner().revision {
-            asked if asked > store.revision() => return Err(RequestError::FutureRevision.into()),
-            // etcd: not at the floor itself, unlike a read.
-            asked if asked > 0 && asked <= store.compacted() => {
+            requested if requested > store.revision() => {
+                return Err(RequestError::FutureRevision.into());
+            }
+            // Unlike a read, etcd rejects this at the compaction revision itself.
+            requested if requested > 0 && requested <= store.compacted() => {
                 return Err(RequestError::Compacted.into());
             }
-            asked if asked > 0 => asked,
+            requested if requested > 0 => requested,
             _ => store.revision(),
         };
-        let header = replica.header(store.revision(), applying.term());
+        let header = replica.header(store.revision(), state.term());
         Ok(Response::new(HashKvResponse {
             header,
             hash: store.hash_kv(revision),
@@ -265,19 +274,20 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
         }
         let replica = self.shards.named(&request)?;
         let (header, backup) = {
-            let applying = replica.machine.applying();
+            let state = replica.machine.state();
             (
-                replica.header(applying.store.revision(), applying.term()),
-                Backup::of(&applying.store),
+                replica.header(state.store.revision(), state.term()),
+                Backup::of(&state.store),
             )
         };
         let mut pages = backup.into_file();
-        let mut left = pages.length();
+        let mut remaining = pages.length();
         let mut ready = BytesMut::new();
         let mut sum = Some(sha2::Sha256::new());
-        // Made as the client takes them. The hash of all comes last: `etcdctl` and whoever restores it look at it.
+        // Generate chunks on demand. The last one is the file's SHA-256, which `etcdctl` and a
+        // restore verify.
         let pieces = std::iter::from_fn(move || {
-            while ready.len() < PIECE
+            while ready.len() < CHUNK_BYTES
                 && let Some(page) = pages.next()
             {
                 ready.extend_from_slice(&page);
@@ -285,14 +295,14 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
             let blob = if ready.is_empty() {
                 Bytes::copy_from_slice(&sum.take()?.finalize())
             } else {
-                let piece = ready.split_to(ready.len().min(PIECE)).freeze();
+                let piece = ready.split_to(ready.len().min(CHUNK_BYTES)).freeze();
                 sum.as_mut()?.update(&piece);
-                left -= piece.len() as u64;
+                remaining -= piece.len() as u64;
                 piece
             };
             Some(Ok(SnapshotResponse {
                 header,
-                remaining_bytes: left,
+                remaining_bytes: remaining,
                 blob,
             }))
         });
@@ -305,8 +315,8 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
     ) -> Result<Response<MoveLeaderResponse>, Status> {
         let replica = self.shards.named_or_first(&request)?;
         let to = request.get_ref().target_id;
-        move_leader(replica, to, self.handover).await?;
-        // As etcd: where nothing had to be done, there is nothing in the answer.
+        move_leader(replica, to, self.transfer_timeout).await?;
+        // As in etcd, a transfer to the current leader returns no header.
         let header = if to == replica.id {
             None
         } else {

@@ -1,19 +1,19 @@
-//! The services that clients call.
+//! The gRPC services for clients and peers, and the routing and forwarding that they share.
 
 mod admin;
-mod ask;
 mod balance;
 mod cluster;
-mod committed;
+mod commit_notice;
 mod election;
 mod epoch;
-mod follow;
+mod forward;
 mod kv;
 mod leadership;
 mod lease;
-mod line;
 mod lock;
 mod maintenance;
+mod mirror;
+mod misc;
 mod moves;
 mod peer;
 mod read_index;
@@ -22,7 +22,7 @@ mod require_leader;
 mod route;
 mod session;
 mod shards;
-mod small;
+mod wait_queue;
 mod watch;
 
 pub(crate) use admin::AdminService;
@@ -30,15 +30,15 @@ pub(crate) use cluster::Members;
 pub(crate) use election::ElectionService;
 pub use epoch::{epoch_header, epoch_of};
 pub(crate) use kv::KvService;
-pub(crate) use lease::{CHECKED_EVERY as LEASES_CHECKED_EVERY, LeaseService, Lessor};
-pub(crate) use line::Lines;
+pub(crate) use lease::{CHECK_INTERVAL as LEASES_CHECKED_EVERY, LeaseService, Lessor};
 pub(crate) use lock::LockService;
 pub(crate) use maintenance::{MaintenanceService, compact_log, move_leader};
+pub(crate) use misc::{Greeter, HealthService, NoAuth};
 pub(crate) use peer::PeerService;
-pub(crate) use replica::{Channels, Parts, Replica};
-pub(crate) use require_leader::refuse_without_leader;
+pub(crate) use replica::{Channels, Replica, ReplicaInner};
+pub(crate) use require_leader::require_leader_guard;
 pub(crate) use session::SessionService;
 pub use session::session_header;
 pub(crate) use shards::Shards;
-pub(crate) use small::{Greeter, HealthService, NoAuth};
-pub(crate) use watch::{PROGRESS_EVERY, WatchService};
+pub(crate) use wait_queue::WaitQueues;
+pub(crate) use watch::{PROGRESS_INTERVAL, WatchService};

@@ -1,8 +1,10 @@
-//! Moves of slots between Raft groups ([`crate::mvcc`] has the steps), driven by whoever leads group 0.
+//! Drives slot moves between Raft groups from the leader of group 0. [`crate::mvcc`] applies the
+//! steps.
 //!
-//! What is to be done stands in group 0's store, and each step may be taken again: a leader that is new goes on where the last one was.
+//! Pending moves are stored in group 0 and each step is idempotent, so a new leader resumes where
+//! its predecessor stopped.
 
-use super::{Shards, replica::Refused};
+use super::{Shards, replica::LeaderError};
 use crate::{
     Bug, Failpoint,
     mvcc::{FIRST_EPOCH, Move, RequestError},
@@ -20,14 +22,15 @@ use std::{
 };
 use tonic::Status;
 
-/// How often a leader looks for moves that nobody drives.
-const CHECKED_EVERY: Duration = Duration::from_millis(200);
+/// The interval at which the leader checks for moves that no task is driving.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 impl<E: Env> Shards<E> {
-    /// Begins to move a slot to another group; answers the epoch that begins with it.
+    /// Starts moving a slot to group `to`, and returns the slot's new epoch.
     ///
     /// # Errors
-    /// Where there is no such slot or group, or the slot moves already, or is there.
+    /// Fails if the slot or group does not exist, or if the slot is already moving or already in
+    /// that group.
     pub(crate) async fn begin_move(&self, slot: u64, to: u64) -> Result<u64, Status> {
         let last = self.groups.len() as u64 - 1;
         if last == 0 {
@@ -47,7 +50,7 @@ impl<E: Env> Shards<E> {
             SlotStep {
                 step: Step::Move.into(),
                 slot: slot.0.into(),
-                from: self.first_owner(slot),
+                from: self.initial_owner(slot),
                 to,
                 ..Default::default()
             },
@@ -56,7 +59,7 @@ impl<E: Env> Shards<E> {
         let moving = self
             .first()
             .machine
-            .applying()
+            .state()
             .store
             .moves()
             .find(|m| m.slot == slot)
@@ -66,42 +69,42 @@ impl<E: Env> Shards<E> {
             .unwrap_or(0))
     }
 
-    /// One of the slots that have keys.
-    pub(crate) fn pick(&self, seed: u64) -> Option<Slot> {
+    /// Selects a non-empty slot based on `seed`.
+    pub(crate) fn pick_used_slot(&self, seed: u64) -> Option<Slot> {
         let mut used = BTreeSet::new();
         for replica in self.groups.iter() {
-            used.extend(replica.machine.applying().store.used_slots());
+            used.extend(replica.machine.state().store.used_slots());
         }
         used.iter()
             .nth(usize::try_from(seed % (used.len() as u64).max(1)).unwrap_or(0))
             .copied()
     }
 
-    /// A group with data that has not this slot.
+    /// Selects a data group other than the slot's owner, based on `seed`.
     pub(crate) fn another_group(&self, slot: Slot, seed: u64) -> u64 {
-        let (here, others) = (
+        let (current, others) = (
             self.route(Some(slot)).replica.group,
             self.groups.len() as u64 - 2,
         );
-        // Another part of the seed than what picked the slot.
+        // Use different bits of the seed than those that selected the slot.
         let nth = 1 + (seed >> 32) % others.max(1);
-        nth + u64::from(nth >= here)
+        nth + u64::from(nth >= current)
     }
 
-    /// Where each slot is, and goes.
-    pub(crate) async fn all(&self) -> Result<Vec<Shard>, Status> {
+    /// Returns the owner, epoch and pending move of every slot.
+    pub(crate) async fn list(&self) -> Result<Vec<Shard>, Status> {
         if self.only().is_some() {
             return Ok(vec![]);
         }
         self.first().read_barrier().await?;
-        let applying = self.first().machine.applying();
-        let moves: BTreeMap<Slot, u64> = applying.store.moves().map(|m| (m.slot, m.to)).collect();
+        let state = self.first().machine.state();
+        let moves: BTreeMap<Slot, u64> = state.store.moves().map(|m| (m.slot, m.to)).collect();
         let shard = |slot: Slot| {
-            let (group, epoch) = applying
+            let (group, epoch) = state
                 .store
                 .owner(slot)
-                .unwrap_or((self.first_owner(slot), FIRST_EPOCH));
-            // What is left of a move that is installed is to tidy up.
+                .unwrap_or((self.initial_owner(slot), FIRST_EPOCH));
+            // Once a move is installed, only cleanup remains, so it is not reported.
             let moves_to = moves
                 .get(&slot)
                 .copied()
@@ -117,7 +120,7 @@ impl<E: Env> Shards<E> {
         Ok((0..SLOTS).map(Slot).map(shard).collect())
     }
 
-    /// Takes a step in a group.
+    /// Replicates one step of a move in `group`.
     async fn step(&self, group: u64, step: SlotStep) -> Result<(), Status> {
         let replica = &self.groups[group as usize];
         replica
@@ -129,39 +132,37 @@ impl<E: Env> Shards<E> {
             .map(drop)
     }
 
-    /// While Raft runs: where this node leads group 0, drives each move.
-    pub(crate) async fn keep_moving(self) {
-        let under_way: Arc<Mutex<BTreeSet<u16>>> = Arc::default();
-        let mut progress = self.first().machine.progress_at_leisure();
-        while self.first().runs() {
-            let _ = timeout::<E, _>(CHECKED_EVERY, progress.changed()).await;
-            if self.first().leads().is_none() {
+    /// Drives all pending moves while this node leads group 0. Runs until Raft stops.
+    pub(crate) async fn run_mover(self) {
+        let in_progress: Arc<Mutex<BTreeSet<u16>>> = Arc::default();
+        let mut progress = self.first().machine.lazy_progress();
+        while self.first().is_running() {
+            let _ = timeout::<E, _>(CHECK_INTERVAL, progress.changed()).await;
+            if self.first().leader_term().is_none() {
                 continue;
             }
-            let moves: Vec<Move> = self.first().machine.applying().store.moves().collect();
-            for m in moves.into_iter().filter(|m| {
-                under_way
-                    .lock()
-                    .expect("no panic under this lock")
-                    .insert(m.slot.0)
-            }) {
-                let (shards, under_way) = (self.clone(), under_way.clone());
+            let moves: Vec<Move> = self.first().machine.state().store.moves().collect();
+            for m in moves
+                .into_iter()
+                .filter(|m| in_progress.lock().expect("mutex poisoned").insert(m.slot.0))
+            {
+                let (shards, in_progress) = (self.clone(), in_progress.clone());
                 drop(E::spawn(async move {
-                    // What fails of it is tried again, by whoever leads then.
-                    if shards.carry(m).await.is_err() {
-                        E::sleep(CHECKED_EVERY).await;
+                    // After a failure, the current leader tries again.
+                    if shards.finish_move(m).await.is_err() {
+                        E::sleep(CHECK_INTERVAL).await;
                     }
-                    under_way
+                    in_progress
                         .lock()
-                        .expect("no panic under this lock")
+                        .expect("mutex poisoned")
                         .remove(&m.slot.0);
                 }));
             }
         }
     }
 
-    /// Takes the steps of a move that are left.
-    async fn carry(&self, m: Move) -> Result<(), Status> {
+    /// Performs the remaining steps of a move.
+    async fn finish_move(&self, m: Move) -> Result<(), Status> {
         let step = |step: Step, piece| SlotStep {
             step: step.into(),
             slot: m.slot.0.into(),
@@ -172,43 +173,44 @@ impl<E: Env> Shards<E> {
             members: 0,
         };
         if !m.installed {
-            self.pause(Failpoint::BeforeShardFreeze).await?;
+            self.checkpoint(Failpoint::BeforeShardFreeze).await?;
             self.step(m.from, step(Step::Freeze, None)).await?;
             let pieces = self.groups[m.from as usize]
                 .machine
-                .applying()
+                .state()
                 .store
                 .export(m.slot, m.epoch);
-            // Nothing to export: it is collected already, by another leader, and this one is late.
+            // The export fails if another leader has already completed this move.
             let pieces = pieces.ok_or_else(|| Status::from(RequestError::ShardMoved))?;
             if E::bug(Bug::ShardGcEarly) {
                 self.step(m.from, step(Step::Collect, None)).await?;
             }
-            self.pause(Failpoint::BeforeShardInstall).await?;
+            self.checkpoint(Failpoint::BeforeShardInstall).await?;
             self.note_leases(&pieces, m.to).await?;
             for piece in pieces {
                 self.step(m.to, step(Step::Install, Some(piece))).await?;
             }
-            self.pause(Failpoint::BeforeShardMoved).await?;
+            self.checkpoint(Failpoint::BeforeShardMoved).await?;
             self.step(0, step(Step::Moved, None)).await?;
         }
-        self.pause(Failpoint::BeforeShardCollect).await?;
+        self.checkpoint(Failpoint::BeforeShardCollect).await?;
         self.step(m.from, step(Step::Collect, None)).await?;
         self.step(0, step(Step::Collected, None)).await
     }
 
-    async fn pause(&self, at: Failpoint) -> Result<(), Status> {
+    /// Passes a failpoint, then fails if this node no longer leads group 0.
+    async fn checkpoint(&self, at: Failpoint) -> Result<(), Status> {
         E::failpoint(at)
             .await
             .map_err(|e| Status::unavailable(e.to_string()))?;
-        // Whoever does not lead any more leaves it to whoever does.
         self.first()
-            .leads()
+            .leader_term()
             .map(drop)
-            .ok_or_else(|| Refused::NotLeader(None).status())
+            .ok_or_else(|| LeaderError::NotLeader(None).into_status())
     }
 
-    /// The end of a lease must reach its keys where they go.
+    /// Records that the slot's leases may have keys in the target group, so that revocation reaches
+    /// them.
     async fn note_leases(&self, pieces: &[SlotPiece], to: u64) -> Result<(), Status> {
         for lease in pieces.iter().flat_map(|piece| &piece.leases) {
             let step = |step: lease_step::Step| LeaseStep {
@@ -222,7 +224,7 @@ impl<E: Env> Shards<E> {
                 .lease_step(self.first(), step(lease_step::Step::Note))
                 .await?
             {
-                // It is over, and nobody will tell the target.
+                // The lease has already ended, so the target must be informed here.
                 self.lease_step(&self.groups[to as usize], step(lease_step::Step::End))
                     .await?;
             }

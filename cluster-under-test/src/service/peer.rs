@@ -1,4 +1,4 @@
-//! What members ask of their leader. Whoever does not lead refuses.
+//! The Peer service, which handles requests that other members forward to the leader.
 
 use super::{Lessor, Members, replica::Replica};
 use crate::{
@@ -14,8 +14,8 @@ use squall_env::Env;
 use std::pin::Pin;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Answers to what members ask all the time.
-type Answers = Pin<Box<dyn Stream<Item = Result<Answer, Status>> + Send>>;
+/// The response stream for forwarded proposals and read index requests.
+type ResponseStream = Pin<Box<dyn Stream<Item = Result<Answer, Status>> + Send>>;
 
 /// The Peer service of one node.
 pub(crate) struct PeerService<E: Env> {
@@ -26,14 +26,14 @@ pub(crate) struct PeerService<E: Env> {
 
 #[tonic::async_trait]
 impl<E: Env> peer_server::Peer for PeerService<E> {
-    type AskStream = Answers;
+    type AskStream = ResponseStream;
 
     async fn ask(
         &self,
         request: Request<Streaming<Question>>,
-    ) -> Result<Response<Answers>, Status> {
+    ) -> Result<Response<ResponseStream>, Status> {
         Ok(Response::new(Box::pin(
-            self.replica.clone().answers(request.into_inner()),
+            self.replica.clone().responses(request.into_inner()),
         )))
     }
 
@@ -42,13 +42,13 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
         request: Request<LeaseRenewRequest>,
     ) -> Result<Response<LeaseRenewReply>, Status> {
         if E::bug(Bug::OneClockRulesAllLocks) {
-            self.lessor.is_told_the_time(request.metadata());
+            self.lessor.expire_by_peer_clock(request.metadata());
         }
         let ttl = self
             .lessor
-            .renew_here(request.into_inner().id)
+            .renew_as_leader(request.into_inner().id)
             .await
-            .map_err(|refused| refused.status())?;
+            .map_err(|error| error.into_status())?;
         Ok(Response::new(LeaseRenewReply { ttl }))
     }
 
@@ -58,9 +58,9 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
     ) -> Result<Response<LeaseLeftReply>, Status> {
         Ok(Response::new(
             self.lessor
-                .left_here(request.into_inner().id)
+                .remaining_as_leader(request.into_inner().id)
                 .await
-                .map_err(|refused| refused.status())?,
+                .map_err(|error| error.into_status())?,
         ))
     }
 
@@ -74,9 +74,9 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
             .ok_or_else(|| Status::invalid_argument("a change of nothing"))?;
         Ok(Response::new(
             self.members
-                .change_here(&change)
+                .change_as_leader(&change)
                 .await
-                .map_err(|refused| refused.status())?,
+                .map_err(|error| error.into_status())?,
         ))
     }
 
@@ -90,7 +90,7 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
         let voters = self
             .replica
             .machine
-            .applying()
+            .state()
             .membership
             .voter_ids()
             .collect();
@@ -108,10 +108,10 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
 }
 
 impl<E: Env> peer_server::Peer for ByGroup<PeerService<E>> {
-    type AskStream = Answers;
+    type AskStream = ResponseStream;
 
     by_group! {
-        ask(Streaming<Question>) -> Answers;
+        ask(Streaming<Question>) -> ResponseStream;
         lease_renew(LeaseRenewRequest) -> LeaseRenewReply;
         lease_left(LeaseLeftRequest) -> LeaseLeftReply;
         change_members(ChangeMembersRequest) -> ChangeMembersReply;

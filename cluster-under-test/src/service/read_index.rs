@@ -1,12 +1,15 @@
-//! Up to which log index a linearizable read must see (Ongaro's thesis, 6.4).
+//! The ReadIndex protocol for linearizable reads (Ongaro's Raft thesis, 6.4).
 //!
-//! A leader that is none any more must not answer, and only a majority knows. So a majority is asked, after the read began, whether it has promised
-//! its vote for a later term. The leader is one of them, and so is the member that asks it for its client: of three members, nobody else is needed.
-//! openraft would send a heartbeat to all for each read, through its core and theirs, and believes the answers of before (`stale-contact`).
+//! A deposed leader must not serve reads. So after a read begins, a majority must confirm that it
+//! has not voted in a later term. The leader counts, and so does the member that forwarded the
+//! read, so a forwarded read in a three-member cluster needs no further messages.
+//!
+//! openraft's own implementation sends a heartbeat to every member for each read, through both Raft
+//! cores. It also trusts responses from before the read (the planted bug `stale-contact`).
 
 use super::{
     Replica,
-    replica::{Leader, Refused, leader},
+    replica::{LeaderError, LeaderHint, leader_hint},
 };
 use crate::{Bug, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
@@ -19,83 +22,97 @@ use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
 use tonic::Status;
 
-/// Who has promised nothing above the leader's term since the read began, of the voters of each configuration that counts.
-struct Majority {
+/// The voters of each active configuration, and the members that have confirmed the leader's term
+/// since the read began.
+struct Quorum {
     voters: Vec<BTreeSet<u64>>,
-    agree: BTreeSet<u64>,
+    confirmed: BTreeSet<u64>,
 }
 
-impl Majority {
-    /// How many more it takes at the least.
+impl Quorum {
+    /// Returns the minimum number of further confirmations needed.
     fn missing(&self) -> usize {
         let missing = |set: &BTreeSet<u64>| {
-            (set.len() / 2 + 1).saturating_sub(set.intersection(&self.agree).count())
+            (set.len() / 2 + 1).saturating_sub(set.intersection(&self.confirmed).count())
         };
         self.voters.iter().map(missing).max().unwrap_or(0)
     }
 }
 
 impl<E: Env> Replica<E> {
-    /// As the leader: up to which index a read that begins now must see. `asker` asks for a client of its own.
-    pub(crate) async fn read_index_here(
+    /// Returns the log index that a read starting now must observe. Fails if this node is not the
+    /// leader.
+    ///
+    /// `requester` is the member that forwarded the read, if any.
+    pub(crate) async fn read_index_as_leader(
         &self,
-        asker: Option<ReadIndexRequest>,
-    ) -> Result<u64, Refused> {
+        requester: Option<ReadIndexRequest>,
+    ) -> Result<u64, LeaderError> {
         if (E::bug(Bug::RetainedLeader) || E::bug(Bug::SilentAfterWrite))
-            && let Some(index) = self.own_word()
+            && let Some(index) = self.unconfirmed_read_index()
         {
             return Ok(index);
         }
         if E::bug(Bug::StaleContact) {
-            return self.as_openraft_has_it().await;
+            return self.openraft_read_index().await;
         }
-        let nobody = |_| {
-            Err(Refused::Status(Status::unavailable(
+        let no_quorum = |_| {
+            Err(LeaderError::Status(Status::unavailable(
                 "etcdserver: no majority says that this member still leads",
             )))
         };
-        timeout::<E, _>(2 * self.leaderless, self.confirmed_index(asker))
+        timeout::<E, _>(2 * self.election_timeout, self.confirmed_index(requester))
             .await
-            .unwrap_or_else(nobody)
+            .unwrap_or_else(no_quorum)
     }
 
-    async fn confirmed_index(&self, asker: Option<ReadIndexRequest>) -> Result<u64, Refused> {
+    async fn confirmed_index(
+        &self,
+        requester: Option<ReadIndexRequest>,
+    ) -> Result<u64, LeaderError> {
         let term = self
-            .leads()
-            .ok_or_else(|| Refused::NotLeader(self.led_by()))?;
-        // What clients may have seen in this term is applied here, or others were told that it is committed. What they may have seen before is
-        // once something of this term is applied.
-        let mut progress = self.machine.progress_at_leisure();
+            .leader_term()
+            .ok_or_else(|| LeaderError::NotLeader(self.leader_hint()))?;
+        // Anything that clients have seen from this term is applied here or was announced as
+        // committed. Earlier terms are covered once an entry of this term is applied.
+        let mut progress = self.machine.lazy_progress();
         let index = loop {
-            let applied = self.machine.applying().last_applied;
+            let applied = self.machine.state().last_applied;
             match applied.filter(|id| id.leader_id.term == term) {
-                Some(id) => break id.index.max(self.told.index()),
-                None if self.leads() == Some(term) => _ = progress.changed().await,
-                None => return Err(Refused::NotLeader(self.led_by())),
+                Some(id) => break id.index.max(self.announced_commit.index()),
+                None if self.leader_term() == Some(term) => _ = progress.changed().await,
+                None => return Err(LeaderError::NotLeader(self.leader_hint())),
             }
         };
-        if self.log.promised() > term {
-            return Err(Refused::NotLeader(None));
+        if self.log.vote_term() > term {
+            return Err(LeaderError::NotLeader(None));
         }
-        let (mut majority, mut others) = self.voters();
-        majority.agree.insert(self.id);
-        majority.agree.extend(
-            asker
-                .filter(|asker| asker.promised <= term)
-                .map(|asker| asker.member),
+        let (mut quorum, mut others) = self.voters();
+        quorum.confirmed.insert(self.id);
+        quorum.confirmed.extend(
+            requester
+                .filter(|requester| requester.promised <= term)
+                .map(|requester| requester.member),
         );
-        others.retain(|(id, _)| !majority.agree.contains(id));
-        self.ask(term, majority, others).await.map(|()| index)
+        others.retain(|(id, _)| !quorum.confirmed.contains(id));
+        self.confirm_term(term, quorum, others)
+            .await
+            .map(|()| index)
     }
 
-    /// As the leader in `term`: checks for a quorum without sending heartbeats. Returns true if a majority responds in time, or if a member
-    /// has voted in a later term: heartbeats then cannot block an election, and their responses make this node step down.
+    /// Checks for a quorum without sending heartbeats, as the leader of `term`.
+    ///
+    /// Returns true if a majority responds in time, or if a member has voted in a later term.
+    /// Heartbeats then cannot block an election, and their responses make this node step down.
     pub(crate) async fn probe_quorum(&self, term: u64) -> bool {
-        let (mut majority, others) = self.voters();
-        majority.agree.insert(self.id);
-        timeout::<E, _>(2 * self.leaderless, self.ask(term, majority, others))
-            .await
-            .is_ok()
+        let (mut quorum, others) = self.voters();
+        quorum.confirmed.insert(self.id);
+        timeout::<E, _>(
+            2 * self.election_timeout,
+            self.confirm_term(term, quorum, others),
+        )
+        .await
+        .is_ok()
     }
 
     /// Returns whether another voter responds in time and has space for its log.
@@ -104,70 +121,83 @@ impl<E: Env> Replica<E> {
             return false;
         };
         matches!(
-            timeout::<E, _>(self.leaderless, self.wires.has_space(addr, self.group)).await,
+            timeout::<E, _>(
+                self.election_timeout,
+                self.connections.has_space(addr, self.group)
+            )
+            .await,
             Ok(Ok(true))
         )
     }
 
-    /// Asks as many members as it takes, as many more of them when that takes long, and then all.
-    async fn ask(
+    /// Collects confirmations of `term` until there is a quorum.
+    ///
+    /// Contacts only as many members as needed at first, then as many again after a delay, and then
+    /// all.
+    async fn confirm_term(
         &self,
         term: u64,
-        mut majority: Majority,
-        mut left: Vec<(u64, SocketAddr)>,
-    ) -> Result<(), Refused> {
-        if majority.missing() == 0 {
+        mut quorum: Quorum,
+        mut remaining: Vec<(u64, SocketAddr)>,
+    ) -> Result<(), LeaderError> {
+        if quorum.missing() == 0 {
             return Ok(());
         }
-        let silent = || self.silent.lock().expect("no panic under this lock");
-        // Whoever was silent comes last.
-        left.sort_by_key(|(id, _)| (silent().contains(id), *id));
-        let ask = |(id, addr)| async move {
-            (id, addr, self.wires.follows(addr, self.group, term).await)
+        let unresponsive = || self.unresponsive.lock().expect("mutex poisoned");
+        // Try members that recently failed to respond last.
+        remaining.sort_by_key(|(id, _)| (unresponsive().contains(id), *id));
+        let confirm = |(id, addr)| async move {
+            (
+                id,
+                addr,
+                self.connections.confirms_term(addr, self.group, term).await,
+            )
         };
-        let (mut asked, mut waits, mut failed) = (FuturesUnordered::new(), BTreeSet::new(), vec![]);
-        let mut more = majority.missing();
-        let mut late = E::sleep(self.leaderless / 16);
+        let (mut in_flight, mut pending, mut failed) =
+            (FuturesUnordered::new(), BTreeSet::new(), vec![]);
+        let mut to_send = quorum.missing();
+        let mut retry_timer = E::sleep(self.election_timeout / 16);
         loop {
-            for member in left.drain(..more.min(left.len())) {
-                waits.insert(member.0);
-                asked.push(ask(member));
+            for member in remaining.drain(..to_send.min(remaining.len())) {
+                pending.insert(member.0);
+                in_flight.push(confirm(member));
             }
-            more = tokio::select! {
+            to_send = tokio::select! {
                 biased;
-                Some((id, addr, answer)) = asked.next() => {
-                    waits.remove(&id);
-                    match answer {
+                Some((id, addr, response)) = in_flight.next() => {
+                    pending.remove(&id);
+                    match response {
                         Ok(true) => {
-                            silent().remove(&id);
-                            majority.agree.insert(id);
-                            if majority.missing() == 0 {
+                            unresponsive().remove(&id);
+                            quorum.confirmed.insert(id);
+                            if quorum.missing() == 0 {
                                 return Ok(());
                             }
-                            // Of two sets of voters, one may have what it takes, and the other not.
-                            majority.missing().saturating_sub(waits.len())
+                            // In a joint configuration, one voter set may still lack a majority.
+                            quorum.missing().saturating_sub(pending.len())
                         }
-                        Ok(false) => return Err(Refused::NotLeader(None)),
+                        Ok(false) => return Err(LeaderError::NotLeader(None)),
                         Err(_) => {
-                            silent().insert(id);
+                            unresponsive().insert(id);
                             failed.push((id, addr));
                             usize::MAX
                         }
                     }
                 }
-                () = &mut late => {
-                    silent().extend(&waits);
-                    let is_first = failed.is_empty() && waits.len() <= majority.missing();
-                    left.append(&mut failed);
-                    late = E::sleep(self.leaderless / 16);
-                    if is_first { majority.missing() } else { usize::MAX }
+                () = &mut retry_timer => {
+                    unresponsive().extend(&pending);
+                    let is_first = failed.is_empty() && pending.len() <= quorum.missing();
+                    remaining.append(&mut failed);
+                    retry_timer = E::sleep(self.election_timeout / 16);
+                    if is_first { quorum.missing() } else { usize::MAX }
                 }
             };
         }
     }
 
-    /// The voters as the log has them, and where the others of them are.
-    fn voters(&self) -> (Majority, Vec<(u64, SocketAddr)>) {
+    /// Returns an empty quorum for the latest logged membership, and the addresses of the other
+    /// voters.
+    fn voters(&self) -> (Quorum, Vec<(u64, SocketAddr)>) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();
@@ -180,20 +210,20 @@ impl<E: Env> Replica<E> {
             .filter_map(|(id, node)| Some((*id, node.addr()?)))
             .collect();
         (
-            Majority {
+            Quorum {
                 voters,
-                agree: BTreeSet::new(),
+                confirmed: BTreeSet::new(),
             },
             others,
         )
     }
 
-    /// Who leads instead, as far as this node knows.
-    fn led_by(&self) -> Option<Leader> {
+    /// Returns the current leader, as far as this node knows.
+    fn leader_hint(&self) -> Option<LeaderHint> {
         let id = self.leader()?;
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        Some(Leader {
+        Some(LeaderHint {
             id,
             addr: metrics
                 .membership_config
@@ -204,27 +234,28 @@ impl<E: Env> Replica<E> {
     }
 
     /// A planted bug: by heartbeats, whose answers may be older than the read.
-    async fn as_openraft_has_it(&self) -> Result<u64, Refused> {
-        let asked = self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await;
-        let linearizer = asked.map_err(|e| match e {
+    async fn openraft_read_index(&self) -> Result<u64, LeaderError> {
+        let result = self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await;
+        let linearizer = result.map_err(|e| match e {
             RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => {
-                Refused::NotLeader(leader::<E>(&to))
+                LeaderError::NotLeader(leader_hint::<E>(&to))
             }
-            other => Refused::Status(Status::unavailable(format!("etcdserver: {other}"))),
+            other => LeaderError::Status(Status::unavailable(format!("etcdserver: {other}"))),
         })?;
         Ok(linearizer.read_log_id().index())
     }
 
-    /// Planted bugs: a leader that takes its own word for it that it still leads. One of them waits for all that is in its log.
-    fn own_word(&self) -> Option<u64> {
-        let term = self.leads()?;
+    /// Planted bugs: a leader that takes its own word for it that it still leads. One of them waits
+    /// for all that is in its log.
+    fn unconfirmed_read_index(&self) -> Option<u64> {
+        let term = self.leader_term()?;
         let last = self
             .raft
             .metrics()
             .borrow_watched()
             .last_log_index
             .unwrap_or(0);
-        let applied = self.machine.applying().last_applied?;
+        let applied = self.machine.state().last_applied?;
         // What earlier leaders committed is there once something of its own term is.
         let is_current = applied.leader_id.term == term && E::bug(Bug::RetainedLeader);
         Some(if is_current {
@@ -240,22 +271,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_majority_of_each_configuration_counts() {
-        let majority = |voters: &[&[u64]], agree: &[u64]| {
+    fn needs_a_majority_of_each_configuration() {
+        let quorum = |voters: &[&[u64]], confirmed: &[u64]| {
             let set = |ids: &&[u64]| ids.iter().copied().collect();
-            Majority {
+            Quorum {
                 voters: voters.iter().map(set).collect(),
-                agree: set(&agree),
+                confirmed: set(&confirmed),
             }
             .missing()
         };
-        assert_eq!(majority(&[&[1]], &[1]), 0);
-        assert_eq!(majority(&[&[1, 2, 3]], &[1]), 1);
-        assert_eq!(majority(&[&[1, 2, 3]], &[1, 3]), 0);
-        assert_eq!(majority(&[&[1, 2, 3, 4]], &[1, 3]), 1);
-        // A learner that asks does not count, nor does a leader that was removed.
-        assert_eq!(majority(&[&[1, 2, 3]], &[1, 9]), 1);
-        assert_eq!(majority(&[&[1, 2, 3], &[1, 4, 5]], &[1, 2]), 1);
-        assert_eq!(majority(&[&[1, 2, 3], &[1, 4, 5]], &[1, 2, 5]), 0);
+        assert_eq!(quorum(&[&[1]], &[1]), 0);
+        assert_eq!(quorum(&[&[1, 2, 3]], &[1]), 1);
+        assert_eq!(quorum(&[&[1, 2, 3]], &[1, 3]), 0);
+        assert_eq!(quorum(&[&[1, 2, 3, 4]], &[1, 3]), 1);
+        // Neither a forwarding learner nor a removed leader counts.
+        assert_eq!(quorum(&[&[1, 2, 3]], &[1, 9]), 1);
+        assert_eq!(quorum(&[&[1, 2, 3], &[1, 4, 5]], &[1, 2]), 1);
+        assert_eq!(quorum(&[&[1, 2, 3], &[1, 4, 5]], &[1, 2, 5]), 0);
     }
 }

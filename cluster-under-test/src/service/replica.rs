@@ -1,13 +1,13 @@
-//! What every service of a node asks of Raft: to replicate a command, and to read what is committed.
+//! The interface between the services and Raft: replicating commands and reading committed state.
 //!
-//! Every node serves everything, as in etcd: what only the leader can do is asked of it over the `Peer`
-//! service, and the answer waits until it is applied here too. Whoever is asked so and does not lead
-//! refuses; nobody passes a request on twice.
+//! As in etcd, every node serves every request. Work that needs the leader is forwarded over the
+//! `Peer` service, and the response waits until the result is applied locally too. A non-leader
+//! rejects a forwarded request, so nothing is forwarded twice.
 
 use crate::{Bug, Failpoint, member::PeerUrls};
 use crate::{
-    exchange::Exchange,
     member,
+    multiplexer::Multiplexer,
     mvcc::{Applied, AppliedResponse, check_command},
     pb::{
         self,
@@ -15,7 +15,10 @@ use crate::{
         internal,
         peer::{self, peer_client::PeerClient},
     },
-    raft::{Command, Heard, LogReader, LogSpace, Raft, StateMachine, Told, Types, Wires},
+    raft::{
+        AnnouncedCommit, Command, Connections, LeaderContact, LogReader, LogSpace, Raft,
+        StateMachine, Types,
+    },
 };
 use bytes::Bytes;
 use openraft::errors::{ClientWriteError, ForwardToLeader, RaftError};
@@ -34,106 +37,107 @@ use std::{
 };
 use tonic::Status;
 
-/// etcd: `--max-request-bytes`, 1.5 MiB.
+/// The maximum request size: 1.5 MiB, the default of etcd's `--max-request-bytes`.
 pub(crate) const REQUEST_BYTES_MAX: usize = 3 << 19;
 
-/// The pause before a leader is asked again. It doubles up to eight times that, and ends when another one is known.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+/// The initial delay before retrying at the leader. It doubles up to eight times this value, and a
+/// leader change cuts it short.
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The connections to other members, by address. The groups of a node share them.
 pub(crate) type Channels<E> = Arc<Mutex<BTreeMap<SocketAddr, Channel<E>>>>;
 
-/// What is asked of one member.
-pub(crate) type Asking = Exchange<peer::question::Question, peer::answer::Answer>;
+/// The multiplexer for requests that are forwarded to one member.
+pub(crate) type Forwarder = Multiplexer<peer::question::Question, peer::answer::Answer>;
 
-/// What a replica is made of.
-pub(crate) struct Parts<E: Env> {
-    /// Which Raft group this is.
+/// The shared state of a [`Replica`].
+pub(crate) struct ReplicaInner<E: Env> {
+    /// The number of the Raft group.
     pub(crate) group: u64,
     pub(crate) id: u64,
     pub(crate) cluster_id: u64,
-    /// Whether this node tells its cluster of itself.
+    /// True if this node publishes its name to the cluster.
     pub(crate) has_name: bool,
     pub(crate) raft: Raft<E>,
     pub(crate) machine: StateMachine<E>,
     pub(crate) space: Arc<LogSpace<E>>,
     pub(crate) log: LogReader<E>,
-    pub(crate) wires: Arc<Wires<E>>,
-    /// Which members did not answer when they were asked last whether they still follow.
-    pub(crate) silent: Mutex<BTreeSet<u64>>,
-    /// What others were told, as the leader.
-    pub(crate) told: Told,
+    pub(crate) connections: Arc<Connections<E>>,
+    /// The members that did not respond to their last request to confirm the term.
+    pub(crate) unresponsive: Mutex<BTreeSet<u64>>,
+    /// The highest commit index that this node has sent as leader.
+    pub(crate) announced_commit: AnnouncedCommit,
     pub(crate) net: E::Net,
-    /// How long a request may take inside this node.
-    pub(crate) patience: Duration,
-    /// After how long without its leader a member stands for election, at the least.
-    pub(crate) leaderless: Duration,
-    /// How long a leader is looked for.
-    pub(crate) looks_for_leader: Duration,
-    /// When the leader was heard of.
-    pub(crate) heard: Heard,
-    /// Where leaders were.
+    /// The maximum time that this node spends on a request.
+    pub(crate) request_timeout: Duration,
+    /// The minimum election timeout.
+    pub(crate) election_timeout: Duration,
+    /// The maximum time that a request waits for a leader.
+    pub(crate) leader_wait: Duration,
+    /// The time of the last contact with the leader.
+    pub(crate) leader_contact: LeaderContact,
+    /// The connections to other members, for forwarded requests.
     pub(crate) channels: Channels<E>,
-    /// What is asked of them.
-    pub(crate) asking: Mutex<BTreeMap<SocketAddr, Asking>>,
+    /// The forwarded requests in flight, by the leader's address.
+    pub(crate) forwarders: Mutex<BTreeMap<SocketAddr, Forwarder>>,
 }
 
-/// One node's copy of the replicated state, and its way to change it. Clones share it.
+/// One node's handle to a Raft group and its state. Clones share the same state.
 pub(crate) struct Replica<E: Env> {
-    parts: Arc<Parts<E>>,
+    inner: Arc<ReplicaInner<E>>,
 }
 
 impl<E: Env> Clone for Replica<E> {
     fn clone(&self) -> Self {
         Replica {
-            parts: self.parts.clone(),
+            inner: self.inner.clone(),
         }
     }
 }
 
 impl<E: Env> std::ops::Deref for Replica<E> {
-    type Target = Parts<E>;
+    type Target = ReplicaInner<E>;
 
-    fn deref(&self) -> &Parts<E> {
-        &self.parts
+    fn deref(&self) -> &ReplicaInner<E> {
+        &self.inner
     }
 }
 
-/// A command that is applied.
-pub(crate) struct Written {
+/// The result of an applied command, and the position of its log entry.
+pub(crate) struct AppliedEntry {
     pub(crate) applied: Applied,
     pub(crate) index: u64,
     pub(crate) term: u64,
-    /// That it is committed, where another member says so.
-    told: Option<pb::raft::AppendRequest>,
+    /// The leader's notice that the entry is committed, if the command was forwarded.
+    commit_notice: Option<pb::raft::AppendRequest>,
 }
 
-/// Why this node did not do what only a leader does.
-pub(crate) enum Refused {
-    /// Another one leads, or nobody does. Nothing was done.
-    NotLeader(Option<Leader>),
-    /// Something else.
+/// The failure of an operation that only the leader can perform.
+pub(crate) enum LeaderError {
+    /// This node is not the leader, and the operation had no effect.
+    NotLeader(Option<LeaderHint>),
+    /// Any other failure.
     Status(Status),
 }
 
-/// Who leads, and where it listens.
-pub(crate) struct Leader {
+/// The id and address of the presumed leader.
+pub(crate) struct LeaderHint {
     pub(super) id: u64,
     pub(super) addr: Option<SocketAddr>,
 }
 
-impl Refused {
-    /// For a member that asked.
-    pub(crate) fn status(self) -> Status {
+impl LeaderError {
+    /// Converts the error to the status that a forwarding member receives.
+    pub(crate) fn into_status(self) -> Status {
         match self {
-            Refused::NotLeader(None) => no_leader(),
-            Refused::NotLeader(Some(_)) => not_leader(),
-            Refused::Status(status) => status,
+            LeaderError::NotLeader(None) => no_leader(),
+            LeaderError::NotLeader(Some(_)) => not_leader(),
+            LeaderError::Status(status) => status,
         }
     }
 }
 
-// etcd's texts: clients match on them.
+// These messages are etcd's, because clients match on them.
 
 pub(crate) fn no_leader() -> Status {
     Status::unavailable("etcdserver: no leader")
@@ -155,17 +159,17 @@ pub(crate) fn timed_out() -> Status {
     Status::unavailable("etcdserver: request timed out")
 }
 
-/// The state machine answered something else than what it was asked.
-pub(crate) fn unexpected<T>(answer: AppliedResponse) -> Result<T, Status> {
+/// Returns the error for a state machine response that does not match its request.
+pub(crate) fn unexpected<T>(response: AppliedResponse) -> Result<T, Status> {
     Err(Status::internal(format!(
-        "an answer of another kind than the request: {answer:?}"
+        "an answer of another kind than the request: {response:?}"
     )))
 }
 
 impl<E: Env> Replica<E> {
-    pub(crate) fn new(parts: Parts<E>) -> Self {
+    pub(crate) fn new(parts: ReplicaInner<E>) -> Self {
         Replica {
-            parts: Arc::new(parts),
+            inner: Arc::new(parts),
         }
     }
 
@@ -178,108 +182,112 @@ impl<E: Env> Replica<E> {
         })
     }
 
-    /// The header of an answer from what this node has applied.
+    /// Returns a response header with this node's current revision and term.
     pub(crate) fn header_now(&self) -> Option<ResponseHeader> {
-        let applying = self.machine.applying();
-        self.header(applying.store.revision(), applying.term())
+        let state = self.machine.state();
+        self.header(state.store.revision(), state.term())
     }
 
-    /// To another member.
+    /// Returns a channel to another member, addressed to this Raft group.
     pub(crate) fn channel(&self, addr: SocketAddr) -> Channel<E> {
-        let mut channels = self.channels.lock().expect("no panic under this lock");
+        let mut channels = self.channels.lock().expect("mutex poisoned");
         let options = || {
             member::channel_options(
                 self.cluster_id,
-                member::round_trip_timeout(self.leaderless),
-                self.patience,
+                member::round_trip_timeout(self.election_timeout),
+                self.request_timeout,
             )
         };
         let channel = channels
             .entry(addr)
             .or_insert_with(|| Channel::new(self.net.clone(), addr, options()))
             .clone();
-        member::of_group(channel, self.group)
+        member::with_group_header(channel, self.group)
     }
 
-    /// The same, for what is asked of members.
+    /// Returns a client for another member's Peer service.
     pub(crate) fn peer(&self, addr: SocketAddr) -> PeerClient<Channel<E>> {
-        // What a leader answers may be long: all keys that a deletion removed.
+        // Responses can be large, for example all the keys that a deletion removed.
         PeerClient::new(self.channel(addr)).max_decoding_message_size(usize::MAX)
     }
 
-    /// Does `here` what only a leader does; where this node does not lead, asks the one that does,
-    /// `there`. While it is certain that nothing was done, a leader is looked for again.
-    pub(crate) async fn at_leader<T, H, HF, A, AF>(&self, here: H, there: A) -> Result<T, Status>
+    /// Runs an operation on the leader: `local` if this node leads, and otherwise `forward` with
+    /// the leader's address and the remaining time.
+    ///
+    /// Retries for as long as the operation certainly had no effect.
+    pub(crate) async fn at_leader<T, H, HF, A, AF>(&self, local: H, forward: A) -> Result<T, Status>
     where
         H: Fn() -> HF,
-        HF: Future<Output = Result<T, Refused>> + Send,
+        HF: Future<Output = Result<T, LeaderError>> + Send,
         A: Fn(SocketAddr, Duration) -> AF,
         AF: Future<Output = Result<T, Status>> + Send,
     {
         let began = E::now();
-        let (deadline, until) = (began + self.patience, began + self.looks_for_leader);
-        let mut pause = LOOK_AGAIN;
+        let (deadline, until) = (began + self.request_timeout, began + self.leader_wait);
+        let mut pause = RETRY_INTERVAL;
         loop {
-            let known = self.leader();
-            let refused = match timeout_at::<E, _>(deadline, here())
+            let known_leader = self.leader();
+            let error = match timeout_at::<E, _>(deadline, local())
                 .await
                 .map_err(|_| timed_out())?
             {
                 Ok(done) => return Ok(done),
-                Err(Refused::Status(status)) => return Err(status),
-                Err(Refused::NotLeader(leader)) => leader.filter(|leader| leader.id != self.id),
+                Err(LeaderError::Status(status)) => return Err(status),
+                Err(LeaderError::NotLeader(leader)) => leader.filter(|leader| leader.id != self.id),
             };
-            let why = match refused.and_then(|leader| leader.addr) {
+            let reason = match error.and_then(|leader| leader.addr) {
                 None => no_leader(),
-                Some(addr) => match there(addr, deadline.since(E::now())).await {
+                Some(addr) => match forward(addr, deadline.since(E::now())).await {
                     Ok(done) => return Ok(done),
                     Err(status) if classify(&status, &crate::REFUSALS) == Certainty::Unknown => {
-                        return Err(lost(&status));
+                        return Err(unknown_outcome(&status));
                     }
                     Err(status) => status,
                 },
             };
-            if !nobody_leads_there(&why) {
-                return Err(why);
+            if !is_wrong_leader(&reason) {
+                return Err(reason);
             }
-            // No election gives a leader to a node that was never added, so its clients should move on.
-            if E::now() + LOOK_AGAIN >= until || !self.has_joined() {
+            // A node that was never added will not get a leader, so let its clients try another
+            // node.
+            if E::now() + RETRY_INTERVAL >= until || !self.has_joined() {
                 return Err(no_leader());
             }
             _ = timeout_at::<E, _>(
-                (E::now() + pause).min(until - LOOK_AGAIN),
-                self.other_leader(known),
+                (E::now() + pause).min(until - RETRY_INTERVAL),
+                self.wait_for_leader_change(known_leader),
             )
             .await;
-            // A new leader may refuse the first attempt, but not for long.
-            pause = if self.leader() == known {
-                (2 * pause).min(8 * LOOK_AGAIN)
+            // Reset the delay after a leader change. A new leader may reject requests, but only
+            // briefly.
+            pause = if self.leader() == known_leader {
+                (2 * pause).min(8 * RETRY_INTERVAL)
             } else {
-                LOOK_AGAIN
+                RETRY_INTERVAL
             };
         }
     }
 
-    async fn other_leader(&self, known: Option<u64>) {
+    async fn wait_for_leader_change(&self, known_leader: Option<u64>) {
         let mut metrics = self.raft.server_metrics();
-        while self.leader() == known {
-            // Raft has ended, and its node is about to.
+        while self.leader() == known_leader {
+            // Raft has stopped, so the node is about to exit.
             let Ok(()) = metrics.changed().await else {
                 return std::future::pending().await;
             };
         }
     }
 
-    /// Proposes a command, and answers what it answered when it was applied.
+    /// Proposes a request, and returns its response once it is applied.
     pub(crate) async fn propose(
         &self,
         request: internal::command::Request,
     ) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
-        self.propose_in(None, request).await
+        self.propose_in_session(None, request).await
     }
 
-    /// The same, of a session.
-    pub(crate) async fn propose_in(
+    /// Like [`Self::propose`], but optionally within a client session.
+    pub(crate) async fn propose_in_session(
         &self,
         session: Option<internal::SessionMark>,
         request: internal::command::Request,
@@ -292,21 +300,21 @@ impl<E: Env> Replica<E> {
         .await
     }
 
-    /// The same, of a whole command.
+    /// Like [`Self::propose`], but for a complete command.
     pub(crate) async fn replicate(
         &self,
         command: internal::Command,
     ) -> Result<(AppliedResponse, Option<ResponseHeader>), Status> {
-        let written = self.write(command).await?;
+        let entry = self.write(command).await?;
         Ok((
-            written.applied.result?,
-            self.header(written.applied.revision, written.term),
+            entry.applied.result?,
+            self.header(entry.applied.revision, entry.term),
         ))
     }
 
-    async fn write(&self, command: internal::Command) -> Result<Written, Status> {
+    async fn write(&self, command: internal::Command) -> Result<AppliedEntry, Status> {
         let bytes = Bytes::from(command.encode_to_vec());
-        // A slot that moves is in pieces of its own size.
+        // The pieces of a moving slot have their own size limit.
         let is_piece = matches!(
             command.request,
             Some(internal::command::Request::SlotStep(_))
@@ -314,110 +322,126 @@ impl<E: Env> Replica<E> {
         if bytes.len() > REQUEST_BYTES_MAX && !is_piece {
             return Err(Status::invalid_argument("etcdserver: request is too large"));
         }
-        check_command(command.request.as_ref().expect("just made"))?;
-        let here = || self.propose_here(Command(bytes.clone()));
-        let there = |leader, left| {
+        check_command(
+            command
+                .request
+                .as_ref()
+                .expect("callers always set the request"),
+        )?;
+        let local = || self.propose_as_leader(Command(bytes.clone()));
+        let forward = |leader, time_left| {
             let request = peer::ProposeRequest {
                 command: bytes.clone(),
             };
             async move {
-                let reply = self.ask_to_propose(leader, request, left).await?;
+                let reply = self.forward_proposal(leader, request, time_left).await?;
                 let applied = reply.applied.and_then(Applied::from_wire);
                 let applied = applied
                     .ok_or_else(|| Status::internal("a leader's answer that makes no sense"))?;
-                Ok(Written {
+                Ok(AppliedEntry {
                     applied,
                     index: reply.index,
                     term: reply.term,
-                    told: reply.committed,
+                    commit_notice: reply.committed,
                 })
             }
         };
         let began = E::now();
-        let written = self.at_leader(here, there).await?;
-        // It is done, whatever comes now; but a client that reads here is to see it.
-        self.seen_here(written.index, written.told.clone(), began + self.patience)
-            .await?;
-        Ok(written)
+        let entry = self.at_leader(local, forward).await?;
+        // The write has taken effect. Wait so that the client's next read on this node sees it.
+        self.wait_applied(
+            entry.index,
+            entry.commit_notice.clone(),
+            began + self.request_timeout,
+        )
+        .await?;
+        Ok(entry)
     }
 
-    /// As the leader: writes a command to the log, and waits until it is applied.
-    pub(crate) async fn propose_here(&self, command: Command) -> Result<Written, Refused> {
+    /// Appends a command to the log and waits until it is applied. Fails if this node is not the
+    /// leader.
+    pub(crate) async fn propose_as_leader(
+        &self,
+        command: Command,
+    ) -> Result<AppliedEntry, LeaderError> {
         if !self.space.admits(command.0.len()) {
-            return Err(Refused::Status(no_space()));
+            return Err(LeaderError::Status(no_space()));
         }
-        let written = self.raft.client_write(command).await.map_err(|e| match e {
+        let entry = self.raft.client_write(command).await.map_err(|e| match e {
             RaftError::APIError(ClientWriteError::ForwardToLeader(to)) => {
-                Refused::NotLeader(leader::<E>(&to))
+                LeaderError::NotLeader(leader_hint::<E>(&to))
             }
-            // It was in the log of a leader that lost its term: nobody knows.
+            // The leader lost its term after appending the entry, so the outcome is unknown.
             RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)) => {
-                Refused::Status(leader_changed())
+                LeaderError::Status(leader_changed())
             }
-            other => Refused::Status(Status::unavailable(format!("etcdserver: {other}"))),
+            other => LeaderError::Status(Status::unavailable(format!("etcdserver: {other}"))),
         })?;
         E::failpoint(Failpoint::BeforeReply)
             .await
-            .map_err(|e| Refused::Status(Status::unavailable(e.to_string())))?;
-        let applied = written
+            .map_err(|e| LeaderError::Status(Status::unavailable(e.to_string())))?;
+        let applied = entry
             .data
             .0
-            .ok_or_else(|| Refused::Status(Status::internal("a command without an answer")))?;
-        Ok(Written {
+            .ok_or_else(|| LeaderError::Status(Status::internal("a command without an answer")))?;
+        Ok(AppliedEntry {
             applied,
-            index: written.log_id.index,
-            term: written.log_id.leader_id.term,
-            told: None,
+            index: entry.log_id.index,
+            term: entry.log_id.leader_id.term,
+            commit_notice: None,
         })
     }
 
-    /// Waits until a read here sees every write that was acknowledged before it began.
+    /// Waits until this node has applied every write that was acknowledged before the call.
     pub(crate) async fn read_barrier(&self) -> Result<(), Status> {
         if E::bug(Bug::StaleRead) {
             return Ok(());
         }
         let began = E::now();
-        let there = |leader, left| self.ask_for_index(leader, left);
-        // What a read asks for does no harm if it is lost.
-        let here = || async {
+        let forward = |leader, time_left| self.forward_read_index(leader, time_left);
+        // A read index request has no effect, so losing one is harmless.
+        let local = || async {
             Ok(peer::ReadIndexReply {
-                index: self.read_index_here(None).await?,
+                index: self.read_index_as_leader(None).await?,
                 committed: None,
             })
         };
-        let seen = self.at_leader(here, there).await?;
+        let seen = self.at_leader(local, forward).await?;
         if E::bug(Bug::ReadIndexNoWait) {
             return Ok(());
         }
-        self.seen_here(seen.index, seen.committed, began + self.patience)
+        self.wait_applied(seen.index, seen.committed, began + self.request_timeout)
             .await
     }
 
-    /// The same, for a member that asked, or for a service that only the leader gives.
-    pub(crate) async fn read_barrier_here(&self) -> Result<(), Refused> {
+    /// Like [`Self::read_barrier`], but fails instead of forwarding if this node is not the leader.
+    pub(crate) async fn read_barrier_as_leader(&self) -> Result<(), LeaderError> {
         if E::bug(Bug::StaleRead) {
-            return self.leads().map(drop).ok_or(Refused::NotLeader(None));
+            return self
+                .leader_term()
+                .map(drop)
+                .ok_or(LeaderError::NotLeader(None));
         }
-        let index = self.read_index_here(None).await?;
+        let index = self.read_index_as_leader(None).await?;
         timeout::<E, _>(
-            self.patience,
-            self.machine.applied(index, self.machine.progress()),
+            self.request_timeout,
+            self.machine.wait_applied(index, self.machine.progress()),
         )
         .await
-        .map_err(|_| Refused::Status(timed_out()))
+        .map_err(|_| LeaderError::Status(timed_out()))
     }
 }
 
-/// What a leader did not answer, in etcd's words.
-fn lost(status: &Status) -> Status {
+/// Returns the etcd error for a forwarded request whose outcome is unknown.
+fn unknown_outcome(status: &Status) -> Status {
     match status.message() {
         text if text.starts_with("etcdserver:") => status.clone(),
         _ => timed_out(),
     }
 }
 
-/// Refused since it does not lead, or never sent.
-fn nobody_leads_there(status: &Status) -> bool {
+/// Returns whether a forwarded request was never sent, or was rejected by a non-leader.
+fn is_wrong_leader(status: &Status) -> bool {
     let never_sent =
         std::error::Error::source(status).is_some_and(|s| s.is::<squall_rpc::NeverSent>());
     never_sent
@@ -426,9 +450,9 @@ fn nobody_leads_there(status: &Status) -> bool {
             .any(|s| s.code() == status.code() && s.message() == status.message())
 }
 
-pub(crate) fn leader<E: Env>(to: &ForwardToLeader<Types<E>>) -> Option<Leader> {
+pub(crate) fn leader_hint<E: Env>(to: &ForwardToLeader<Types<E>>) -> Option<LeaderHint> {
     let addr = |node: &PeerUrls| node.addr();
-    to.leader_id.map(|id| Leader {
+    to.leader_id.map(|id| LeaderHint {
         id,
         addr: to.leader_node.as_ref().and_then(addr),
     })

@@ -1,5 +1,7 @@
-//! etcd's `hasleader: true` (its Go client's `WithRequireLeader`): whoever sends that is refused, and whose stream stands is let go,
-//! while nobody leads.
+//! etcd's `hasleader: true` metadata (`WithRequireLeader` in its Go client).
+//!
+//! While there is no leader, calls with this metadata are rejected and their open streams are
+//! ended.
 
 use super::replica::{Replica, no_leader};
 use futures_util::{Stream, StreamExt, stream};
@@ -7,49 +9,54 @@ use squall_env::{Env, timeout};
 use std::pin::Pin;
 use tonic::{Status, metadata::MetadataMap};
 
-/// As etcd: a stream stands for so many election timeouts without a leader.
-const PATIENCE: u32 = 3;
+/// The number of election timeouts without a leader after which a stream is ended, as in etcd.
+const LEADERLESS_TIMEOUTS_MAX: u32 = 3;
 
-pub(crate) fn asks(metadata: &MetadataMap) -> bool {
-    is_in(metadata.as_ref())
+pub(crate) fn is_requested(metadata: &MetadataMap) -> bool {
+    has_header(metadata.as_ref())
 }
 
-fn is_in(headers: &http::HeaderMap) -> bool {
+fn has_header(headers: &http::HeaderMap) -> bool {
     static HEADER: http::HeaderName = http::HeaderName::from_static("hasleader");
     headers.get(&HEADER).is_some_and(|value| value == "true")
 }
 
-/// What every service looks at first.
-pub(crate) fn refuse_without_leader<E: Env>(
+/// Returns a guard that rejects calls that require a leader while there is none.
+pub(crate) fn require_leader_guard<E: Env>(
     replica: &Replica<E>,
 ) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {
     let replica = replica.clone();
-    move |headers| match is_in(headers) && replica.served_leader().is_none() {
+    move |headers| match has_header(headers) && replica.reported_leader().is_none() {
         true => Err(no_leader()),
         false => Ok(()),
     }
 }
 
-type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+type ResponseStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-/// These answers, until nobody has led for a while.
-pub(crate) fn while_led<E: Env, T: Send + 'static>(
-    answers: Answers<T>,
+/// Wraps a response stream so that it fails after [`LEADERLESS_TIMEOUTS_MAX`] election timeouts
+/// without a leader.
+pub(crate) fn end_when_leaderless<E: Env, T: Send + 'static>(
+    responses: ResponseStream<T>,
     replica: Replica<E>,
-) -> Answers<T> {
-    let led = stream::unfold(Some((answers, 0)), move |standing| {
+) -> ResponseStream<T> {
+    let loads = stream::unfold(Some((responses, 0)), move |state| {
         let replica = replica.clone();
         async move {
-            let (mut answers, mut without) = standing?;
+            let (mut responses, mut leaderless) = state?;
             loop {
-                match timeout::<E, _>(replica.leaderless, answers.next()).await {
-                    Ok(answer) => return answer.map(|answer| (answer, Some((answers, without)))),
-                    Err(_) if replica.served_leader().is_some() => without = 0,
-                    Err(_) if without + 1 == PATIENCE => return Some((Err(no_leader()), None)),
-                    Err(_) => without += 1,
+                match timeout::<E, _>(replica.election_timeout, responses.next()).await {
+                    Ok(response) => {
+                        return response.map(|response| (response, Some((responses, leaderless))));
+                    }
+                    Err(_) if replica.reported_leader().is_some() => leaderless = 0,
+                    Err(_) if leaderless + 1 == LEADERLESS_TIMEOUTS_MAX => {
+                        return Some((Err(no_leader()), None));
+                    }
+                    Err(_) => leaderless += 1,
                 }
             }
         }
     });
-    Box::pin(led)
+    Box::pin(loads)
 }

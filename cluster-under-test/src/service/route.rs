@@ -1,42 +1,43 @@
-//! The way of a request to the Raft group that has its keys, also while these move.
+//! Routes a request to the Raft group that owns its keys, even while they are moving.
 //!
-//! A node goes by what it has applied of group 0. That may be old: the group that is asked refuses what it does not have in the epoch that is
-//! asked for, in a write when it is applied, in a read when it is answered. Then group 0 is asked anew.
+//! A node routes by its local copy of group 0, which may be stale. The target group rejects a
+//! request for a slot and epoch that it does not serve: a write when it is applied, and a read when
+//! it is served. The node then refreshes group 0 and retries.
 
 use super::{
-    epoch::{About, given},
-    shards::{LOOK_AGAIN, Route, Shards},
+    epoch::{ShardTarget, response_with_epoch},
+    shards::{RETRY_INTERVAL, Route, Shards},
 };
 use crate::{
     mvcc::{FIRST_EPOCH, RequestError},
     pb::{etcdserverpb::TxnRequest, internal::SlotMark},
-    slot::{OneSlot, Slot, first_owner},
+    slot::{SingleSlot, Slot, initial_owner},
 };
 use squall_env::Env;
 use tonic::{Response, Status};
 
-/// Whether a request was refused since its keys are elsewhere by now. It did nothing.
-pub(crate) fn has_moved(status: &Status) -> bool {
+/// Returns whether a request was rejected, with no effect, because its keys have moved.
+pub(crate) fn is_shard_moved(status: &Status) -> bool {
     status.message() == RequestError::ShardMoved.to_string()
 }
 
 impl<E: Env> Shards<E> {
     fn slot<'r>(
         &self,
-        keys: impl FnOnce(&mut OneSlot<'r>) -> Result<(), Status>,
+        keys: impl FnOnce(&mut SingleSlot<'r>) -> Result<(), Status>,
     ) -> Result<Option<Slot>, Status> {
         if self.only().is_some() {
             return Ok(None);
         }
-        let mut all = OneSlot::default();
+        let mut all = SingleSlot::default();
         keys(&mut all)?;
         Ok(all.slot())
     }
 
-    /// The slot of these keys, where slots matter.
+    /// Returns the slot of a key range, or `None` if the cluster is not sharded.
     ///
     /// # Errors
-    /// Where they may be of several.
+    /// Fails if the range may span several slots.
     pub(crate) fn slot_of_range(
         &self,
         key: &[u8],
@@ -45,12 +46,13 @@ impl<E: Env> Shards<E> {
         self.slot(|all| all.add(key, range_end))
     }
 
-    /// The same, of all that a transaction may look at or change.
+    /// Like [`Self::slot_of_range`], for all keys that a transaction may read or write.
     pub(crate) fn slot_of_txn(&self, txn: &TxnRequest) -> Result<Option<Slot>, Status> {
         self.slot(|all| all.add_txn(txn))
     }
 
-    /// The group that has a slot, as far as this node knows. What is about no key is the same everywhere.
+    /// Returns the route to a slot's owner according to local state. Without a slot, routes to
+    /// group 0.
     pub(crate) fn route(&self, slot: Option<Slot>) -> Route<E> {
         let Some(slot) = slot else {
             return Route {
@@ -58,8 +60,8 @@ impl<E: Env> Shards<E> {
                 mark: None,
             };
         };
-        let moved = self.first().machine.applying().store.owner(slot);
-        let (group, epoch) = moved.unwrap_or_else(|| (self.first_owner(slot), FIRST_EPOCH));
+        let moved = self.first().machine.state().store.owner(slot);
+        let (group, epoch) = moved.unwrap_or_else(|| (self.initial_owner(slot), FIRST_EPOCH));
         Route {
             replica: self.groups[group as usize].clone(),
             mark: Some(SlotMark {
@@ -69,59 +71,65 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// The group that has a slot before it ever moved.
-    pub(crate) fn first_owner(&self, slot: Slot) -> u64 {
-        first_owner(slot, self.groups.len() as u64 - 1)
+    /// Returns the group that owns a slot until it first moves.
+    pub(crate) fn initial_owner(&self, slot: Slot) -> u64 {
+        initial_owner(slot, self.groups.len() as u64 - 1)
     }
 
-    /// The same, for a client that may know more than this node, or less.
+    /// Like [`Self::route`], but refreshes group 0 first if the client knows a later epoch.
     ///
     /// # Errors
-    /// Where it goes by another epoch than the present one.
-    async fn way(&self, about: About) -> Result<Route<E>, Status> {
-        let mut route = self.route(about.slot);
-        if route.mark.is_some_and(|mark| about.is_after(mark.epoch)) {
+    /// Fails if the client requires an epoch other than the current one.
+    async fn checked_route(&self, target: ShardTarget) -> Result<Route<E>, Status> {
+        let mut route = self.route(target.slot);
+        if route.mark.is_some_and(|mark| target.is_after(mark.epoch)) {
             self.first().read_barrier().await?;
-            route = self.route(about.slot);
+            route = self.route(target.slot);
         }
-        route.mark.map_or(Ok(()), |mark| about.check(mark.epoch))?;
+        route.mark.map_or(Ok(()), |mark| target.check(mark.epoch))?;
         Ok(route)
     }
 
-    /// Asks the group that has a slot; where it moves meanwhile, the next one, for as long as a request may take.
+    /// Runs a request on the group that owns its slot. If the slot moves, retries on the new owner
+    /// until the request timeout.
     ///
     /// # Errors
-    /// As [`Self::way`], and as it was answered.
+    /// Fails like [`Self::checked_route`], or with the request's own error.
     pub(crate) async fn routed<T, F>(
         &self,
-        about: impl Into<About>,
-        ask: impl Fn(Route<E>) -> F,
+        target: impl Into<ShardTarget>,
+        run: impl Fn(Route<E>) -> F,
     ) -> Result<Response<T>, Status>
     where
         F: Future<Output = Result<T, Status>>,
     {
-        let (about, until) = (about.into(), E::now() + self.first().patience);
+        let (target, until) = (target.into(), E::now() + self.first().request_timeout);
         loop {
-            let route = self.way(about).await?;
+            let route = self.checked_route(target).await?;
             let mark = route.mark;
-            match ask(route).await {
-                Err(status) if has_moved(&status) && E::now() < until => {
-                    self.moved_on(about.slot, mark).await?
+            match run(route).await {
+                Err(status) if is_shard_moved(&status) && E::now() < until => {
+                    self.refresh_route(target.slot, mark).await?
                 }
-                answer => return answer.map(|answer| given(answer, mark.map(|mark| mark.epoch))),
+                response => {
+                    return response.map(|response| {
+                        response_with_epoch(response, mark.map(|mark| mark.epoch))
+                    });
+                }
             }
         }
     }
 
-    /// Learns where a slot is that this group refused; waits a little while it is on its way.
-    pub(crate) async fn moved_on(
+    /// Refreshes group 0 after a group has rejected a slot. Sleeps briefly if the route is
+    /// unchanged, because the slot is still moving.
+    pub(crate) async fn refresh_route(
         &self,
         slot: Option<Slot>,
-        refused: Option<SlotMark>,
+        error: Option<SlotMark>,
     ) -> Result<(), Status> {
         self.first().read_barrier().await?;
-        if self.route(slot).mark == refused {
-            E::sleep(LOOK_AGAIN).await;
+        if self.route(slot).mark == error {
+            E::sleep(RETRY_INTERVAL).await;
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Sessions, as clients speak of them: they open one, and say in the metadata of a request which request of it this is.
+//! The Session service, and the `squall-session` metadata that places a request in a session.
 
 use super::Shards;
 use crate::pb::{
@@ -11,12 +11,14 @@ use tonic::{
     metadata::{Ascii, MetadataMap, MetadataValue},
 };
 
-/// The metadata's name.
+/// The metadata key.
 const HEADER: &str = "squall-session";
-/// The same, parsed once: a lookup by text parses it in each request.
+/// [`HEADER`] in parsed form, because a lookup by string would parse it on every request.
 static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
-/// The metadata of a request that is sent in a session, with its name: `proto/session.proto` says what the numbers are.
+/// Returns the metadata key and value that make a request number `sequence` of `session`.
+///
+/// The client acknowledges all responses below `answered`. See `proto/session.proto`.
 pub fn session_header(
     session: u64,
     sequence: u64,
@@ -30,8 +32,8 @@ pub fn session_header(
     )
 }
 
-/// Which request of which session this is; `None`: of none.
-pub(super) fn mark(metadata: &MetadataMap) -> Result<Option<SessionMark>, Status> {
+/// Parses a request's session metadata. Returns `None` if the request is not in a session.
+pub(super) fn session_mark(metadata: &MetadataMap) -> Result<Option<SessionMark>, Status> {
     let Some(value) = metadata.as_ref().get(&NAME) else {
         return Ok(None);
     };
@@ -48,7 +50,8 @@ pub(super) fn mark(metadata: &MetadataMap) -> Result<Option<SessionMark>, Status
             answered: *answered,
         })),
         _ => Err(Status::invalid_argument(format!(
-            "squall: {HEADER} is `SESSION SEQUENCE ANSWERED`, three numbers of which the third is no larger than the second"
+            "squall: {HEADER} is `SESSION SEQUENCE ANSWERED`, three numbers of which the third is \
+             no larger than the second"
         ))),
     }
 }
@@ -56,15 +59,15 @@ pub(super) fn mark(metadata: &MetadataMap) -> Result<Option<SessionMark>, Status
 /// The Session service of one node.
 pub(crate) struct SessionService<E: Env> {
     pub(crate) shards: Shards<E>,
-    /// How many sessions the cluster keeps.
-    pub(crate) most: u64,
+    /// The maximum number of sessions that the cluster keeps.
+    pub(crate) max_sessions: u64,
 }
 
 #[tonic::async_trait]
 impl<E: Env> session_server::Session for SessionService<E> {
     async fn open(&self, _: Request<OpenRequest>) -> Result<Response<OpenResponse>, Status> {
         Ok(Response::new(OpenResponse {
-            session: self.shards.open_session(self.most).await?,
+            session: self.shards.open_session(self.max_sessions).await?,
         }))
     }
 }
@@ -74,11 +77,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn three_numbers_or_a_refusal() {
+    fn parses_three_numbers_and_rejects_anything_else() {
         let read = |value: &str| {
             let mut metadata = MetadataMap::new();
             metadata.insert(HEADER, value.parse().unwrap());
-            mark(&metadata)
+            session_mark(&metadata)
                 .map(|mark| mark.map(|m| (m.session, m.sequence, m.answered)))
                 .map_err(|status| status.code())
         };
@@ -92,6 +95,6 @@ mod tests {
         ] {
             assert_eq!(read(wrong), Err(tonic::Code::InvalidArgument), "{wrong:?}");
         }
-        assert_eq!(mark(&MetadataMap::new()).unwrap(), None);
+        assert_eq!(session_mark(&MetadataMap::new()).unwrap(), None);
     }
 }

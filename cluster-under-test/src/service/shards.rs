@@ -1,15 +1,16 @@
-//! Which of a node's Raft groups answers a request.
+//! The Raft groups of a node, and the operations that span several of them.
 //!
-//! One group has everything. With several, group 0 has the leases and knows what the others have, and these have the keys: each slot is one
-//! group's ([`super::route`]). A put on a lease first sees to it that the lease may have keys there ([`crate::mvcc`] has the steps).
+//! An unsharded cluster has one group for everything. In a sharded one, group 0 stores the leases
+//! and the owner of each slot, and the *data groups* store the keys ([`super::route`]). Before a
+//! put with a lease, the lease is attached to the key's group ([`crate::mvcc`] applies the steps).
 
 use super::{
-    epoch::About,
+    epoch::ShardTarget,
     replica::{Replica, timed_out, unexpected},
 };
 use crate::{
     Bug,
-    member::group_of,
+    member::requested_group,
     mvcc::{AppliedResponse, RequestError, Store},
     pb::{
         etcdserverpb::{RequestOp, ResponseHeader, TxnRequest, request_op::Request as OpRequest},
@@ -28,21 +29,22 @@ use std::{
 };
 use tonic::{Request, Response, Status};
 
-/// The pause before a group is asked once more for a slot that is on its way.
-pub(crate) const LOOK_AGAIN: Duration = Duration::from_millis(20);
+/// The delay before retrying a request for a slot that is moving.
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// What applying a request answered, and the header of the revision at which it was.
+/// The response to an applied request, and a header with its revision.
 pub(crate) type Applied = (AppliedResponse, Option<ResponseHeader>);
 
-/// Where the keys of a request are.
+/// The group that owns a request's keys.
 pub(crate) struct Route<E: Env> {
     pub(crate) replica: Replica<E>,
-    /// Their slot, in the epoch in which that group has it. `None` where slots do not matter.
+    /// The keys' slot and the epoch in which that group owns it, or `None` if routing does not
+    /// depend on slots.
     pub(crate) mark: Option<SlotMark>,
 }
 
 impl<E: Env> Route<E> {
-    /// Refuses where what is applied here has the slot no more, or not yet.
+    /// Fails if `store` does not serve the slot in this route's epoch.
     pub(crate) fn check(&self, store: &Store) -> Result<(), RequestError> {
         let has = self.mark.as_ref().is_none_or(|mark| store.has(mark))
             || E::bug(Bug::ShardOldOwnerServes);
@@ -63,12 +65,12 @@ impl<E: Env> Clone for Shards<E> {
     }
 }
 
-/// Whether a request was refused since its lease is not there.
-pub(super) fn is_no_lease(status: &Status) -> bool {
+/// Returns whether a request was rejected because its lease does not exist.
+pub(super) fn is_lease_not_found(status: &Status) -> bool {
     status.message() == RequestError::LeaseNotFound.to_string()
 }
 
-/// The leases on which a transaction may put keys.
+/// Adds the lease id of every put in a transaction to `all`.
 fn leases_of(txn: &TxnRequest, all: &mut BTreeSet<i64>) {
     for RequestOp { request } in txn.success.iter().chain(&txn.failure) {
         match request {
@@ -86,69 +88,78 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// The one that has the leases; or the only one, which has everything.
+    /// Returns group 0, which stores the leases. In an unsharded cluster it stores everything.
     pub(crate) fn first(&self) -> &Replica<E> {
         &self.groups[0]
     }
 
-    /// All of them, in order.
+    /// Returns all groups, in order.
     pub(crate) fn groups(&self) -> &[Replica<E>] {
         &self.groups
     }
 
-    /// Those that have keys.
-    pub(crate) fn with_keys(&self) -> &[Replica<E>] {
+    /// Returns the groups that store keys.
+    pub(crate) fn data_groups(&self) -> &[Replica<E>] {
         &self.groups[usize::from(self.groups.len() > 1)..]
     }
 
-    /// The only one, if there is but one.
+    /// Returns the only group, or `None` if the cluster is sharded.
     pub(crate) fn only(&self) -> Option<&Replica<E>> {
         self.groups.first().filter(|_| self.groups.len() == 1)
     }
 
-    /// The one that a request names in its metadata.
+    /// Returns the group that a request names in its metadata.
     ///
     /// # Errors
-    /// Where it names none that is there, or none, and there are several.
+    /// Fails if that group does not exist, or if the cluster is sharded and the request names no
+    /// group.
     pub(crate) fn named<T>(&self, request: &Request<T>) -> Result<&Replica<E>, Status> {
         let last = self.groups.len() - 1;
-        let named = group_of(request)?.or((last == 0).then_some(0));
-        named.and_then(|group| self.groups.get(group)).ok_or_else(|| {
-            Status::invalid_argument(match last {
-                0 => "squall: there is one Raft group, 0: leave squall-group out of the metadata".to_string(),
-                _ => format!("squall: each Raft group has revisions of its own: say which, from 1 to {last}, in the metadata squall-group"),
+        let named = requested_group(request)?.or((last == 0).then_some(0));
+        named
+            .and_then(|group| self.groups.get(group))
+            .ok_or_else(|| {
+                Status::invalid_argument(match last {
+                    0 => "squall: there is one Raft group, 0: leave squall-group out of the \
+                          metadata"
+                        .to_string(),
+                    _ => format!(
+                        "squall: each Raft group has revisions of its own: say which, from 1 \
+                         to {last}, in the metadata squall-group"
+                    ),
+                })
             })
-        })
     }
 
-    /// The same, of a request that is about the node, too: without a name it is the first one.
+    /// Like [`Self::named`], but defaults to group 0.
     ///
     /// # Errors
-    /// Where it names none that is there.
+    /// Fails if the named group does not exist.
     pub(crate) fn named_or_first<T>(&self, request: &Request<T>) -> Result<&Replica<E>, Status> {
-        if group_of(request)?.is_none() {
+        if requested_group(request)?.is_none() {
             Ok(self.first())
         } else {
             self.named(request)
         }
     }
 
-    /// Proposes a change of keys to the group that has their slot, and answers what it answered when it was applied.
+    /// Proposes a write to the group that owns its slot, and returns the response once it is
+    /// applied.
     pub(crate) async fn propose(
         &self,
-        about: impl Into<About>,
+        target: impl Into<ShardTarget>,
         session: Option<SessionMark>,
         request: command::Request,
     ) -> Result<Response<Applied>, Status> {
         let request = &request;
-        self.routed(about, |route| {
-            self.propose_there(route, session, request.clone())
+        self.routed(target, |route| {
+            self.propose_on_route(route, session, request.clone())
         })
         .await
     }
 
-    /// The same, on this way.
-    pub(crate) async fn propose_there(
+    /// Proposes a request on the given route, after attaching the request's leases to that group.
+    pub(crate) async fn propose_on_route(
         &self,
         Route { replica, mark }: Route<E>,
         session: Option<SessionMark>,
@@ -163,45 +174,49 @@ impl<E: Env> Shards<E> {
             }
             leases.remove(&0);
         }
-        let mut meant = Vec::new();
+        let mut expected_grants = Vec::new();
         for &id in &leases {
-            // A lease that is not there is refused with the put, in its turn: grants are counted from 1.
+            // Grant numbers start at 1, so 0 makes the put fail when it is applied if the lease is
+            // missing.
             let grant = self.attach(&replica, id).await?.unwrap_or(0);
-            meant.push(LeaseMeant { id, grant });
+            expected_grants.push(LeaseMeant { id, grant });
         }
-        let answer = replica
+        let response = replica
             .replicate(Command {
                 request: Some(request),
                 session,
-                leases: meant,
+                leases: expected_grants,
                 slot: mark,
             })
             .await;
-        if answer.as_ref().is_err_and(is_no_lease) {
+        if response.as_ref().is_err_and(is_lease_not_found) {
             for id in leases {
-                self.is_gone(id).await?;
+                self.ensure_lease_keys_deleted(id).await?;
             }
         }
-        answer
+        response
     }
 
-    /// Somebody is about to be told that a lease is gone: then its keys are, in every group.
-    pub(super) async fn is_gone(&self, id: i64) -> Result<(), Status> {
+    /// Deletes any remaining keys of a lease in all groups. Call this before reporting that the
+    /// lease does not exist.
+    pub(super) async fn ensure_lease_keys_deleted(&self, id: i64) -> Result<(), Status> {
         if self.only().is_some() {
             return Ok(());
         }
         self.first().read_barrier().await?;
-        // It says nothing of what was asked.
-        self.end_keys_of(id).await.map_err(|_| timed_out())
+        // Report a timeout, because an error from this cleanup does not describe the caller's
+        // request.
+        self.delete_lease_keys(id).await.map_err(|_| timed_out())
     }
 
-    /// Sees to it that a lease may have keys in a group; answers the number of its grant. `None`: there is no such lease.
+    /// Allows a lease to have keys in `replica`'s group, and returns its grant number. Returns
+    /// `None` if the lease does not exist.
     async fn attach(&self, replica: &Replica<E>, id: i64) -> Result<Option<u64>, Status> {
         self.first().read_barrier().await?;
         let group = replica.group;
-        let known = {
-            let applying = self.first().machine.applying();
-            let store = &applying.store;
+        let found = {
+            let state = self.first().machine.state();
+            let store = &state.store;
             store.leases().get(&id).map(|lease| {
                 (
                     lease.ttl,
@@ -210,7 +225,7 @@ impl<E: Env> Shards<E> {
                 )
             })
         };
-        let Some((ttl, grant, is_noted)) = known else {
+        let Some((ttl, grant, is_noted)) = found else {
             return Ok(None);
         };
         let step = |step: Step| LeaseStep {
@@ -223,17 +238,17 @@ impl<E: Env> Shards<E> {
         if !is_noted && !self.lease_step(self.first(), step(Step::Note)).await? {
             return Ok(None);
         }
-        let is_there = replica
+        let is_attached = replica
             .machine
-            .applying()
+            .state()
             .store
             .leases()
             .get(&id)
             .is_some_and(|lease| lease.grant == grant);
-        Ok((is_there || self.lease_step(replica, step(Step::Attach)).await?).then_some(grant))
+        Ok((is_attached || self.lease_step(replica, step(Step::Attach)).await?).then_some(grant))
     }
 
-    /// Takes a step; whether the lease was there to take it.
+    /// Replicates a lease step. Returns false if the lease does not exist.
     pub(super) async fn lease_step(
         &self,
         replica: &Replica<E>,
@@ -241,13 +256,14 @@ impl<E: Env> Shards<E> {
     ) -> Result<bool, Status> {
         match replica.propose(command::Request::LeaseStep(step)).await {
             Ok(_) => Ok(true),
-            Err(status) if is_no_lease(&status) => Ok(false),
+            Err(status) if is_lease_not_found(&status) => Ok(false),
             Err(status) => Err(status),
         }
     }
 
-    /// Ends a lease that is over in group 0 wherever else it may have keys. Whoever does it again does no harm.
-    pub(crate) async fn end(
+    /// Deletes a revoked lease's keys in `groups`, then records that in group 0. This is
+    /// idempotent.
+    pub(crate) async fn end_lease(
         &self,
         id: i64,
         grant: u64,
@@ -275,44 +291,54 @@ impl<E: Env> Shards<E> {
             .map(drop)
     }
 
-    /// The same, of every lease of this id that is over.
-    pub(crate) async fn end_keys_of(&self, lease: i64) -> Result<(), Status> {
-        for (id, grant, groups) in self.ending() {
+    /// Calls [`Self::end_lease`] for every revoked grant of this lease id.
+    pub(crate) async fn delete_lease_keys(&self, lease: i64) -> Result<(), Status> {
+        for (id, grant, groups) in self.ending_leases() {
             if id == lease {
-                self.end(id, grant, groups).await?;
+                self.end_lease(id, grant, groups).await?;
             }
         }
         Ok(())
     }
 
-    /// What is over in group 0, and may have keys elsewhere still.
-    pub(crate) fn ending(&self) -> Vec<(i64, u64, BTreeSet<u64>)> {
-        let applying = self.first().machine.applying();
-        applying
+    /// Returns the revoked leases that may still have keys in other groups, as (id, grant number,
+    /// groups).
+    pub(crate) fn ending_leases(&self) -> Vec<(i64, u64, BTreeSet<u64>)> {
+        let state = self.first().machine.state();
+        state
             .store
             .ending()
             .map(|(id, grant, groups)| (id, grant, groups.clone()))
             .collect()
     }
 
-    /// The keys of a lease, in order.
-    pub(crate) async fn keys_of(&self, id: i64, grant: u64) -> Result<Vec<bytes::Bytes>, Status> {
-        let until = E::now() + self.first().patience;
+    /// Returns the keys of a lease from all groups, in key order.
+    pub(crate) async fn lease_keys(
+        &self,
+        id: i64,
+        grant: u64,
+    ) -> Result<Vec<bytes::Bytes>, Status> {
+        let until = E::now() + self.first().request_timeout;
         loop {
-            if let Some(keys) = self.keys_now(id, grant).await? {
+            if let Some(keys) = self.try_lease_keys(id, grant).await? {
                 return Ok(keys);
             }
             if E::now() >= until {
                 return Err(timed_out());
             }
-            E::sleep(LOOK_AGAIN).await;
+            E::sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// The same, by looking into one group after the other. `None`: a slot that left one of them was not yet where it goes.
-    async fn keys_now(&self, id: i64, grant: u64) -> Result<Option<Vec<bytes::Bytes>>, Status> {
-        let noted: Vec<u64> = self.first().machine.applying().store.noted(grant).collect();
-        // Of a slot that moves, two groups have the keys for a while: the newer epoch counts.
+    /// Collects a lease's keys from one group after another. Returns `None` if a concurrent slot
+    /// move may have hidden some.
+    async fn try_lease_keys(
+        &self,
+        id: i64,
+        grant: u64,
+    ) -> Result<Option<Vec<bytes::Bytes>>, Status> {
+        let noted: Vec<u64> = self.first().machine.state().store.noted(grant).collect();
+        // Two groups briefly have the keys of a moving slot. Use those with the newer epoch.
         let mut found: BTreeMap<bytes::Bytes, (u64, bool)> = BTreeMap::new();
         let mut newest: BTreeMap<Slot, (u64, bool)> = BTreeMap::new();
         for replica in self
@@ -323,49 +349,51 @@ impl<E: Env> Shards<E> {
             if replica.group != 0 {
                 replica.read_barrier().await?;
             }
-            let applying = replica.machine.applying();
-            let store = &applying.store;
+            let state = replica.machine.state();
+            let store = &state.store;
             for slot in (0..SLOTS).map(Slot).filter(|_| replica.group != 0) {
-                let known = newest.entry(slot).or_default();
-                *known = store.holding(slot).max(*known);
+                let latest = newest.entry(slot).or_default();
+                *latest = store.holding(slot).max(*latest);
             }
             let lease = store.leases().get(&id).filter(|lease| lease.grant == grant);
             for key in lease.into_iter().flat_map(|lease| &lease.keys) {
-                let known = found.entry(key.clone()).or_default();
-                *known = store.holding(slot_of(key)).max(*known);
+                let latest = found.entry(key.clone()).or_default();
+                *latest = store.holding(slot_of(key)).max(*latest);
             }
         }
-        // What left, and is not served elsewhere yet, was still where it was. What is served elsewhere was looked for there too early; where
-        // the lease may have no keys, it had none.
-        if newest.values().any(|(_, here)| !here) {
+        // Some slot has left a group and was not seen in another. The source's keys are valid if
+        // the move is still incomplete, or if the lease has no keys in the target. Otherwise the
+        // target was read too early.
+        if newest.values().any(|(_, is_served)| !is_served) {
             self.first().read_barrier().await?;
-            let applying = self.first().machine.applying();
+            let state = self.first().machine.state();
             let missed = |slot: &Slot, epoch: u64| {
-                let owner = applying.store.owner(*slot).filter(|(_, now)| *now >= epoch);
-                owner.is_some_and(|(group, _)| {
-                    applying.store.noted(grant).any(|noted| noted == group)
-                })
+                let owner = state.store.owner(*slot).filter(|(_, now)| *now >= epoch);
+                owner.is_some_and(|(group, _)| state.store.noted(grant).any(|noted| noted == group))
             };
             if newest
                 .iter()
-                .any(|(slot, (epoch, here))| !here && missed(slot, *epoch))
+                .any(|(slot, (epoch, is_served))| !is_served && missed(slot, *epoch))
             {
                 return Ok(None);
             }
         }
-        found.retain(|key, held| {
+        found.retain(|key, slot_state| {
             newest
                 .get(&slot_of(key))
-                .is_none_or(|newest| newest == held)
+                .is_none_or(|newest| newest == slot_state)
         });
         Ok(Some(found.into_keys().collect()))
     }
 
-    /// Opens a session: in group 0, which numbers it, then in the others, each of which keeps its own answers.
-    pub(crate) async fn open_session(&self, most: u64) -> Result<u64, Status> {
+    /// Opens a session in group 0, which assigns its id, and then in each data group, which caches
+    /// its own responses.
+    pub(crate) async fn open_session(&self, max_sessions: u64) -> Result<u64, Status> {
         let session = match self
             .first()
-            .propose(command::Request::SessionOpen(SessionOpen { most }))
+            .propose(command::Request::SessionOpen(SessionOpen {
+                most: max_sessions,
+            }))
             .await?
         {
             (AppliedResponse::SessionOpen(session), _) => session,
@@ -373,7 +401,10 @@ impl<E: Env> Shards<E> {
         };
         for replica in &self.groups[1..] {
             replica
-                .propose(command::Request::SessionJoin(SessionJoin { session, most }))
+                .propose(command::Request::SessionJoin(SessionJoin {
+                    session,
+                    most: max_sessions,
+                }))
                 .await?;
         }
         Ok(session)

@@ -1,11 +1,11 @@
-//! The log's writer: records into the current segment, group commit, rotation, recovery.
+//! The log writer: appends, group commit, segment rotation and recovery.
 
 use super::{
     Record, WalError,
-    record::Check,
-    sector::{file_for, place, room, wrap},
+    record::Validation,
+    sector::{add_guards, file_len_for, file_offset, stream_capacity},
     segment::{file_name, scan, sequence_of},
-    space::{DIR, LOOK_AGAIN, Space},
+    space::{DIR, SPACE_RETRY_INTERVAL, SegmentAllocator},
     sync_dir,
 };
 use crate::pb::{internal::SegmentHead, raft as pb};
@@ -21,10 +21,10 @@ use std::{
 };
 use tokio::sync::{mpsc, oneshot};
 
-/// What a segment's head takes, at the most.
-const HEAD_MAX: u64 = 256;
+/// The maximum encoded size of a segment's head record.
+const HEAD_BYTES_MAX: u64 = 256;
 
-/// What an earlier incarnation left.
+/// The state recovered by replaying the log at startup.
 #[derive(Debug, Default)]
 pub(crate) struct Recovered {
     pub(crate) vote: Option<pb::VoteState>,
@@ -57,76 +57,79 @@ impl Recovered {
     }
 }
 
-/// What to do once a write is durable.
-pub(crate) enum Done {
-    /// Call this, with the sync's result.
+/// An action to run once earlier writes are durable.
+pub(crate) enum OnFlushed {
+    /// Calls the function with the result of the sync.
     Call(Box<dyn FnOnce(io::Result<()>) + Send>),
-    /// Tell a waiter.
-    Tell(oneshot::Sender<io::Result<()>>),
-    /// Delete segments that are obsolete now.
+    /// Sends the result of the sync to a waiting task.
+    Notify(oneshot::Sender<io::Result<()>>),
+    /// Deletes the obsolete segments with these sequence numbers.
     Delete(Vec<u64>),
 }
 
 struct Flush<F> {
     file: Arc<F>,
-    /// The segment's length that this sync will make durable, and where that is kept.
+    /// The segment length that this sync makes durable. It is stored in `durable` afterwards.
     upto: u64,
     durable: Arc<AtomicU64>,
-    done: Done,
+    on_flushed: OnFlushed,
 }
 
-/// A new segment, whose head is written: it gets its name once everything before it is durable, and its head.
-struct Begin<F> {
-    before: Option<Arc<F>>,
+/// A segment whose head is written. It gets its final name once the previous segment and the head
+/// are durable.
+struct NewSegment<F> {
+    previous: Option<Arc<F>>,
     file: Arc<F>,
     sequence: u64,
 }
 
-/// What the flusher is asked, in the order in which it is to be done.
-enum Request<F> {
+/// A request to the flusher task, which handles requests in order.
+enum FlusherRequest<F> {
     Flush(Flush<F>),
-    Begin(Begin<F>),
+    Activate(NewSegment<F>),
 }
 
 struct Segment {
     sequence: u64,
-    /// The highest index ever put into it.
+    /// The highest log index ever written to this segment.
     last_index: Option<u64>,
 }
 
-/// The write-ahead log of one node. Its one owner writes; a task of its own syncs.
+/// The write-ahead log of one Raft group. Its owner writes, and a separate flusher task syncs.
 pub(crate) struct Wal<E: Env> {
     disk: E::Disk,
     file: Arc<<E::Disk as Disk>::File>,
     segments: VecDeque<Segment>,
-    /// How many bytes of records the current segment has, and how many it can have.
+    /// The bytes of records in the current segment, at most `capacity`.
     len: u64,
     capacity: u64,
-    /// How much of the current segment is known to be durable.
+    /// The number of bytes of the current segment that are known to be durable.
     durable: Arc<AtomicU64>,
-    flusher: mpsc::UnboundedSender<Request<<E::Disk as Disk>::File>>,
-    /// What a new segment's head must hold.
+    flusher: mpsc::UnboundedSender<FlusherRequest<<E::Disk as Disk>::File>>,
+    /// The latest vote. It is copied into each new segment's head, as are `committed` and `purged`.
     vote: Option<pb::VoteState>,
     committed: Option<pb::LogId>,
     purged: Option<pb::LogId>,
-    space: Arc<Space<<E::Disk as Disk>::File>>,
+    space: Arc<SegmentAllocator<<E::Disk as Disk>::File>>,
 }
 
 impl<E: Env> Wal<E> {
-    /// Opens the log, or makes one, in files of this many bytes. Leaves a torn tail out; refuses corruption.
+    /// Opens or creates the log, with segment files of `segment_bytes` each.
+    ///
+    /// Discards a torn tail, and fails if the log is corrupt.
     pub(crate) async fn open(
         disk: E::Disk,
         segment_bytes: u64,
     ) -> Result<(Wal<E>, Recovered), WalError> {
         disk.create_dir(DIR).await?;
-        // Nothing in these was ever acknowledged; the room that they take may be needed.
-        for left in disk
+        // Temporary files hold nothing that was acknowledged, and their space may be needed.
+        for leftover in disk
             .list(DIR)
             .await?
             .iter()
             .filter(|name| sequence_of(name).is_none())
         {
-            disk.remove(&format!("{DIR}/{left}")).await?;
+            disk.remove(&format!("{DIR}/{leftover}")).await?;
         }
         let mut sequences: Vec<u64> = disk
             .list(DIR)
@@ -161,9 +164,9 @@ impl<E: Env> Wal<E> {
                 &bytes,
                 is_last,
                 if E::bug(Bug::WalAcceptsTornTail) {
-                    Check::Nothing
+                    Validation::Skip
                 } else {
-                    Check::Sum
+                    Validation::Checksum
                 },
             )?;
             if let Some(Record::Head(head)) = scanned
@@ -179,7 +182,7 @@ impl<E: Env> Wal<E> {
             }
             end = scanned.end as u64;
             if is_last {
-                rewrite::<E>(&disk, sequence, &bytes, end).await?;
+                rewrite_last_segment::<E>(&disk, sequence, &bytes, end).await?;
             }
             let last_index = scanned
                 .records
@@ -200,11 +203,11 @@ impl<E: Env> Wal<E> {
                 recovered.replay(record);
             }
         }
-        // The process before may have died with renames only in the cache.
+        // The previous process may have crashed before syncing its renames.
         sync_dir::<E>(&disk, DIR).await?;
         let (flusher, requests) = mpsc::unbounded_channel();
-        let space = Arc::new(Space::new(segment_bytes));
-        // A log is never written on where an earlier incarnation left off: a new segment begins.
+        let space = Arc::new(SegmentAllocator::new(segment_bytes));
+        // Never append to a segment of an earlier process. Always begin a new one.
         let next = sequences.last().map_or(1, |last| last + 1);
         let file = Arc::new(space.take::<E>(&disk, next, segment_bytes).await?);
         let mut wal = Wal::<E> {
@@ -221,26 +224,28 @@ impl<E: Env> Wal<E> {
             space: space.clone(),
         };
         wal.begin_segment(next, segment_bytes).await?;
-        begin::<E>(
+        activate_segment::<E>(
             &disk,
             &space,
-            &Begin {
-                before: None,
+            &NewSegment {
+                previous: None,
                 file: wal.file.clone(),
                 sequence: next,
             },
         )
         .await?;
-        drop(E::spawn(flush_all::<E>(
+        drop(E::spawn(run_flusher::<E>(
             disk.clone(),
             space.clone(),
             requests,
         )));
-        drop(E::spawn(async move { space.keep_ready::<E>(disk).await }));
+        drop(E::spawn(
+            async move { space.maintain_spare::<E>(disk).await },
+        ));
         Ok((wal, recovered))
     }
 
-    /// Whether there is no log at all.
+    /// Returns whether the disk has no log segments.
     pub(crate) async fn is_new(disk: &E::Disk) -> io::Result<bool> {
         disk.create_dir(DIR).await?;
         Ok(disk
@@ -250,19 +255,19 @@ impl<E: Env> Wal<E> {
             .all(|name| sequence_of(name).is_none()))
     }
 
-    /// How much room is left.
-    pub(crate) fn space(&self) -> Arc<Space<<E::Disk as Disk>::File>> {
+    /// Returns the allocator, which tracks the remaining disk space.
+    pub(crate) fn space(&self) -> Arc<SegmentAllocator<<E::Disk as Disk>::File>> {
         self.space.clone()
     }
 
-    /// Writes the head of a fresh, empty segment. It has no name yet.
+    /// Writes the head of a new, empty segment that does not have its final name yet.
     async fn begin_segment(&mut self, sequence: u64, bytes: u64) -> io::Result<()> {
         self.segments.push_back(Segment {
             sequence,
             last_index: None,
         });
         let before = std::mem::take(&mut self.len);
-        self.capacity = room(bytes);
+        self.capacity = stream_capacity(bytes);
         self.durable = Arc::default();
         let (vote, committed, purged) = (self.vote, self.committed, self.purged);
         let head = SegmentHead {
@@ -277,52 +282,56 @@ impl<E: Env> Wal<E> {
         self.write(&[Record::Head(head)]).await
     }
 
-    /// Begins a new segment, which can hold this much. Nobody waits for a sync: the flusher sees to the order.
+    /// Begins a new segment with space for `at_least` bytes of records. Does not wait for a sync,
+    /// because the flusher keeps the order.
     async fn rotate(&mut self, at_least: u64) -> io::Result<()> {
         let next = self.segments.back().map_or(1, |s| s.sequence + 1);
-        let bytes = self.space.segment_bytes.max(file_for(at_least + HEAD_MAX));
-        // More came in at once than is reserved: there is nothing to do but to wait, as on a disk that is slow.
+        let bytes = self
+            .space
+            .segment_bytes
+            .max(file_len_for(at_least + HEAD_BYTES_MAX));
+        // More was written than was reserved. Wait for space, as if the disk were slow.
         let file = loop {
             match self.space.take::<E>(&self.disk, next, bytes).await {
                 Err(e)
                     if e.kind() == io::ErrorKind::StorageFull && !E::bug(Bug::FullDiskIsFatal) =>
                 {
-                    E::sleep(LOOK_AGAIN).await
+                    E::sleep(SPACE_RETRY_INTERVAL).await
                 }
                 other => break other?,
             }
         };
         let before = std::mem::replace(&mut self.file, Arc::new(file));
         self.begin_segment(next, bytes).await?;
-        let begin = Begin {
-            before: Some(before),
+        let begin = NewSegment {
+            previous: Some(before),
             file: self.file.clone(),
             sequence: next,
         };
         self.flusher
-            .send(Request::Begin(begin))
+            .send(FlusherRequest::Activate(begin))
             .map_err(|_| io::Error::other("the log's flusher is gone"))
     }
 
-    /// Puts records into the log; a new segment begins when the current one is full. They are visible to nobody
-    /// but a reader of the file, and durable only after a flush.
+    /// Appends records, and rotates to a new segment when the current one is full. The records are
+    /// durable only after a flush.
     pub(crate) async fn write(&mut self, records: &[Record]) -> io::Result<()> {
         let (mut from, mut bytes) = (self.len, Vec::new());
         for record in records {
-            let place = |wal: &Self| {
+            let position = |wal: &Self| {
                 (
                     wal.segments.back().map_or(0, |s| s.sequence),
                     wal.durable.load(Ordering::Relaxed),
                 )
             };
-            let (sequence, durable) = place(self);
+            let (sequence, durable) = position(self);
             let mut encoded = record.encode(sequence, self.len, durable);
             if self.len + encoded.len() as u64 > self.capacity {
-                self.put(from, std::mem::take(&mut bytes)).await?;
-                // Its own future is boxed: beginning a segment writes its head.
+                self.write_at(from, std::mem::take(&mut bytes)).await?;
+                // Boxed because it is recursive: rotating writes the new segment's head.
                 Box::pin(self.rotate(encoded.len() as u64)).await?;
                 from = self.len;
-                let (sequence, durable) = place(self);
+                let (sequence, durable) = position(self);
                 encoded = record.encode(sequence, self.len, durable);
             }
             match record {
@@ -333,7 +342,7 @@ impl<E: Env> Wal<E> {
                     let segment = self
                         .segments
                         .back_mut()
-                        .expect("a log has a current segment");
+                        .expect("the log always has a current segment");
                     segment.last_index = segment.last_index.max(Some(entry.index));
                 }
                 Record::Head(_) | Record::Truncate { .. } => {}
@@ -345,50 +354,52 @@ impl<E: Env> Wal<E> {
                 bytes.extend_from_slice(&encoded)
             }
         }
-        self.put(from, bytes).await?;
-        self.space.is_left(file_for(self.capacity - self.len));
+        self.write_at(from, bytes).await?;
+        self.space
+            .set_remaining(file_len_for(self.capacity - self.len));
         Ok(())
     }
 
-    async fn put(&self, from: u64, bytes: Vec<u8>) -> io::Result<()> {
+    async fn write_at(&self, from: u64, bytes: Vec<u8>) -> io::Result<()> {
         let sequence = self.segments.back().map_or(0, |s| s.sequence);
         if bytes.is_empty() {
             Ok(())
         } else {
             self.file
-                .write_at(place(from), wrap(sequence, from, &bytes))
+                .write_at(file_offset(from), add_guards(sequence, from, &bytes))
                 .await
         }
     }
 
-    /// Has `done` done once everything written so far is durable.
-    pub(crate) fn flush(&self, done: Done) {
+    /// Schedules `on_flushed` to run once everything written so far is durable.
+    pub(crate) fn flush(&self, on_flushed: OnFlushed) {
         let flush = Flush {
             file: self.file.clone(),
             upto: self.len,
             durable: self.durable.clone(),
-            done,
+            on_flushed,
         };
-        if let Err(mpsc::error::SendError(Request::Flush(flush))) =
-            self.flusher.send(Request::Flush(flush))
+        if let Err(mpsc::error::SendError(FlusherRequest::Flush(flush))) =
+            self.flusher.send(FlusherRequest::Flush(flush))
         {
             finish(
-                flush.done,
+                flush.on_flushed,
                 Err(io::Error::other("the log's flusher is gone")),
             );
         }
     }
 
     /// Waits until everything written so far is durable.
-    pub(crate) async fn synced(&self) -> io::Result<()> {
-        let (tell, told) = oneshot::channel();
-        self.flush(Done::Tell(tell));
-        told.await
+    pub(crate) async fn sync(&self) -> io::Result<()> {
+        let (sender, receiver) = oneshot::channel();
+        self.flush(OnFlushed::Notify(sender));
+        receiver
+            .await
             .unwrap_or_else(|_| Err(io::Error::other("the log's flusher is gone")))
     }
 
-    /// Takes the segments that hold nothing after `index` off the books; they can be deleted once
-    /// everything written so far is durable.
+    /// Stops tracking the old segments that have no entry after `index`, and returns their sequence
+    /// numbers. They can be deleted once everything written so far is durable.
     pub(crate) fn take_obsolete(&mut self, index: u64) -> Vec<u64> {
         let mut obsolete = Vec::new();
         while self.segments.len() > 1
@@ -400,15 +411,22 @@ impl<E: Env> Wal<E> {
     }
 }
 
-/// The last segment once more, without its torn tail, in a file of its own that takes its place. After a sync that
-/// failed the kernel holds pages for written that are not: only what is written anew is known to be durable.
-async fn rewrite<E: Env>(disk: &E::Disk, sequence: u64, file: &[u8], end: u64) -> io::Result<()> {
+/// Replaces the last segment with a fresh copy that omits its torn tail.
+///
+/// After a failed sync, the kernel may mark unwritten pages as clean, so only rewritten data is
+/// known to be durable.
+async fn rewrite_last_segment<E: Env>(
+    disk: &E::Disk,
+    sequence: u64,
+    file: &[u8],
+    end: u64,
+) -> io::Result<()> {
     let temporary = format!("{DIR}/rewritten");
     let rewritten = disk.open(&temporary, OpenMode::OrCreate).await?;
     rewritten.truncate(0).await?;
     rewritten.allocate(file.len() as u64).await?;
     rewritten
-        .write_at(0, file[..place(end) as usize].to_vec())
+        .write_at(0, file[..file_offset(end) as usize].to_vec())
         .await?;
     rewritten.sync_data().await?;
     disk.rename(&temporary, &path(sequence)).await?;
@@ -425,12 +443,12 @@ fn path(sequence: u64) -> String {
     format!("{DIR}/{}", file_name(sequence))
 }
 
-fn finish(done: Done, result: io::Result<()>) {
-    match done {
-        Done::Call(call) => call(result),
-        // A waiter that is gone does not want to know.
-        Done::Tell(tell) => drop(tell.send(result)),
-        Done::Delete(_) => {}
+fn finish(on_flushed: OnFlushed, result: io::Result<()>) {
+    match on_flushed {
+        OnFlushed::Call(call) => call(result),
+        // The waiter may have been cancelled.
+        OnFlushed::Notify(sender) => drop(sender.send(result)),
+        OnFlushed::Delete(_) => {}
     }
 }
 
@@ -440,29 +458,29 @@ async fn sync<E: Env>(file: &<E::Disk as Disk>::File) -> io::Result<()> {
     E::failpoint(Failpoint::AfterLogSync).await
 }
 
-/// Makes durable what is before a new segment, then its head, then its name.
-async fn begin<E: Env>(
+/// Syncs the previous segment, then the new segment's head, then gives the new one its final name.
+async fn activate_segment<E: Env>(
     disk: &E::Disk,
-    space: &Space<<E::Disk as Disk>::File>,
-    segment: &Begin<<E::Disk as Disk>::File>,
+    space: &SegmentAllocator<<E::Disk as Disk>::File>,
+    segment: &NewSegment<<E::Disk as Disk>::File>,
 ) -> io::Result<()> {
-    if let Some(before) = &segment.before {
+    if let Some(before) = &segment.previous {
         before.sync_data().await?;
     }
     segment.file.sync_data().await?;
     E::failpoint(Failpoint::DuringLogRotation).await?;
     space
-        .name::<E>(disk, segment.sequence, &path(segment.sequence))
+        .publish::<E>(disk, segment.sequence, &path(segment.sequence))
         .await
 }
 
-/// The flusher: one sync for everything that waits, then everyone is told, in order.
-async fn flush_all<E: Env>(
+/// Runs the flusher task, which syncs once for all queued requests and completes them in order.
+async fn run_flusher<E: Env>(
     disk: E::Disk,
-    space: Arc<Space<<E::Disk as Disk>::File>>,
-    mut requests: mpsc::UnboundedReceiver<Request<<E::Disk as Disk>::File>>,
+    space: Arc<SegmentAllocator<<E::Disk as Disk>::File>>,
+    mut requests: mpsc::UnboundedReceiver<FlusherRequest<<E::Disk as Disk>::File>>,
 ) {
-    // A failed sync may have marked the pages clean: no later one proves anything about them.
+    // A failed sync may have marked the pages clean, so all later syncs must fail too.
     let mut failed: Option<(io::ErrorKind, String)> = None;
     let (mut next, mut batch, mut obsolete) = (None, Vec::new(), VecDeque::new());
     loop {
@@ -474,10 +492,10 @@ async fn flush_all<E: Env>(
             },
         };
         let first = match request {
-            Request::Flush(flush) => flush,
-            Request::Begin(segment) => {
+            FlusherRequest::Flush(flush) => flush,
+            FlusherRequest::Activate(segment) => {
                 if failed.is_none()
-                    && let Err(e) = begin::<E>(&disk, &space, &segment).await
+                    && let Err(e) = activate_segment::<E>(&disk, &space, &segment).await
                 {
                     failed = Some((e.kind(), e.to_string()));
                 }
@@ -485,11 +503,11 @@ async fn flush_all<E: Env>(
             }
         };
         batch.push(first);
-        // What is behind the beginning of another segment is in another file.
+        // End the batch at a rotation, because later requests refer to another file.
         while let Ok(more) = requests.try_recv() {
             match more {
-                Request::Flush(flush) => batch.push(flush),
-                Request::Begin(_) => {
+                FlusherRequest::Flush(flush) => batch.push(flush),
+                FlusherRequest::Activate(_) => {
                     next = Some(more);
                     break;
                 }
@@ -508,10 +526,11 @@ async fn flush_all<E: Env>(
             Err(e) => _ = failed.get_or_insert((e.kind(), e.to_string())),
         }
         for flush in batch.drain(..) {
-            match (flush.done, &synced) {
-                (Done::Delete(sequences), Ok(())) => {
+            match (flush.on_flushed, &synced) {
+                (OnFlushed::Delete(sequences), Ok(())) => {
                     obsolete.extend(sequences);
-                    // A segment that stays is read again, and does no harm, if all later ones stay too.
+                    // Delete in order. Replaying a leftover segment is harmless if all later ones
+                    // remain too.
                     while let Some(sequence) = obsolete.front() {
                         if disk.remove(&path(*sequence)).await.is_err() {
                             break;
@@ -520,8 +539,10 @@ async fn flush_all<E: Env>(
                     }
                     let _ = sync_dir::<E>(&disk, DIR).await;
                 }
-                (done, Ok(())) => finish(done, Ok(())),
-                (done, Err(e)) => finish(done, Err(io::Error::new(e.kind(), e.to_string()))),
+                (on_flushed, Ok(())) => finish(on_flushed, Ok(())),
+                (on_flushed, Err(e)) => {
+                    finish(on_flushed, Err(io::Error::new(e.kind(), e.to_string())))
+                }
             }
         }
     }

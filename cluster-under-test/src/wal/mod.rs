@@ -7,11 +7,13 @@
 //!   write ─► page cache ─► flusher: one sync_data for all that waits (group commit) ─► callbacks
 //! ```
 //!
-//! A segment's file has its whole length, reserved, before it has its name; so writing to it takes no more space,
-//! and one that is shorter is damaged. A power loss may keep, lose or tear any sector that was not synced, in any
-//! order. What that leaves is told from damage by what cannot be its work ([`segment`]): each record carries how far
-//! its segment was known to be durable when it was written, where it is, and an end mark; each sector carries where
-//! it belongs. Damage is refused with its place; what is torn was never acknowledged, and is left out.
+//! A segment file is allocated at its full length before it gets its final name. So writing to it
+//! needs no more space, and a shorter file is corrupt.
+//!
+//! A power loss may keep, lose or tear any unsynced sector, in any order. To distinguish that from
+//! corruption ([`segment`]), each record stores its offset, an end mark, and how much of its
+//! segment was durable when it was written. Each sector stores where it belongs. Recovery discards
+//! torn records, which were never acknowledged, and reports corruption with its file and offset.
 
 mod log;
 mod record;
@@ -19,30 +21,31 @@ mod sector;
 mod segment;
 mod space;
 
-pub(crate) use log::{Done, Wal};
+pub(crate) use log::{OnFlushed, Wal};
 pub(crate) use record::Record;
-pub(crate) use space::Space;
+pub(crate) use space::SegmentAllocator;
 
 use crate::Bug;
 use squall_env::{Disk, Env};
 use std::io;
 
-/// Why a log cannot be opened.
+/// The reason that a log cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum WalError {
-    /// The disk said no.
+    /// A disk operation failed.
     #[error("the log cannot be read: {0}")]
     Io(#[from] io::Error),
-    /// Something is broken that was written whole.
+    /// The log is damaged in a way that a power loss cannot explain.
     #[error(
-        "the log is corrupt: {file} at byte {offset}: {what}; this node must not go on with it: restore the file, or replace the node"
+        "the log is corrupt: {file} at byte {offset}: {what}; this node must not go on with it: \
+         restore the file, or replace the node"
     )]
     Corrupt {
-        /// Which file.
+        /// The path of the segment file.
         file: String,
-        /// Where in it.
+        /// The byte offset in the segment's record stream.
         offset: u64,
-        /// What is wrong there.
+        /// A description of the damage.
         what: String,
     },
 }

@@ -1,60 +1,65 @@
-//! One record: `length u32 | crc32c u32 | offset u64 | durable u64 | kind u8 | payload | end u32`, little-endian.
+//! The encoding of one log record, in little-endian order.
 //!
-//! `length` counts what is between the checksum and the end mark. The checksum covers that, and the segment's
-//! number, so that a stale record is not taken for a good one; the offset tells one that is in the wrong place.
-//! The end mark has no byte that is zero: a record that shows it was written to its end.
+//! ```text
+//!   length u32 | crc32c u32 | offset u64 | durable u64 | kind u8 | payload | end u32
+//! ```
+//!
+//! `length` counts the bytes between the checksum and the end mark. The checksum covers those bytes
+//! and the segment's sequence number, which exposes stale records. `offset` exposes misplaced
+//! records. The end mark has no zero byte, so its presence shows that the record was written to its
+//! end.
 
 use crate::pb::{internal::SegmentHead, raft as pb};
 use bytes::Bytes;
 use prost::Message;
 
-/// What a record says.
+/// A record in the write-ahead log.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Record {
-    /// A segment begins.
+    /// The first record of a segment.
     Head(SegmentHead),
-    /// The hard state.
+    /// Raft's hard state: the current term and vote.
     Vote(pb::VoteState),
     /// A log entry.
     Entry(pb::Entry),
-    /// Everything after this index goes; `None`: everything.
+    /// Removes all entries after this index, or all entries if `None`.
     Truncate { after: Option<u64> },
-    /// Everything up to here went; a snapshot covers it.
+    /// Removes all entries up to this one, because a snapshot covers them.
     Purge(pb::LogId),
-    /// Everything up to here is committed.
+    /// Marks all entries up to this one as committed.
     Committed(pb::LogId),
 }
 
-/// Bytes of a body before the payload: offset, durable, kind.
-const BODY: usize = 8 + 8 + 1;
+/// The length of the fields before the payload: offset, durable and kind.
+const BODY_HEADER_LEN: usize = 8 + 8 + 1;
 
-/// What ends each record.
-pub(super) const END: [u8; 4] = [0xa5, 0x5c, 0xe7, 0x3d];
+/// The bytes that end every record.
+pub(super) const END_MARK: [u8; 4] = [0xa5, 0x5c, 0xe7, 0x3d];
 
-/// No record is longer: a request is at most 1.5 MiB.
+/// The maximum record length in bytes. A request is at most 1.5 MiB.
 const LENGTH_MAX: u32 = 16 << 20;
 
-/// How a record is told from rubble.
+/// The way in which records are validated during recovery.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Check {
-    /// By its checksum.
-    Sum,
-    /// Not at all: whatever decodes is a record. A planted bug.
-    Nothing,
+pub(super) enum Validation {
+    /// Verifies the checksum and the end mark.
+    Checksum,
+    /// Accepts anything that decodes. Used by a planted bug.
+    Skip,
 }
 
 fn checksum(sequence: u64, body: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&sequence.to_le_bytes()), body)
 }
 
-/// A good record, and where it stands.
-pub(super) struct Found {
+/// A valid record and its position in the segment.
+pub(super) struct DecodedRecord {
     pub(super) record: Record,
-    /// Where it says that it is.
+    /// The offset that is stored in the record.
     pub(super) offset: u64,
-    /// How much of its segment was durable when it was written.
+    /// The number of bytes of the segment that were durable when the record was written.
     pub(super) durable: u64,
-    /// Where the next one begins.
+    /// The offset of the next record.
     pub(super) next: usize,
 }
 
@@ -70,20 +75,22 @@ impl Record {
         }
     }
 
-    /// The record as bytes for `offset` of segment `sequence`, of which `durable` bytes are known to be on the disk.
+    /// Encodes the record for `offset` in segment `sequence`, of which `durable` bytes are known to
+    /// be on disk.
     pub(super) fn encode(&self, sequence: u64, offset: u64, durable: u64) -> Vec<u8> {
         let payload = if let Record::Entry(entry) = self {
             entry.encoded_len()
         } else {
             32
         };
-        let mut out = Vec::with_capacity(8 + BODY + payload + END.len());
-        // The sequence stands in for length and sum at first, so one pass gives what `checksum` gives.
+        let mut out = Vec::with_capacity(8 + BODY_HEADER_LEN + payload + END_MARK.len());
+        // Put the sequence number where the length and checksum will go, so that one pass over the
+        // buffer computes the same value as `checksum`.
         out.extend_from_slice(&sequence.to_le_bytes());
         out.extend_from_slice(&offset.to_le_bytes());
         out.extend_from_slice(&durable.to_le_bytes());
         out.push(self.kind());
-        let infallible = "a Vec takes whatever is written";
+        let infallible = "encoding into a Vec cannot fail";
         match self {
             Record::Head(head) => head.encode(&mut out).expect(infallible),
             Record::Vote(vote) => vote.encode(&mut out).expect(infallible),
@@ -96,36 +103,40 @@ impl Record {
         let sum = crc32c::crc32c(&out);
         out[..4].copy_from_slice(&length.to_le_bytes());
         out[4..8].copy_from_slice(&sum.to_le_bytes());
-        out.extend_from_slice(&END);
+        out.extend_from_slice(&END_MARK);
         out
     }
 
-    /// How long the record at `offset` says that it is, with everything, if that can be.
+    /// Returns the total length that the record at `offset` declares, if that length is plausible.
     pub(super) fn claimed_len(stream: &[u8], offset: usize) -> Option<usize> {
         let length = u32::from_le_bytes(stream.get(offset..offset + 4)?.try_into().ok()?);
-        ((length as usize) >= BODY && length <= LENGTH_MAX).then(|| 8 + length as usize + END.len())
+        ((length as usize) >= BODY_HEADER_LEN && length <= LENGTH_MAX)
+            .then(|| 8 + length as usize + END_MARK.len())
     }
 
-    /// The good record whose bytes begin at `offset`, wherever it says that it is.
+    /// Decodes the record at `offset`, if it is valid. Does not check the offset stored in the
+    /// record.
     pub(super) fn decode(
         sequence: u64,
         stream: &[u8],
         offset: usize,
-        check: Check,
-    ) -> Option<Found> {
+        validation: Validation,
+    ) -> Option<DecodedRecord> {
         let all = stream.get(offset..offset + Record::claimed_len(stream, offset)?)?;
         let sum = u32::from_le_bytes(all[4..8].try_into().ok()?);
-        let body = &all[8..all.len() - END.len()];
-        let claims = u64::from_le_bytes(body[..8].try_into().ok()?);
+        let body = &all[8..all.len() - END_MARK.len()];
+        let claimed_offset = u64::from_le_bytes(body[..8].try_into().ok()?);
         let durable = u64::from_le_bytes(body[8..16].try_into().ok()?);
-        // Cheap doubts before the costly one: the search behind a broken record tries every offset.
-        if !(1..=6).contains(&body[16]) || durable > claims {
+        // Do the cheap checks first, because the search after a broken record tries every offset.
+        if !(1..=6).contains(&body[16]) || durable > claimed_offset {
             return None;
         }
-        if check == Check::Sum && (!all.ends_with(&END) || checksum(sequence, body) != sum) {
+        if validation == Validation::Checksum
+            && (!all.ends_with(&END_MARK) || checksum(sequence, body) != sum)
+        {
             return None;
         }
-        let payload = &body[BODY..];
+        let payload = &body[BODY_HEADER_LEN..];
         let record = match body[16] {
             1 => Record::Head(SegmentHead::decode(payload).ok()?),
             2 => Record::Vote(pb::VoteState::decode(payload).ok()?),
@@ -138,9 +149,9 @@ impl Record {
             6 => Record::Committed(pb::LogId::decode(payload).ok()?),
             _ => return None,
         };
-        Some(Found {
+        Some(DecodedRecord {
             record,
-            offset: claims,
+            offset: claimed_offset,
             durable,
             next: offset + all.len(),
         })

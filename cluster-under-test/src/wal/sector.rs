@@ -1,18 +1,19 @@
-//! The log's bytes in sectors, each of which says where it belongs.
+//! Splits the record stream into sectors, each ending in a guard that identifies its position.
 //!
 //! ```text
-//!   sector   508 bytes of the stream of records | guard: 4 bytes of (segment, sector), none of them 0
+//!   sector   508 bytes of the record stream | guard: 4 non-zero bytes, a hash of (segment, sector)
 //! ```
 //!
-//! A guard is written with the last byte of its sector. So a sector whose guard is whole was written whole; one
-//! that a power loss tore has a part of its guard, or none; and one that was written somewhere else has another.
+//! The guard is written together with the sector's last payload byte. A complete guard therefore
+//! means a complete sector. A torn sector has a partial guard or none, and a misdirected write
+//! leaves the wrong guard.
 
-/// What a disk writes whole, unless it loses power.
+/// The sector size in bytes. A disk writes a sector atomically unless it loses power.
 pub(super) const SECTOR: usize = 512;
 
 const GUARD: usize = 4;
 
-/// How many bytes of the stream a sector holds.
+/// The number of stream bytes in a sector.
 const PAYLOAD: usize = SECTOR - GUARD;
 
 fn guard(sequence: u64, sector: u64) -> [u8; GUARD] {
@@ -23,31 +24,33 @@ fn guard(sequence: u64, sector: u64) -> [u8; GUARD] {
     sum.to_le_bytes().map(|byte| byte | 1)
 }
 
-/// Whether nothing was written there. Most of a segment is so: it is compared a sector at a time.
+/// Returns whether all bytes are zero. Compares a sector at a time for speed, because most of a
+/// segment is empty.
 pub(super) fn is_zero(bytes: &[u8]) -> bool {
     bytes
         .chunks(SECTOR)
         .all(|chunk| *chunk == [0; SECTOR][..chunk.len()])
 }
 
-/// Where a place of the stream is in the file.
-pub(super) fn place(at: u64) -> u64 {
+/// Converts an offset in the record stream to an offset in the file.
+pub(super) fn file_offset(at: u64) -> u64 {
     let payload = PAYLOAD as u64;
     at / payload * SECTOR as u64 + at % payload
 }
 
-/// How much of the stream a file of this many bytes holds.
-pub(super) fn room(file: u64) -> u64 {
+/// Returns the number of stream bytes that fit in a file of this length.
+pub(super) fn stream_capacity(file: u64) -> u64 {
     file / SECTOR as u64 * PAYLOAD as u64
 }
 
-/// How long a file must be to hold this much of the stream.
-pub(super) fn file_for(stream: u64) -> u64 {
+/// Returns the file length needed for this many stream bytes.
+pub(super) fn file_len_for(stream: u64) -> u64 {
     stream.div_ceil(PAYLOAD as u64) * SECTOR as u64
 }
 
-/// What is to be written at `place(at)`, to add these bytes to the stream.
-pub(super) fn wrap(sequence: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
+/// Inserts guards into `bytes`, which start at stream offset `at`. The result belongs at
+/// `file_offset(at)`.
+pub(super) fn add_guards(sequence: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
     let mut wrapped = Vec::with_capacity(bytes.len() + (bytes.len() / PAYLOAD + 1) * GUARD);
     let (mut at, mut rest) = (at as usize, bytes);
     while !rest.is_empty() {
@@ -61,21 +64,21 @@ pub(super) fn wrap(sequence: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
     wrapped
 }
 
-/// What a sector's guard says.
+/// The state of a sector, according to its guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Guard {
-    /// Nothing: the sector is empty.
+    /// The sector is all zeros.
     Empty,
-    /// The sector was written to its end, here.
-    Whole,
-    /// It was not written to its end, or torn.
-    Open,
-    /// It belongs somewhere else, or is damaged.
+    /// The sector was written completely, at the right position.
+    Complete,
+    /// The sector is partly filled or torn.
+    Partial,
+    /// The sector belongs elsewhere or is damaged.
     Foreign,
 }
 
-/// A file's stream, and what the guards of its sectors say.
-pub(super) fn unwrap(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
+/// Splits a file into its record stream and the state of each sector.
+pub(super) fn strip_guards(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
     let (mut stream, mut guards) = (
         Vec::with_capacity(file.len()),
         Vec::with_capacity(file.len() / SECTOR),
@@ -90,9 +93,9 @@ pub(super) fn unwrap(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
         let is_prefix = found[..written] == expected[..written]
             && found[written..].iter().all(|byte| *byte == 0);
         guards.push(match is_prefix {
-            true if written == GUARD => Guard::Whole,
+            true if written == GUARD => Guard::Complete,
             true if written == 0 && is_zero(payload) => Guard::Empty,
-            true => Guard::Open,
+            true => Guard::Partial,
             false => Guard::Foreign,
         });
         stream.extend_from_slice(payload);
@@ -100,7 +103,7 @@ pub(super) fn unwrap(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
     (stream, guards)
 }
 
-/// Which sector a place of the stream is in.
+/// Returns the index of the sector that contains this stream offset.
 pub(super) fn sector_of(at: usize) -> usize {
     at / PAYLOAD
 }
@@ -110,36 +113,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_wrapped_piece_by_piece_is_unwrapped_whole() {
+    fn incremental_writes_round_trip() {
         let bytes: Vec<u8> = (0..3_000u32).map(|i| (i % 251) as u8 + 1).collect();
-        let mut file = vec![0; file_for(4_000) as usize];
+        let mut file = vec![0; file_len_for(4_000) as usize];
         let mut at = 0;
         for step in [1, 507, 508, 509, 3, 1_000, 472] {
-            let wrapped = wrap(9, at as u64, &bytes[at..at + step]);
-            let from = place(at as u64) as usize;
+            let wrapped = add_guards(9, at as u64, &bytes[at..at + step]);
+            let from = file_offset(at as u64) as usize;
             file[from..from + wrapped.len()].copy_from_slice(&wrapped);
             at += step;
         }
-        let (stream, guards) = unwrap(9, &file);
+        let (stream, guards) = strip_guards(9, &file);
         assert_eq!(
             (&stream[..3_000], stream.len() as u64),
-            (&bytes[..], room(file.len() as u64))
+            (&bytes[..], stream_capacity(file.len() as u64))
         );
         assert_eq!(
             guards,
             [
-                Guard::Whole,
-                Guard::Whole,
-                Guard::Whole,
-                Guard::Whole,
-                Guard::Whole,
-                Guard::Open,
+                Guard::Complete,
+                Guard::Complete,
+                Guard::Complete,
+                Guard::Complete,
+                Guard::Complete,
+                Guard::Partial,
                 Guard::Empty,
                 Guard::Empty
             ]
         );
         file.copy_within(0..SECTOR, 2 * SECTOR);
-        assert_eq!(unwrap(9, &file).1[2], Guard::Foreign);
-        assert_eq!(unwrap(8, &file).1[0], Guard::Foreign);
+        assert_eq!(strip_guards(9, &file).1[2], Guard::Foreign);
+        assert_eq!(strip_guards(8, &file).1[0], Guard::Foreign);
     }
 }

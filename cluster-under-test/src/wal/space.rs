@@ -1,8 +1,8 @@
-//! Room on the disk: a segment's blocks are reserved before it is used, and the next one's are too.
+//! Preallocates disk space for the current log segment and the next one.
 //!
-//! So nothing that is in the log's way fails for want of space, and when space is short that is known early
-//! enough to turn new writes away at the door ([`Space::admits`]): what Raft itself writes, votes above all, goes
-//! into the rest.
+//! Writes to the log therefore do not fail for lack of space. A full disk is noticed early enough
+//! to reject new proposals ([`SegmentAllocator::admits`]), which leaves the remaining space for
+//! Raft's own writes, especially votes.
 
 use super::sync_dir;
 use squall_env::{Disk, Env, File, OpenMode};
@@ -15,34 +15,34 @@ use tokio::sync::{Mutex, Notify};
 
 pub const DIR: &str = "wal";
 
-/// The pause before space is looked for again.
-pub(super) const LOOK_AGAIN: Duration = Duration::from_millis(200);
+/// The delay before retrying an allocation that failed.
+pub(super) const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A file for the next segment, with its blocks.
-pub(crate) struct Space<F> {
+/// The source of preallocated segment files. It keeps one spare file ready.
+pub(crate) struct SegmentAllocator<F> {
     pub(super) segment_bytes: u64,
     spare: Mutex<Option<F>>,
-    /// Whether there is one.
-    ready: AtomicBool,
-    left: AtomicU64,
+    /// Mirrors `spare.is_some()`, so that it can be read without the lock.
+    has_spare: AtomicBool,
+    remaining: AtomicU64,
     full: AtomicBool,
-    /// The log is gone: nobody needs another file.
+    /// True once the log is dropped and needs no more files.
     closed: AtomicBool,
-    wanted: Notify,
+    spare_wanted: Notify,
     /// Notified whenever a reservation fails.
-    filled: Notify,
+    became_full: Notify,
 }
 
 fn spare_path() -> String {
     format!("{DIR}/spare")
 }
 
-/// What a segment's file is called before it has its name.
-fn taken_path(sequence: u64) -> String {
+/// Returns the temporary path of a segment that does not have its final name yet.
+fn staging_path(sequence: u64) -> String {
     format!("{DIR}/taken-{sequence:016x}")
 }
 
-/// A new file of zeros whose blocks are reserved, durably.
+/// Creates a zero-filled file, allocates its blocks and syncs it.
 async fn reserve<E: Env>(
     disk: &E::Disk,
     path: &str,
@@ -55,40 +55,40 @@ async fn reserve<E: Env>(
     Ok(file)
 }
 
-impl<F: File> Space<F> {
-    pub(super) fn new(segment_bytes: u64) -> Space<F> {
+impl<F: File> SegmentAllocator<F> {
+    pub(super) fn new(segment_bytes: u64) -> SegmentAllocator<F> {
         let (ready, full, closed) = (
             AtomicBool::new(false),
             AtomicBool::new(false),
             AtomicBool::new(false),
         );
-        Space {
+        SegmentAllocator {
             segment_bytes,
             spare: Mutex::new(None),
-            ready,
-            left: AtomicU64::new(0),
+            has_spare: ready,
+            remaining: AtomicU64::new(0),
             full,
             closed,
-            wanted: Notify::new(),
-            filled: Notify::new(),
+            spare_wanted: Notify::new(),
+            became_full: Notify::new(),
         }
     }
 
-    /// Ends [`Space::keep_ready`].
+    /// Stops [`SegmentAllocator::maintain_spare`].
     pub(super) fn close(&self) {
         self.closed.store(true, Ordering::Relaxed);
-        self.wanted.notify_one();
+        self.spare_wanted.notify_one();
     }
 
-    /// Whether a write of this many bytes may still be taken in.
+    /// Returns whether there is enough space to accept a write of this many bytes.
     pub(crate) fn admits(&self, bytes: usize) -> bool {
-        let spare = if self.ready.load(Ordering::Relaxed) {
+        let spare = if self.has_spare.load(Ordering::Relaxed) {
             self.segment_bytes
         } else {
             0
         };
-        let left = self.left.load(Ordering::Relaxed) + spare;
-        !self.full.load(Ordering::Relaxed) || left >= self.segment_bytes / 4 + 2 * bytes as u64
+        let remaining = self.remaining.load(Ordering::Relaxed) + spare;
+        !self.full.load(Ordering::Relaxed) || remaining >= self.segment_bytes / 4 + 2 * bytes as u64
     }
 
     /// Returns whether the next segment cannot be reserved. The current one may still have space.
@@ -96,19 +96,20 @@ impl<F: File> Space<F> {
         self.full.load(Ordering::Relaxed)
     }
 
-    /// Waits until [`Space::is_full`] is true. Only one task may wait at a time.
+    /// Waits until [`SegmentAllocator::is_full`] is true. Only one task may wait at a time.
     pub(crate) async fn until_full(&self) {
         while !self.is_full() {
-            self.filled.notified().await;
+            self.became_full.notified().await;
         }
     }
 
-    /// How much is left in the current segment.
-    pub(super) fn is_left(&self, bytes: u64) {
-        self.left.store(bytes, Ordering::Relaxed);
+    /// Records the number of free bytes in the current segment.
+    pub(super) fn set_remaining(&self, bytes: u64) {
+        self.remaining.store(bytes, Ordering::Relaxed);
     }
 
-    /// A file for a segment of this many bytes, which has no name yet that recovery would look at.
+    /// Returns an allocated file of `bytes` bytes for a new segment, under a temporary name that
+    /// recovery ignores.
     pub(super) async fn take<E: Env>(
         &self,
         disk: &E::Disk,
@@ -121,18 +122,18 @@ impl<F: File> Space<F> {
         let mut spare = self.spare.lock().await;
         let file = match spare.take_if(|_| bytes == self.segment_bytes) {
             Some(file) => {
-                disk.rename(&spare_path(), &taken_path(sequence)).await?;
+                disk.rename(&spare_path(), &staging_path(sequence)).await?;
                 file
             }
-            None => reserve::<E>(disk, &taken_path(sequence), bytes).await?,
+            None => reserve::<E>(disk, &staging_path(sequence), bytes).await?,
         };
-        self.ready.store(spare.is_some(), Ordering::Relaxed);
-        self.wanted.notify_one();
+        self.has_spare.store(spare.is_some(), Ordering::Relaxed);
+        self.spare_wanted.notify_one();
         Ok(file)
     }
 
-    /// Names what was taken for this segment, for good.
-    pub(super) async fn name<E: Env>(
+    /// Durably renames the file from [`SegmentAllocator::take`] to its final `path`.
+    pub(super) async fn publish<E: Env>(
         &self,
         disk: &E::Disk,
         sequence: u64,
@@ -141,17 +142,17 @@ impl<F: File> Space<F> {
     where
         E::Disk: Disk<File = F>,
     {
-        disk.rename(&taken_path(sequence), path).await?;
+        disk.rename(&staging_path(sequence), path).await?;
         sync_dir::<E>(disk, DIR).await
     }
 
-    /// Keeps a file ready, as long as there is room for one.
-    pub(super) async fn keep_ready<E: Env>(&self, disk: E::Disk)
+    /// Allocates a new spare file whenever the last one is taken, and retries on failure.
+    pub(super) async fn maintain_spare<E: Env>(&self, disk: E::Disk)
     where
         E::Disk: Disk<File = F>,
     {
         loop {
-            self.wanted.notified().await;
+            self.spare_wanted.notified().await;
             loop {
                 let mut spare = self.spare.lock().await;
                 if self.closed.load(Ordering::Relaxed) {
@@ -163,18 +164,18 @@ impl<F: File> Space<F> {
                 match reserve::<E>(&disk, &spare_path(), self.segment_bytes).await {
                     Ok(file) => {
                         *spare = Some(file);
-                        self.ready.store(true, Ordering::Relaxed);
+                        self.has_spare.store(true, Ordering::Relaxed);
                         self.full.store(false, Ordering::Relaxed);
                         break;
                     }
-                    // Whatever else is wrong with the disk, whoever writes to it will be told.
+                    // Other disk errors will also reach the writer, which reports them.
                     Err(e) => self
                         .full
                         .store(e.kind() == io::ErrorKind::StorageFull, Ordering::Relaxed),
                 }
                 drop(spare);
-                self.filled.notify_one();
-                E::sleep(LOOK_AGAIN).await;
+                self.became_full.notify_one();
+                E::sleep(SPACE_RETRY_INTERVAL).await;
             }
         }
     }

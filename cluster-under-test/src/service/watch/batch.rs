@@ -1,49 +1,53 @@
-//! How much goes into one answer.
+//! Size limits for watch responses.
 
 use crate::{mvcc::KeyChange, pb::mvccpb::Event, service::replica::REQUEST_BYTES_MAX};
 use bytes::Bytes;
 use prost::Message as _;
 
-/// An answer is closed once it has so many changes, or so many bytes of them.
+/// A batch is full once it has this many changes, or [`BYTES_MAX`] bytes of keys and values.
 const CHANGES_MAX: usize = 1000;
 const BYTES_MAX: usize = 1 << 20;
 
-/// How many changes are looked at while nothing else can be applied.
-const SEEN_MAX: usize = 20_000;
+/// The maximum number of changes to scan while holding the lock that blocks applying entries.
+const SCANNED_MAX: usize = 20_000;
 
-/// Where an answer is cut if its client takes fragments: etcd's limit on a request and its overhead.
+/// The maximum size of a fragment, for clients that accept fragments: etcd's request limit plus
+/// overhead.
 const FRAGMENT_BYTES: usize = REQUEST_BYTES_MAX + (512 << 10);
 
-/// When a batch is full: at the end of a revision, once it has enough, or has looked at enough.
+/// The counters that decide when a batch of events is full. A batch always ends between revisions.
 #[derive(Default)]
 pub(super) struct Batch {
-    seen: usize,
+    scanned: usize,
     changes: usize,
     bytes: usize,
-    pub(super) last: i64,
+    pub(super) last_revision: i64,
 }
 
 impl Batch {
-    /// Whether this change is still looked at.
-    pub(super) fn looks_at(&mut self, change: &KeyChange<'_>) -> bool {
+    /// Returns whether `change` still belongs to this batch, and if so counts it as scanned.
+    pub(super) fn admits(&mut self, change: &KeyChange<'_>) -> bool {
         let revision = change.version.mod_revision;
-        if revision != self.last
-            && (self.changes >= CHANGES_MAX || self.bytes >= BYTES_MAX || self.seen >= SEEN_MAX)
+        if revision != self.last_revision
+            && (self.changes >= CHANGES_MAX
+                || self.bytes >= BYTES_MAX
+                || self.scanned >= SCANNED_MAX)
         {
             return false;
         }
-        self.last = revision;
-        self.seen += 1;
+        self.last_revision = revision;
+        self.scanned += 1;
         true
     }
 
-    pub(super) fn take(&mut self, change: &KeyChange<'_>) {
+    pub(super) fn add(&mut self, change: &KeyChange<'_>) {
         self.changes += 1;
         self.bytes += change.key.len() + change.version.value.as_ref().map_or(0, Bytes::len);
     }
 }
 
-/// Cuts events into pieces that are small enough, or have one event.
+/// Splits events into fragments of at most [`FRAGMENT_BYTES`]. A larger event gets its own
+/// fragment.
 pub(super) fn fragments(events: Vec<Event>) -> Vec<Vec<Event>> {
     let (mut parts, mut bytes) = (vec![Vec::new()], 0);
     for event in events {
@@ -53,7 +57,10 @@ pub(super) fn fragments(events: Vec<Event>) -> Vec<Vec<Event>> {
             bytes = 0;
         }
         bytes += length;
-        parts.last_mut().expect("there is always one").push(event);
+        parts
+            .last_mut()
+            .expect("there is at least one fragment")
+            .push(event);
     }
     parts
 }

@@ -1,9 +1,10 @@
-//! One stream of watches over several Raft groups: each watch is one group's, and is told that group's revisions.
+//! Merges the watch streams of several Raft groups into one client stream.
 //!
-//! Ids are given here, since each group would give the same ones. Asked how far a stream over several groups is, each watch is told by itself:
-//! there is no revision that is right for all.
+//! Each watch belongs to one group and reports that group's revisions. Watch ids are assigned here,
+//! because the groups' ids would collide. No single revision describes several groups, so a
+//! progress request gets a separate response for each watch.
 
-use super::{Answers, Asked, WatchService, requests::refused_range};
+use super::{ResponseStream, RoutedRequest, WatchService, requests::range_error};
 use crate::{
     pb::{
         etcdserverpb::{
@@ -24,111 +25,115 @@ use std::{
 use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 
-/// What one group is asked, and what it tells.
-struct Part {
-    /// `None` once no more is asked.
-    ask: Option<mpsc::UnboundedSender<Asked>>,
-    answers: Answers,
-    /// The watches that it was asked for, and has not answered yet.
-    beginning: VecDeque<i64>,
+/// The watch stream of one group.
+struct GroupStream {
+    /// The sender for requests, or `None` once the client has closed its side.
+    requests: Option<mpsc::UnboundedSender<RoutedRequest>>,
+    responses: ResponseStream,
+    /// The ids of the watches whose creation the group has not confirmed yet, oldest first.
+    creating: VecDeque<i64>,
 }
 
-/// A stream, as its client sees it.
-pub(super) struct Merged<E: Env> {
+/// The client's view of a watch stream in a sharded cluster.
+pub(super) struct MergedStream<E: Env> {
     service: WatchService<E>,
     requests: Option<Streaming<WatchRequest>>,
-    parts: BTreeMap<u64, Part>,
+    streams: BTreeMap<u64, GroupStream>,
     /// The group of each watch.
     watches: BTreeMap<i64, u64>,
     next_id: i64,
-    /// Which group was heard last: the others come first.
-    last: u64,
-    answers: VecDeque<WatchResponse>,
+    /// The group that responded last. For fairness, the others are polled first.
+    last_group: u64,
+    responses: VecDeque<WatchResponse>,
 }
 
-enum Woken {
-    Asked(Result<Option<WatchRequest>, Status>),
-    Told(u64, Option<Result<WatchResponse, Status>>),
+enum Wakeup {
+    Request(Result<Option<WatchRequest>, Status>),
+    Response(u64, Option<Result<WatchResponse, Status>>),
 }
 
-impl<E: Env> Merged<E> {
+impl<E: Env> MergedStream<E> {
     pub(super) fn new(service: WatchService<E>, requests: Streaming<WatchRequest>) -> Self {
-        let (parts, watches, answers) = (BTreeMap::new(), BTreeMap::new(), VecDeque::new());
-        Merged {
+        let (parts, watches, responses) = (BTreeMap::new(), BTreeMap::new(), VecDeque::new());
+        MergedStream {
             service,
             requests: Some(requests),
-            parts,
+            streams: parts,
             watches,
             next_id: 0,
-            last: 0,
-            answers,
+            last_group: 0,
+            responses,
         }
     }
 
     pub(super) async fn next(&mut self) -> Option<Result<WatchResponse, Status>> {
         loop {
-            if let Some(answer) = self.answers.pop_front() {
-                return Some(Ok(answer));
+            if let Some(response) = self.responses.pop_front() {
+                return Some(Ok(response));
             }
             match self.wait().await {
-                Woken::Asked(Ok(Some(request))) => self.asked(request),
-                Woken::Asked(Ok(None)) => {
+                Wakeup::Request(Ok(Some(request))) => self.handle_request(request),
+                Wakeup::Request(Ok(None)) => {
                     self.requests = None;
-                    self.parts.values_mut().for_each(|part| part.ask = None);
+                    self.streams
+                        .values_mut()
+                        .for_each(|part| part.requests = None);
                 }
-                Woken::Asked(Err(status)) => return Some(Err(status)),
-                Woken::Told(group, Some(Ok(answer))) => self.told(group, answer),
-                Woken::Told(_, Some(Err(status))) => return Some(Err(status)),
-                Woken::Told(_, None) => {
+                Wakeup::Request(Err(status)) => return Some(Err(status)),
+                Wakeup::Response(group, Some(Ok(response))) => {
+                    self.handle_response(group, response)
+                }
+                Wakeup::Response(_, Some(Err(status))) => return Some(Err(status)),
+                Wakeup::Response(_, None) => {
                     return Some(Err(Status::unavailable("etcdserver: server stopped")));
                 }
             }
         }
     }
 
-    async fn wait(&mut self) -> Woken {
-        let Merged {
+    async fn wait(&mut self) -> Wakeup {
+        let MergedStream {
             requests,
-            parts,
-            last,
+            streams: parts,
+            last_group: last,
             ..
         } = self;
-        let asked = async {
+        let next_request = async {
             match requests {
                 Some(requests) => requests.message().await,
                 None => std::future::pending().await,
             }
         };
-        let told = poll_fn(|cx| {
-            let mut groups: Vec<(&u64, &mut Part)> = parts.iter_mut().collect();
+        let next_response = poll_fn(|cx| {
+            let mut groups: Vec<(&u64, &mut GroupStream)> = parts.iter_mut().collect();
             let after = groups.partition_point(|(group, _)| **group <= *last);
             groups.rotate_left(after);
             for (group, part) in groups {
-                if let Poll::Ready(answer) = part.answers.poll_next_unpin(cx) {
+                if let Poll::Ready(response) = part.responses.poll_next_unpin(cx) {
                     *last = *group;
-                    return Poll::Ready((*group, answer));
+                    return Poll::Ready((*group, response));
                 }
             }
             Poll::Pending
         });
         tokio::select! {
             biased;
-            asked = asked => Woken::Asked(asked),
-            (group, answer) = told => Woken::Told(group, answer),
+            next_request = next_request => Wakeup::Request(next_request),
+            (group, response) = next_response => Wakeup::Response(group, response),
         }
     }
 
-    fn asked(&mut self, request: WatchRequest) {
+    fn handle_request(&mut self, request: WatchRequest) {
         match request.request_union {
             Some(RequestUnion::CreateRequest(create)) => self.create(create),
             Some(RequestUnion::CancelRequest(cancel)) => {
                 if let Some(group) = self.watches.get(&cancel.watch_id) {
-                    self.ask(*group, RequestUnion::CancelRequest(cancel), None);
+                    self.send(*group, RequestUnion::CancelRequest(cancel), None);
                 }
             }
             Some(RequestUnion::ProgressRequest(progress)) => {
-                self.parts.keys().for_each(|group| {
-                    self.ask(*group, RequestUnion::ProgressRequest(progress), None)
+                self.streams.keys().for_each(|group| {
+                    self.send(*group, RequestUnion::ProgressRequest(progress), None)
                 });
             }
             None => {}
@@ -136,12 +141,12 @@ impl<E: Env> Merged<E> {
     }
 
     fn create(&mut self, mut create: WatchCreateRequest) {
-        // As etcd: an empty key is the lowest one.
+        // As in etcd, an empty key means the lowest key.
         if create.key.is_empty() {
             create.key = Bytes::from_static(b"\0");
         }
-        let refused = |by: &Replica<E>, why: &str| {
-            let (header, cancel_reason) = (by.header_now(), why.to_string());
+        let error = |by: &Replica<E>, reason: &str| {
+            let (header, cancel_reason) = (by.header_now(), reason.to_string());
             WatchResponse {
                 header,
                 watch_id: -1,
@@ -159,17 +164,17 @@ impl<E: Env> Merged<E> {
             Ok(slot) => slot,
             Err(status) => {
                 return self
-                    .answers
-                    .push_back(refused(self.service.shards.first(), status.message()));
+                    .responses
+                    .push_back(error(self.service.shards.first(), status.message()));
             }
         };
         let Route { replica, mark } = self.service.shards.route(slot);
-        // It takes no id.
-        if let Some(why) = refused_range(&create.key, &create.range_end) {
-            return self.answers.push_back(refused(&replica, why));
+        // Reject an invalid range here, so that it does not consume an id.
+        if let Some(reason) = range_error(&create.key, &create.range_end) {
+            return self.responses.push_back(error(&replica, reason));
         }
         if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
-            return self.answers.push_back(refused(
+            return self.responses.push_back(error(
                 &replica,
                 "mvcc: duplicate watch ID provided on the WatchStream",
             ));
@@ -178,32 +183,37 @@ impl<E: Env> Merged<E> {
             while self.watches.contains_key(&self.next_id) {
                 self.next_id += 1;
             }
-            // The first one is 0, which asks its group for an id: that is 0, too.
+            // The first id is 0, which asks the group to assign one. The group also assigns 0
+            // first.
             create.watch_id = self.next_id;
             self.next_id += 1;
         }
         let group = replica.group;
         let service = &self.service;
-        let part = self.parts.entry(group).or_insert_with(|| {
-            let (ask, mut asked) = mpsc::unbounded_channel();
+        let part = self.streams.entry(group).or_insert_with(|| {
+            let (sender, mut receiver) = mpsc::unbounded_channel();
             let requests = futures_util::stream::poll_fn(move |cx| {
-                asked.poll_recv(cx).map(|request| request.map(Ok))
+                receiver.poll_recv(cx).map(|request| request.map(Ok))
             });
-            Part {
-                ask: Some(ask),
-                answers: service.answers(replica, Box::pin(requests)),
-                beginning: VecDeque::new(),
+            GroupStream {
+                requests: Some(sender),
+                responses: service.responses(replica, Box::pin(requests)),
+                creating: VecDeque::new(),
             }
         });
-        part.beginning.push_back(create.watch_id);
+        part.creating.push_back(create.watch_id);
         self.watches.insert(create.watch_id, group);
-        self.ask(group, RequestUnion::CreateRequest(create), mark);
+        self.send(group, RequestUnion::CreateRequest(create), mark);
     }
 
-    fn ask(&self, group: u64, request: RequestUnion, mark: Option<SlotMark>) {
-        if let Some(ask) = self.parts.get(&group).and_then(|part| part.ask.as_ref()) {
-            // Who listens no more has told so.
-            let _ = ask.send(Asked {
+    fn send(&self, group: u64, request: RequestUnion, mark: Option<SlotMark>) {
+        if let Some(sender) = self
+            .streams
+            .get(&group)
+            .and_then(|part| part.requests.as_ref())
+        {
+            // If the group's stream has ended, its response side reports that.
+            let _ = sender.send(RoutedRequest {
                 request: WatchRequest {
                     request_union: Some(request),
                 },
@@ -212,28 +222,28 @@ impl<E: Env> Merged<E> {
         }
     }
 
-    fn told(&mut self, group: u64, answer: WatchResponse) {
-        let asked_for = if answer.created {
-            self.parts
+    fn handle_response(&mut self, group: u64, response: WatchResponse) {
+        let requested_id = if response.created {
+            self.streams
                 .get_mut(&group)
-                .and_then(|part| part.beginning.pop_front())
+                .and_then(|part| part.creating.pop_front())
         } else {
             None
         };
-        if answer.canceled {
+        if response.canceled {
             self.watches.remove(
-                &asked_for
-                    .filter(|_| answer.watch_id < 0)
-                    .unwrap_or(answer.watch_id),
+                &requested_id
+                    .filter(|_| response.watch_id < 0)
+                    .unwrap_or(response.watch_id),
             );
         }
-        if answer.watch_id < 0 && !answer.created && self.parts.len() > 1 {
+        if response.watch_id < 0 && !response.created && self.streams.len() > 1 {
             let of_group = self.watches.iter().filter(|(_, of)| **of == group);
-            return self.answers.extend(of_group.map(|(id, _)| WatchResponse {
+            return self.responses.extend(of_group.map(|(id, _)| WatchResponse {
                 watch_id: *id,
-                ..answer.clone()
+                ..response.clone()
             }));
         }
-        self.answers.push_back(answer);
+        self.responses.push_back(response);
     }
 }

@@ -1,25 +1,25 @@
-//! etcd's watches: what changes in a range of keys, from any revision that is not compacted away.
+//! etcd's Watch service, which streams the changes to a key range from any uncompacted revision.
 //!
 //! ```text
-//!   applied ──► "more was applied" ──► each stream pulls what is new since its own revision
+//!   apply ──► progress notification ──► each stream reads the changes after its own revision
 //! ```
 //!
-//! Nothing is queued for a watch: it remembers up to which revision it was told, and reads on from
-//! there when its client takes more. So a slow client costs a position, not a buffer; when the position
-//! is compacted away, its watches are cancelled with the compaction's revision. One whose keys move to another Raft group is cancelled with
-//! that reason: its client watches again from there on, and what it was not told yet comes then.
+//! Events are not buffered. A stream remembers the last revision that it sent, and reads on when
+//! the client accepts more, so a slow client costs no memory. If that revision is compacted, its
+//! watches are cancelled with the compaction revision. A watch whose keys move to another Raft
+//! group is cancelled too, and the client resumes it without losing events.
 //!
-//! Watches that were told as much as the others of their stream go together, at its `told`; one that
-//! reads history catches up on its own first. Answers are whole revisions, unless a client asks for
-//! fragments. A header's revision says how far the stream has come: everything up to there was told.
+//! As in etcd, a stream's *synced* watches advance together. An *unsynced* watch first catches up
+//! on history alone. Responses contain whole revisions, unless the client accepts fragments. All
+//! events up to the revision in a response's header have been sent.
 
 mod batch;
+mod event_loop;
 mod merged;
-mod one;
 mod requests;
-mod tell;
-mod turns;
-mod watching;
+mod responses;
+mod state;
+mod watcher;
 
 use super::{Shards, replica::Replica, require_leader};
 use crate::pb::{
@@ -27,9 +27,9 @@ use crate::pb::{
     internal::SlotMark,
 };
 use futures_util::{Stream, TryStreamExt as _, stream};
-use merged::Merged;
-use one::Index;
+use merged::MergedStream;
 use squall_env::{Env, timeout};
+use state::StreamState;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     pin::Pin,
@@ -37,21 +37,21 @@ use std::{
     time::Duration,
 };
 use tonic::{Request, Response, Status, Streaming};
-use watching::Watching;
+use watcher::WatchIndex;
 
-/// How often a silent watch that asked for it is told how far it is (as etcd).
-pub(crate) const PROGRESS_EVERY: Duration = Duration::from_secs(600);
+/// The default interval between progress notifications for an idle watch, as in etcd.
+pub(crate) const PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
 
-/// How many requests of one stream are looked at side by side.
-const BEGINNING: usize = 64;
+/// The maximum number of one stream's requests that can wait for a read barrier concurrently.
+const CONCURRENT_REQUESTS_MAX: usize = 64;
 
-/// The Watch service of one node. Clones are the same one.
+/// The Watch service of one node. Clones share the same state.
 pub(crate) struct WatchService<E: Env> {
     pub(crate) shards: Shards<E>,
-    /// How many watches there are.
+    /// The number of open watches on this node.
     pub(crate) open: Arc<AtomicUsize>,
-    /// How often a watch that was told nothing is told how far it is, if its client wishes.
-    pub(crate) progress_every: Duration,
+    /// The interval between progress notifications for idle watches that request them.
+    pub(crate) progress_interval: Duration,
 }
 
 impl<E: Env> Clone for WatchService<E> {
@@ -59,103 +59,114 @@ impl<E: Env> Clone for WatchService<E> {
         WatchService {
             shards: self.shards.clone(),
             open: self.open.clone(),
-            progress_every: self.progress_every,
+            progress_interval: self.progress_interval,
         }
     }
 }
 
-/// What a client asks of its stream.
-struct Asked {
+/// A client's watch request, with its routing information.
+struct RoutedRequest {
     request: WatchRequest,
-    /// The slot of a new watch, in the epoch in which this group is to have it.
+    /// The slot of a new watch, and the epoch in which this group should own it.
     mark: Option<SlotMark>,
 }
 
-impl Asked {
-    /// Whether it is a watch of what comes from now on.
+impl RoutedRequest {
+    /// Returns whether the request creates a watch that starts at the current revision.
     fn begins_now(&self) -> bool {
-        matches!(&self.request.request_union, Some(RequestUnion::CreateRequest(create)) if create.start_revision == 0)
+        matches!(
+            &self.request.request_union,
+            Some(RequestUnion::CreateRequest(create)) if create.start_revision == 0
+        )
     }
 }
 
-/// What a client asks of its stream, and what it is told.
-type Requests = Pin<Box<dyn Stream<Item = Result<Asked, Status>> + Send>>;
-type Answers = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
+/// The requests of one watch stream.
+type RequestStream = Pin<Box<dyn Stream<Item = Result<RoutedRequest, Status>> + Send>>;
+type ResponseStream = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
 
 impl<E: Env> WatchService<E> {
-    /// The answers to requests that are all about keys of one group.
-    fn answers(&self, replica: Replica<E>, requests: Requests) -> Answers {
-        let there = replica.clone();
-        let requests = requests.map_ok(move |asked| {
-            let replica = there.clone();
+    /// Returns the response stream for requests whose keys all belong to one group.
+    fn responses(&self, replica: Replica<E>, requests: RequestStream) -> ResponseStream {
+        let barrier_replica = replica.clone();
+        let requests = requests.map_ok(move |request| {
+            let replica = barrier_replica.clone();
             async move {
-                // What was acknowledged before does not come from now on: a follower may not have heard of it yet, nor a new leader applied it.
-                // A member that hears nobody takes watches, too, and need not find out first.
-                if asked.begins_now()
-                    && (replica.is_new_leader() || replica.served_leader().is_some())
+                // A watch from "now" must not report writes that were already acknowledged, but a
+                // follower or a new leader may not have applied them yet. A member without a leader
+                // skips the barrier and still accepts the watch.
+                if request.begins_now()
+                    && (replica.is_new_leader() || replica.reported_leader().is_some())
                 {
-                    let _ = timeout::<E, _>(replica.leaderless / 4, replica.read_barrier()).await;
+                    let _ =
+                        timeout::<E, _>(replica.election_timeout / 4, replica.read_barrier()).await;
                 }
-                Ok(asked)
+                Ok(request)
             }
         });
-        let requests = requests.try_buffered(BEGINNING);
+        let requests = requests.try_buffered(CONCURRENT_REQUESTS_MAX);
         let progress = replica.machine.progress();
-        let (told, slots) = {
-            let applying = replica.machine.applying();
-            (applying.store.revision(), applying.store.slot_changes())
+        let (revision, slots) = {
+            let state = replica.machine.state();
+            (state.store.revision(), state.store.slot_changes())
         };
-        let watching = Watching::<E> {
+        let watch_stream = StreamState::<E> {
             replica,
-            slots,
+            slot_changes: slots,
             open: self.open.clone(),
             requests: Some(Box::pin(requests)),
             progress,
             watches: BTreeMap::new(),
-            index: Index::default(),
-            behind: BTreeSet::new(),
-            told,
+            index: WatchIndex::default(),
+            unsynced: BTreeSet::new(),
+            sent_revision: revision,
             next_id: 0,
-            how_far: None,
-            progressive: 0,
-            tell_at: E::now() + self.progress_every,
-            progress_every: self.progress_every,
-            answers: VecDeque::new(),
+            progress_requests: None,
+            progress_watches: 0,
+            next_progress_at: E::now() + self.progress_interval,
+            progress_interval: self.progress_interval,
+            responses: VecDeque::new(),
         };
-        Box::pin(stream::unfold(watching, |mut watching| async move {
-            watching.next().await.map(|answer| (answer, watching))
-        }))
+        Box::pin(stream::unfold(
+            watch_stream,
+            |mut watch_stream| async move {
+                watch_stream
+                    .next()
+                    .await
+                    .map(|response| (response, watch_stream))
+            },
+        ))
     }
 }
 
 #[tonic::async_trait]
 impl<E: Env> watch_server::Watch for WatchService<E> {
-    type WatchStream = Answers;
+    type WatchStream = ResponseStream;
 
     async fn watch(
         &self,
         request: Request<Streaming<WatchRequest>>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        let requires_leader = require_leader::asks(request.metadata());
+        let requires_leader = require_leader::is_requested(request.metadata());
         let requests = request.into_inner();
-        let answers: Answers = match self.shards.only() {
-            Some(replica) => self.answers(
+        let responses: ResponseStream = match self.shards.only() {
+            Some(replica) => self.responses(
                 replica.clone(),
-                Box::pin(requests.map_ok(|request| Asked {
+                Box::pin(requests.map_ok(|request| RoutedRequest {
                     request,
                     mark: None,
                 })),
             ),
             None => {
-                let merged = Merged::new(self.clone(), requests);
+                let merged = MergedStream::new(self.clone(), requests);
                 Box::pin(stream::unfold(merged, |mut merged| async move {
-                    merged.next().await.map(|answer| (answer, merged))
+                    merged.next().await.map(|response| (response, merged))
                 }))
             }
         };
         Ok(Response::new(match requires_leader {
-            true => require_leader::while_led(answers, self.shards.first().clone()),
-            false => answers,
+            true => require_leader::end_when_leaderless(responses, self.shards.first().clone()),
+            false => responses,
         }))
     }
 }

@@ -1,6 +1,6 @@
-//! What a client asks of its stream: watches that begin and end, and how far it is.
+//! Handles the requests of a watch stream: create, cancel and progress.
 
-use super::{Asked, one::Watch, watching::Watching};
+use super::{RoutedRequest, state::StreamState, watcher::Watch};
 use crate::{
     Bug, WATCH_MOVED,
     pb::{
@@ -15,57 +15,57 @@ use bytes::Bytes;
 use squall_env::Env;
 use std::sync::atomic::Ordering;
 
-/// How many watches a node has at most.
+/// The maximum number of watches on one node.
 const WATCHES_MAX: usize = 1 << 16;
 
-/// Why nobody can watch such a range.
-pub(super) fn refused_range(key: &[u8], range_end: &[u8]) -> Option<&'static str> {
+/// Returns the reason that a range cannot be watched, if it is invalid.
+pub(super) fn range_error(key: &[u8], range_end: &[u8]) -> Option<&'static str> {
     (!matches!(range_end, [] | [0]) && range_end <= key).then_some("mvcc: watcher range is empty")
 }
 
-impl<E: Env> Watching<E> {
-    pub(super) fn asked(&mut self, Asked { request, mark }: Asked) {
+impl<E: Env> StreamState<E> {
+    pub(super) fn handle_request(&mut self, RoutedRequest { request, mark }: RoutedRequest) {
         match request.request_union {
             Some(RequestUnion::CreateRequest(create)) => self.create(create, mark),
             Some(RequestUnion::CancelRequest(cancel)) => self.cancel(cancel.watch_id),
             Some(RequestUnion::ProgressRequest(_)) => {
-                let now = self.replica.machine.applying().store.revision();
-                let asked = self.how_far.map_or(0, |(_, asked)| asked);
-                self.how_far = Some((now, asked + 1));
-                self.tell_how_far_if_asked();
+                let now = self.replica.machine.state().store.revision();
+                let count = self.progress_requests.map_or(0, |(_, count)| count);
+                self.progress_requests = Some((now, count + 1));
+                self.serve_progress_requests();
             }
             None => {}
         }
     }
 
     fn create(&mut self, create: WatchCreateRequest, mark: Option<SlotMark>) {
-        // As etcd: an empty key is the lowest one.
+        // As in etcd, an empty key means the lowest key.
         let key = if create.key.is_empty() {
             Bytes::from_static(b"\0")
         } else {
             create.key
         };
         let range_end = create.range_end;
-        let refused = if let Some(why) = refused_range(&key, &range_end) {
-            Some(why)
+        let error = if let Some(reason) = range_error(&key, &range_end) {
+            Some(reason)
         } else if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
             Some("mvcc: duplicate watch ID provided on the WatchStream")
         } else if self.open.load(Ordering::Relaxed) >= WATCHES_MAX {
             Some("etcdserver: too many watches on this member")
-        } else if mark.is_some_and(|mark| !self.replica.machine.applying().store.has(&mark)) {
+        } else if mark.is_some_and(|mark| !self.replica.machine.state().store.has(&mark)) {
             Some(WATCH_MOVED)
         } else {
             None
         };
-        if let Some(why) = refused {
-            let answer = WatchResponse {
+        if let Some(reason) = error {
+            let response = WatchResponse {
                 watch_id: -1,
                 created: true,
                 canceled: true,
-                cancel_reason: why.to_string(),
+                cancel_reason: reason.to_string(),
                 ..Default::default()
             };
-            return self.answer(answer);
+            return self.enqueue(response);
         }
         let id = match create.watch_id {
             0 => {
@@ -83,14 +83,15 @@ impl<E: Env> Watching<E> {
         };
         let filters = |kind: FilterType| create.filters.contains(&kind.into());
         let (now, floor, term) = {
-            let applying = self.replica.machine.applying();
+            let state = self.replica.machine.state();
             (
-                applying.store.revision(),
-                applying.store.floor_at(&key),
-                applying.term(),
+                state.store.revision(),
+                state.store.floor_at(&key),
+                state.term(),
             )
         };
-        // A revision before all others is compacted away as soon as anything is; before that, -1 is no revision at all, as in etcd.
+        // As in etcd, a negative revision counts as compacted, except that -1 means "now" before
+        // the first compaction.
         let mut next = match create.start_revision {
             0 => now + 1,
             start if start < 0 && start >= floor => now + 1,
@@ -117,38 +118,39 @@ impl<E: Env> Watching<E> {
             no_put: filters(FilterType::Noput),
             no_delete: filters(FilterType::Nodelete),
             prev_kv: create.prev_kv,
-            progress: create.progress_notify,
+            progress_notify: create.progress_notify,
             fragment: create.fragment,
             next,
             mark,
-            lively: false,
+            sent_events: false,
         };
-        if next <= self.told {
-            self.behind.insert(id);
+        if next <= self.sent_revision {
+            self.unsynced.insert(id);
         } else {
             self.index.insert(id, &watch);
         }
-        self.progressive += usize::from(watch.progress);
+        self.progress_watches += usize::from(watch.progress_notify);
         self.watches.insert(id, watch);
         self.open.fetch_add(1, Ordering::Relaxed);
-        // A client that gave no start takes it from here.
+        // A client that gave no start revision learns it from this header.
         let header = self.replica.header(now, term);
-        self.answers.push_back(WatchResponse {
+        self.responses.push_back(WatchResponse {
             header,
             watch_id: id,
             created: true,
             ..Default::default()
         });
-        // Refused even where the last changes are still at hand: nobody may rely on that.
+        // Cancel even if the changes are still cached, so that clients cannot come to rely on the
+        // cache.
         if next < floor {
-            self.compacted(id, floor);
+            self.cancel_compacted(id, floor);
         }
     }
 
     fn cancel(&mut self, watch_id: i64) {
-        // As etcd: nothing is said of a watch that is not there.
+        // As in etcd, cancelling an unknown watch gets no response.
         if self.close(watch_id) {
-            self.answer(WatchResponse {
+            self.enqueue(WatchResponse {
                 watch_id,
                 canceled: true,
                 ..Default::default()
@@ -156,16 +158,16 @@ impl<E: Env> Watching<E> {
         }
     }
 
-    /// Answers the client's questions how far its stream is, never before everything up to there was told
-    /// (etcd 3.5 gets that wrong: etcd issue 15220).
-    pub(super) fn tell_how_far_if_asked(&mut self) {
-        if let Some((revision, asked)) = self.how_far
-            && self.told >= revision
-            && (self.behind.is_empty() || E::bug(Bug::WatchProgressOvertakes))
+    /// Responds to pending progress requests once all events up to their revision have been queued.
+    /// etcd 3.5 responds too early (etcd issue 15220).
+    pub(super) fn serve_progress_requests(&mut self) {
+        if let Some((revision, count)) = self.progress_requests
+            && self.sent_revision >= revision
+            && (self.unsynced.is_empty() || E::bug(Bug::WatchProgressOvertakes))
         {
-            self.how_far = None;
-            (0..asked).for_each(|_| {
-                self.answer(WatchResponse {
+            self.progress_requests = None;
+            (0..count).for_each(|_| {
+                self.enqueue(WatchResponse {
                     watch_id: -1,
                     ..Default::default()
                 })

@@ -1,25 +1,27 @@
-//! Applying a command as often as it comes, and doing it once: what a session was answered is not done again.
+//! Applies a command at most once per session request, and only if its slot is served here.
 
-use super::{Applied, RequestError, Store, apply::apply_meant};
+use super::{Applied, RequestError, Store, apply::apply_with_grants};
 use crate::{Bug, pb::internal, slot::Slot};
 use squall_env::Env;
 
-/// Applies a command; `term` is that of its log entry. `None`: a command without a request.
+/// Applies a command, or returns the cached response if it is a retry within a session.
+///
+/// `term` is the term of the command's log entry. Returns `None` if the command has no request.
 pub fn apply_once<E: Env>(
     store: &mut Store,
     command: &internal::Command,
     term: u64,
 ) -> Option<Applied> {
     let request = command.request.as_ref()?;
-    // A planted bug: who was told to let go takes more.
-    let takes_more = |mark: &internal::SlotMark| {
+    // Planted bug: a frozen slot still accepts writes.
+    let accepts_while_frozen = |mark: &internal::SlotMark| {
         E::bug(Bug::ShardHandoffLoses)
             && store.holding(Slot(mark.slot as u16)) == (mark.epoch + 1, false)
     };
     if command
         .slot
         .as_ref()
-        .is_some_and(|mark| !store.has(mark) && !takes_more(mark))
+        .is_some_and(|mark| !store.has(mark) && !accepts_while_frozen(mark))
     {
         return Some(Applied {
             result: Err(RequestError::ShardMoved),
@@ -27,21 +29,26 @@ pub fn apply_once<E: Env>(
         });
     }
     let Some(mark) = &command.session else {
-        return Some(apply_meant::<E>(store, request, &command.leases, term));
+        return Some(apply_with_grants::<E>(
+            store,
+            request,
+            &command.leases,
+            term,
+        ));
     };
-    match store.sessions.answer(mark) {
+    match store.sessions.cached_response(mark) {
         Ok(Some(applied)) if !E::bug(Bug::RetryAppliedTwice) => return Some(applied),
         Err(RequestError::SessionNotFound) if E::bug(Bug::ClosedSessionRuns) => {}
         Ok(_) => {}
-        Err(refused) => {
+        Err(error) => {
             return Some(Applied {
-                result: Err(refused),
+                result: Err(error),
                 revision: store.revision(),
             });
         }
     }
-    let applied = apply_meant::<E>(store, request, &command.leases, term);
-    store.sessions.keep(
+    let applied = apply_with_grants::<E>(store, request, &command.leases, term);
+    store.sessions.cache_response(
         mark,
         command.slot.as_ref().map(|mark| Slot(mark.slot as u16)),
         &applied,
@@ -53,7 +60,7 @@ pub fn apply_once<E: Env>(
 mod tests {
     use super::*;
     use crate::{
-        mvcc::{AppliedResponse, session::ANSWERS_MAX},
+        mvcc::{AppliedResponse, session::RESPONSES_MAX},
         pb::{
             etcdserverpb::PutRequest,
             internal::{SessionMark, SessionOpen, command::Request},
@@ -62,9 +69,9 @@ mod tests {
     use bytes::Bytes;
     use squall_env::real::TokioEnv;
 
-    fn open(store: &mut Store, most: u64) -> u64 {
+    fn open(store: &mut Store, max_sessions: u64) -> u64 {
         let command = internal::Command {
-            request: Some(Request::SessionOpen(SessionOpen { most })),
+            request: Some(Request::SessionOpen(SessionOpen { most: max_sessions })),
             ..Default::default()
         };
         match apply_once::<TokioEnv>(store, &command, 1).unwrap().result {
@@ -73,7 +80,7 @@ mod tests {
         }
     }
 
-    /// Puts `value` to k, as this request of a session. The revision, or why not.
+    /// Puts `value` at key `k` as the given request of a session, and returns the revision.
     fn put(
         store: &mut Store,
         value: &str,
@@ -100,35 +107,35 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_comes_again_is_answered_as_it_was() {
+    fn retry_gets_the_cached_response() {
         let mut store = Store::default();
-        let it = open(&mut store, 9);
-        assert_eq!(put(&mut store, "a", it, 1, 1), Ok(2));
-        assert_eq!(put(&mut store, "b", it, 2, 1), Ok(3));
+        let session_id = open(&mut store, 9);
+        assert_eq!(put(&mut store, "a", session_id, 1, 1), Ok(2));
+        assert_eq!(put(&mut store, "b", session_id, 2, 1), Ok(3));
         assert_eq!(
-            put(&mut store, "a", it, 1, 1),
+            put(&mut store, "a", session_id, 1, 1),
             Ok(2),
-            "and not applied once more"
+            "a retry must not be applied again"
         );
         assert_eq!(
             (store.revision(), &store.get(b"k").unwrap().value),
             (3, &Some(Bytes::from_static(b"b")))
         );
-        // It has the answers to all below 3.
-        assert_eq!(put(&mut store, "c", it, 3, 3), Ok(4));
+        // The client acknowledges all responses below 3.
+        assert_eq!(put(&mut store, "c", session_id, 3, 3), Ok(4));
         assert_eq!(
-            put(&mut store, "a", it, 1, 1),
+            put(&mut store, "a", session_id, 1, 1),
             Err(RequestError::SessionPast),
-            "late, and refused for ever"
+            "a retry of an acknowledged request must be rejected"
         );
-        assert_eq!(put(&mut store, "c", it, 3, 3), Ok(4));
+        assert_eq!(put(&mut store, "c", session_id, 3, 3), Ok(4));
         assert_eq!(store.revision(), 4);
     }
 
     #[test]
-    fn a_refusal_is_an_answer_too() {
+    fn caches_error_responses() {
         let mut store = Store::default();
-        let it = open(&mut store, 9);
+        let session_id = open(&mut store, 9);
         let on_lease = |store: &mut Store| {
             let put = PutRequest {
                 key: Bytes::from_static(b"k"),
@@ -136,7 +143,7 @@ mod tests {
                 ..Default::default()
             };
             let session = Some(SessionMark {
-                session: it,
+                session: session_id,
                 sequence: 1,
                 answered: 1,
             });
@@ -158,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn the_session_that_was_used_longest_ago_is_closed_first_and_sends_nothing_more() {
+    fn evicts_the_least_recently_used_session() {
         let mut store = Store::default();
         let (first, second) = (open(&mut store, 2), open(&mut store, 2));
         assert_eq!(put(&mut store, "a", first, 1, 1), Ok(2));
@@ -171,30 +178,30 @@ mod tests {
     }
 
     #[test]
-    fn a_session_does_not_let_everything_stand_open() {
+    fn limits_unacknowledged_responses() {
         let mut store = Store::default();
-        let it = open(&mut store, 2);
-        for sequence in 1..=ANSWERS_MAX as u64 {
-            assert!(put(&mut store, "a", it, sequence, 1).is_ok());
+        let session_id = open(&mut store, 2);
+        for sequence in 1..=RESPONSES_MAX as u64 {
+            assert!(put(&mut store, "a", session_id, sequence, 1).is_ok());
         }
         assert_eq!(
-            put(&mut store, "b", it, 1_000, 1),
+            put(&mut store, "b", session_id, 1_000, 1),
             Err(RequestError::SessionFull)
         );
-        assert!(put(&mut store, "b", it, 1_000, 2).is_ok());
+        assert!(put(&mut store, "b", session_id, 1_000, 2).is_ok());
     }
 
     #[test]
-    fn a_snapshot_has_the_sessions_and_their_answers() {
+    fn snapshot_includes_sessions_and_responses() {
         let mut store = Store::default();
-        let it = open(&mut store, 9);
-        assert_eq!(put(&mut store, "a", it, 1, 1), Ok(2));
+        let session_id = open(&mut store, 9);
+        assert_eq!(put(&mut store, "a", session_id, 1, 1), Ok(2));
         let mut restored = Store::from_snapshot(store.to_snapshot());
         assert_eq!(
             (&restored, restored.full_hash()),
             (&store, store.full_hash())
         );
-        assert_eq!(put(&mut restored, "a", it, 1, 1), Ok(2));
-        assert_eq!(open(&mut restored, 9), it + 1);
+        assert_eq!(put(&mut restored, "a", session_id, 1, 1), Ok(2));
+        assert_eq!(open(&mut restored, 9), session_id + 1);
     }
 }

@@ -1,4 +1,4 @@
-//! Health, a greeting, and what is not there.
+//! The small services: gRPC health, a greeting, and a stub for etcd's Auth.
 
 use super::replica::Replica;
 use crate::Bug;
@@ -16,7 +16,7 @@ use squall_env::Env;
 use std::{marker::PhantomData, pin::Pin, sync::Mutex, time::Duration};
 use tonic::{Request, Response, Status};
 
-/// gRPC's health protocol. A node serves once it knows a leader.
+/// The gRPC health service. A node is serving while it knows a leader.
 pub(crate) struct HealthService<E: Env> {
     pub(crate) replica: Replica<E>,
 }
@@ -30,8 +30,8 @@ impl<E: Env> HealthService<E> {
         }
     }
 
-    fn knows(service: &str) -> bool {
-        // The server as a whole, as etcd, and what etcd does not have.
+    fn is_known_service(service: &str) -> bool {
+        // The empty name means the whole server, as in etcd. The greeting service is our addition.
         matches!(service, "" | "myservice.MyService")
     }
 }
@@ -42,7 +42,7 @@ impl<E: Env> health_server::Health for HealthService<E> {
         &self,
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<HealthCheckResponse>, Status> {
-        if !Self::knows(&request.get_ref().service) {
+        if !Self::is_known_service(&request.get_ref().service) {
             return Err(Status::not_found("unknown service"));
         }
         Ok(Response::new(HealthCheckResponse {
@@ -56,33 +56,33 @@ impl<E: Env> health_server::Health for HealthService<E> {
         &self,
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        let known = Self::knows(&request.get_ref().service);
+        let known = Self::is_known_service(&request.get_ref().service);
         let (replica, metrics) = (self.replica.clone(), self.replica.raft.server_metrics());
-        let told: Option<ServingStatus> = None;
-        let answers = stream::unfold(
-            (replica, metrics, told),
-            move |(replica, mut metrics, told)| async move {
+        let last_sent: Option<ServingStatus> = None;
+        let responses = stream::unfold(
+            (replica, metrics, last_sent),
+            move |(replica, mut metrics, last_sent)| async move {
                 loop {
                     let now = if known {
                         Self::status(&replica)
                     } else {
                         ServingStatus::ServiceUnknown
                     };
-                    if told != Some(now) {
-                        let answer = HealthCheckResponse { status: now.into() };
-                        return Some((Ok(answer), (replica, metrics, Some(now))));
+                    if last_sent != Some(now) {
+                        let response = HealthCheckResponse { status: now.into() };
+                        return Some((Ok(response), (replica, metrics, Some(now))));
                     }
                     metrics.changed().await.ok()?;
                 }
             },
         );
-        Ok(Response::new(Box::pin(answers)))
+        Ok(Response::new(Box::pin(responses)))
     }
 }
 
-/// The greeting.
+/// The greeting service.
 pub(crate) struct Greeter<E: Env> {
-    /// A planted bug: who came last.
+    /// The name in the latest request. Only a planted bug uses it.
     last: Mutex<String>,
     env: PhantomData<fn() -> E>,
 }
@@ -104,12 +104,9 @@ impl<E: Env> my_service_server::MyService for Greeter<E> {
     ) -> Result<Response<myservice::Response>, Status> {
         let mut name = request.into_inner().name;
         if E::bug(Bug::GreetsAnother) {
-            self.last
-                .lock()
-                .expect("no panic under this lock")
-                .clone_from(&name);
+            self.last.lock().expect("mutex poisoned").clone_from(&name);
             E::sleep(Duration::from_millis(2)).await;
-            name.clone_from(&self.last.lock().expect("no panic under this lock"));
+            name.clone_from(&self.last.lock().expect("mutex poisoned"));
         }
         Ok(Response::new(myservice::Response {
             message: format!("Hello {name}"),
@@ -117,19 +114,28 @@ impl<E: Env> my_service_server::MyService for Greeter<E> {
     }
 }
 
-/// etcd's Auth service, which is not there.
+/// A stub for etcd's Auth service, whose methods all return `Unimplemented`.
 pub(crate) struct NoAuth;
 
-macro_rules! refuse {
+macro_rules! unimplemented_methods {
     ($($method:ident)*) => {
         #[tonic::async_trait]
         impl auth_server::Auth for NoAuth {
-            $(async fn $method(&self, _: Request<AuthRequest>) -> Result<Response<AuthResponse>, Status> {
-                Err(Status::unimplemented("squall: there are no users and roles here; restrict access with TLS and client certificates"))
+            $(async fn $method(
+                &self,
+                _: Request<AuthRequest>,
+            ) -> Result<Response<AuthResponse>, Status> {
+                Err(Status::unimplemented(
+                    "squall: there are no users and roles here; restrict access with TLS and \
+                     client certificates",
+                ))
             })*
         }
     };
 }
 
-refuse!(auth_enable auth_disable auth_status authenticate user_add user_get user_list user_delete user_change_password user_grant_role
-    user_revoke_role role_add role_get role_list role_delete role_grant_permission role_revoke_permission);
+unimplemented_methods! {
+    auth_enable auth_disable auth_status authenticate
+    user_add user_get user_list user_delete user_change_password user_grant_role user_revoke_role
+    role_add role_get role_list role_delete role_grant_permission role_revoke_permission
+}

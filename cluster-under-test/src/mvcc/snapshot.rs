@@ -1,9 +1,9 @@
-//! A store as a snapshot has it.
+//! Converts a store to and from a snapshot.
 
 use super::{
+    remote_leases::RemoteLeases,
     session::Sessions,
     slots::Slots,
-    spread::Spread,
     store::{Lease, Store, Version},
 };
 use crate::{pb::internal, slot::slot_of};
@@ -11,7 +11,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Store {
-    /// Everything, for a snapshot. `meta` is left for the caller.
+    /// Returns the whole store as a snapshot. The caller must fill in `meta`.
     pub fn to_snapshot(&self) -> internal::Snapshot {
         let mut versions = Vec::with_capacity(self.keys.values().map(Vec::len).sum());
         versions.extend(self.versions().map(|(key, version)| version.to_wire(key)));
@@ -20,7 +20,7 @@ impl Store {
             meta: None,
             revision: self.revision,
             compacted: self.compacted,
-            chain: self.chain,
+            chain: self.running_hash,
             versions,
             leases: self
                 .leases
@@ -36,9 +36,9 @@ impl Store {
             ..Default::default()
         };
         self.sessions.to_snapshot(&mut snapshot);
-        self.spread.to_snapshot(&mut snapshot);
+        self.remote_leases.to_snapshot(&mut snapshot);
         snapshot.slots = self.slots.to_snapshot();
-        // Who knows nothing of these would forget them.
+        // Raise the format number, so that older versions reject fields that they would drop.
         if snapshot.slots.is_some() || !snapshot.spread.is_empty() || !snapshot.over.is_empty() {
             snapshot.format = 3;
         } else if snapshot.sessions_opened > 0 {
@@ -47,32 +47,32 @@ impl Store {
         snapshot
     }
 
-    /// The store that a snapshot holds.
+    /// Restores a store from a snapshot.
     pub fn from_snapshot(mut snapshot: internal::Snapshot) -> Store {
         let (sessions, spread) = (
             Sessions::from_snapshot(&mut snapshot),
-            Spread::from_snapshot(&mut snapshot),
+            RemoteLeases::from_snapshot(&mut snapshot),
         );
         let slots = snapshot
             .slots
             .take()
             .map_or(Slots::default(), Slots::from_snapshot);
         let mut keys: BTreeMap<Bytes, Vec<Version>> = BTreeMap::new();
-        let mut written: BTreeMap<(i64, u32), Bytes> = BTreeMap::new();
+        let mut index: BTreeMap<(i64, u32), Bytes> = BTreeMap::new();
         let mut size = 0;
         for v in snapshot.versions {
-            // A key of its own: it would keep all that the snapshot was read from.
+            // Copy the key, or it would keep the whole snapshot buffer alive.
             let key = keys
                 .get_key_value(&v.key)
                 .map_or_else(|| Bytes::copy_from_slice(&v.key), |(key, _)| key.clone());
             let version = Version::from_wire(v);
-            let floor = if slots.held.is_empty() {
+            let floor = if slots.states.is_empty() {
                 None
             } else {
-                slots.held.get(&slot_of(&key).0).map(|held| held.floor)
+                slots.states.get(&slot_of(&key).0).map(|state| state.floor)
             };
             if version.mod_revision >= floor.unwrap_or(snapshot.compacted) {
-                written.insert((version.mod_revision, version.sub), key.clone());
+                index.insert((version.mod_revision, version.sub), key.clone());
             }
             size += version.size(&key);
             keys.entry(key)
@@ -104,12 +104,12 @@ impl Store {
             keys,
             leases,
             grants: snapshot.grants,
-            written: written.into(),
+            change_index: index.into(),
             members: snapshot.members.into_iter().map(|m| (m.id, m)).collect(),
             size,
-            chain: snapshot.chain,
+            running_hash: snapshot.chain,
             sessions,
-            spread,
+            remote_leases: spread,
             slots,
         }
     }

@@ -1,27 +1,28 @@
-//! Which keys each revision changed, in order.
+//! An index of the keys that each revision changed.
 
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The changed keys of a store, from some revision on. One entry for each change: there are as many as versions.
+/// The changed keys of a store from some revision on, with one entry for each version.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Written {
-    /// By revision, and within one as the changes were made.
+pub(super) struct ChangeIndex {
+    /// The revision and key of each change, ordered by revision and then by write order.
     changes: VecDeque<(i64, Bytes)>,
 }
 
-impl Written {
-    fn before(&self, revision: i64) -> usize {
+impl ChangeIndex {
+    fn count_before(&self, revision: i64) -> usize {
         self.changes.partition_point(|(at, _)| *at < revision)
     }
 
-    /// Adds a change, as the last one of its revision. Its number there is the answer.
+    /// Adds a change as the last one of its revision, and returns its position within that
+    /// revision.
     pub(super) fn push(&mut self, revision: i64, key: Bytes) -> u32 {
         if self.changes.len() == self.changes.capacity() {
-            // By itself it would take twice the room.
+            // Grow by an eighth instead of doubling, to save memory.
             self.changes.reserve_exact(self.changes.len() / 8 + 16);
         }
-        // What comes in from elsewhere may be old.
+        // An imported change may belong to an earlier revision.
         let at = if self
             .changes
             .back()
@@ -29,7 +30,7 @@ impl Written {
         {
             self.changes.len()
         } else {
-            self.before(revision + 1)
+            self.count_before(revision + 1)
         };
         let sub = self
             .changes
@@ -41,19 +42,19 @@ impl Written {
         sub as u32
     }
 
-    /// Forgets the last change of a revision.
+    /// Removes the last change of a revision.
     pub(super) fn pop(&mut self, revision: i64) {
-        let behind = self.before(revision + 1);
-        if behind > self.before(revision) {
-            self.changes.remove(behind - 1);
+        let end = self.count_before(revision + 1);
+        if end > self.count_before(revision) {
+            self.changes.remove(end - 1);
         }
     }
 
-    /// Every change from a revision on: its revision, its number there, its key.
-    pub(super) fn from(&self, revision: i64) -> impl Iterator<Item = (i64, u32, &Bytes)> {
+    /// Returns every change from `revision` on, as (revision, position within it, key).
+    pub(super) fn since(&self, revision: i64) -> impl Iterator<Item = (i64, u32, &Bytes)> {
         let (mut at, mut next) = (revision, 0);
         self.changes
-            .range(self.before(revision)..)
+            .range(self.count_before(revision)..)
             .map(move |(revision, key)| {
                 if *revision != at {
                     (at, next) = (*revision, 0);
@@ -63,17 +64,18 @@ impl Written {
             })
     }
 
-    /// Forgets what is before a revision.
+    /// Removes the changes before `revision`.
     pub(super) fn compact(&mut self, revision: i64) {
-        self.changes.drain(..self.before(revision));
+        self.changes.drain(..self.count_before(revision));
         self.changes
             .shrink_to(self.changes.len() + self.changes.len() / 8 + 16);
     }
 
-    /// Keeps some keys. `moved` is told of each that stays and has another number in its revision: revision, old number, new number, key.
+    /// Retains the changes whose keys satisfy `keep`. Calls `moved(revision, old, new, key)` for
+    /// each one whose position within its revision changes.
     pub(super) fn retain(
         &mut self,
-        stays: impl Fn(&Bytes) -> bool,
+        keep: impl Fn(&Bytes) -> bool,
         mut moved: impl FnMut(i64, u32, u32, &Bytes),
     ) {
         let (mut at, mut old, mut new) = (i64::MIN, 0, 0);
@@ -81,22 +83,22 @@ impl Written {
             if *revision != at {
                 (at, old, new) = (*revision, 0, 0);
             }
-            let stays = stays(key);
-            if stays {
+            let keep = keep(key);
+            if keep {
                 if old != new {
                     moved(at, old, new, key);
                 }
                 new += 1;
             }
             old += 1;
-            stays
+            keep
         });
     }
 }
 
-impl From<BTreeMap<(i64, u32), Bytes>> for Written {
-    fn from(changes: BTreeMap<(i64, u32), Bytes>) -> Written {
-        Written {
+impl From<BTreeMap<(i64, u32), Bytes>> for ChangeIndex {
+    fn from(changes: BTreeMap<(i64, u32), Bytes>) -> ChangeIndex {
+        ChangeIndex {
             changes: changes
                 .into_iter()
                 .map(|((revision, _), key)| (revision, key))
@@ -109,23 +111,23 @@ impl From<BTreeMap<(i64, u32), Bytes>> for Written {
 mod tests {
     use super::*;
 
-    fn all(written: &Written) -> Vec<(i64, u32, &str)> {
-        written
-            .from(0)
+    fn all(index: &ChangeIndex) -> Vec<(i64, u32, &str)> {
+        index
+            .since(0)
             .map(|(revision, sub, key)| (revision, sub, std::str::from_utf8(key).unwrap()))
             .collect()
     }
 
     #[test]
-    fn changes_are_numbered_within_their_revision_however_they_come() {
-        let mut written = Written::default();
+    fn numbers_changes_within_their_revision() {
+        let mut index = ChangeIndex::default();
         let subs: Vec<u32> = [(2, "a"), (3, "b"), (3, "c"), (5, "d"), (3, "e"), (1, "f")]
             .iter()
-            .map(|(at, key)| written.push(*at, (*key).into()))
+            .map(|(at, key)| index.push(*at, (*key).into()))
             .collect();
         assert_eq!(subs, [0, 0, 1, 0, 2, 0]);
         assert_eq!(
-            all(&written),
+            all(&index),
             [
                 (1, 0, "f"),
                 (2, 0, "a"),
@@ -135,20 +137,20 @@ mod tests {
                 (5, 0, "d")
             ]
         );
-        assert_eq!(written.from(3).count(), 4);
+        assert_eq!(index.since(3).count(), 4);
         let mut moved = vec![];
-        written.retain(
+        index.retain(
             |key| key != "b",
             |revision, old, new, key| moved.push((revision, old, new, key.clone())),
         );
         assert_eq!(moved, [(3, 1, 0, "c".into()), (3, 2, 1, "e".into())]);
-        written.pop(3);
-        written.pop(4);
+        index.pop(3);
+        index.pop(4);
         assert_eq!(
-            all(&written),
+            all(&index),
             [(1, 0, "f"), (2, 0, "a"), (3, 0, "c"), (5, 0, "d")]
         );
-        written.compact(3);
-        assert_eq!(all(&written), [(3, 0, "c"), (5, 0, "d")]);
+        index.compact(3);
+        assert_eq!(all(&index), [(3, 0, "c"), (5, 0, "d")]);
     }
 }

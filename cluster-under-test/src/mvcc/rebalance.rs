@@ -1,35 +1,38 @@
-//! Slots are spread over the groups anew after members came or went.
+//! Rebalances slots across Raft groups after a membership change.
 
 use super::slots::{FIRST_EPOCH, Move, Slots};
-use crate::slot::{SLOTS, Slot, first_owner};
+use crate::slot::{SLOTS, Slot, initial_owner};
 use std::collections::BTreeMap;
 
 impl Slots {
-    /// Of group 0: begins the moves after which no group of 1 to `last` has two slots more than another. It does so once for each change of the
-    /// members, so that a slot which was moved by hand stays there until the next one.
-    pub(super) fn level(&mut self, last: u64, members: u64) {
-        if members <= self.leveled {
+    /// Starts moves until the slot counts of groups 1 to `last_group` differ by at most one.
+    /// Applies to group 0 only.
+    ///
+    /// This runs once per membership change, so a manually moved slot stays in place until the next
+    /// one.
+    pub(super) fn rebalance(&mut self, last_group: u64, membership_index: u64) {
+        if membership_index <= self.rebalanced_at {
             return;
         }
-        self.leveled = members;
-        // Each group's slots: how many it will have, and which could go.
+        self.rebalanced_at = membership_index;
+        // For each group: its slot count after pending moves, and its slots that are free to move.
         let mut all: BTreeMap<u64, (usize, Vec<Slot>)> =
-            (1..=last).map(|group| (group, (0, vec![]))).collect();
+            (1..=last_group).map(|group| (group, (0, vec![]))).collect();
         for slot in (0..SLOTS).map(Slot) {
             let moving = self.moves.get(&slot.0);
-            let group = moving.map_or_else(|| self.owner_of(slot, last).0, |m| m.to);
-            if let Some((count, free)) = all.get_mut(&group) {
+            let group = moving.map_or_else(|| self.owner_of(slot, last_group).0, |m| m.to);
+            if let Some((count, movable)) = all.get_mut(&group) {
                 *count += 1;
-                free.extend(moving.is_none().then_some(slot));
+                movable.extend(moving.is_none().then_some(slot));
             }
         }
         loop {
             let count = |group: &u64| all[group].0;
-            let Some(fewest) = (1..=last).min_by_key(count) else {
+            let Some(fewest) = (1..=last_group).min_by_key(count) else {
                 return;
             };
-            // One whose slots are all on their way has none to give.
-            let Some(from) = (1..=last)
+            // Skip groups whose slots are all moving already.
+            let Some(from) = (1..=last_group)
                 .rev()
                 .filter(|group| !all[group].1.is_empty())
                 .max_by_key(count)
@@ -39,24 +42,24 @@ impl Slots {
             if count(&from) < count(&fewest) + 2 {
                 return;
             }
-            // What can go home does, where there are fewest first.
+            // Prefer to return a slot to its initial owner, starting with the emptiest owner.
             let home = |slot: &Slot| {
-                Some(first_owner(*slot, last))
+                Some(initial_owner(*slot, last_group))
                     .filter(|home| *home != from && count(&from) >= count(home) + 2)
             };
             let homes = all[&from]
                 .1
                 .iter()
                 .enumerate()
-                .filter_map(|(which, slot)| Some((which, home(slot)?)));
-            let (which, to) = homes
+                .filter_map(|(position, slot)| Some((position, home(slot)?)));
+            let (position, to) = homes
                 .min_by_key(|(_, home)| count(home))
                 .unwrap_or((all[&from].1.len() - 1, fewest));
-            let (kept, free) = all.get_mut(&from).expect("one of the groups");
-            let slot = free.remove(which);
+            let (kept, movable) = all.get_mut(&from).expect("`all` has every group");
+            let slot = movable.remove(position);
             *kept -= 1;
-            all.get_mut(&to).expect("one of the groups").0 += 1;
-            let epoch = self.owner_of(slot, last).1 + 1;
+            all.get_mut(&to).expect("`all` has every group").0 += 1;
+            let epoch = self.owner_of(slot, last_group).1 + 1;
             self.moves.insert(
                 slot.0,
                 Move {
@@ -74,7 +77,7 @@ impl Slots {
         self.owners
             .get(&slot.0)
             .copied()
-            .unwrap_or((first_owner(slot, last), FIRST_EPOCH))
+            .unwrap_or((initial_owner(slot, last), FIRST_EPOCH))
     }
 }
 
@@ -82,7 +85,7 @@ impl Slots {
 mod tests {
     use super::*;
 
-    /// How many slots each group has once all moves are over.
+    /// Returns each group's slot count after all moves complete.
     fn counts(slots: &Slots, last: u64) -> Vec<usize> {
         let group = |slot: Slot| {
             slots
@@ -96,14 +99,14 @@ mod tests {
     }
 
     #[test]
-    fn no_group_has_much_more_than_another_after_members_changed() {
+    fn rebalances_slots_after_a_membership_change() {
         for last in 2..=5 {
             let mut slots = Slots::default();
-            slots.level(last, 1);
-            assert!(slots.moves.is_empty(), "{last} groups begin with as many");
-            // Three of four slots went to group 1 by hand, two of these are still on their way.
+            slots.rebalance(last, 1);
+            assert!(slots.moves.is_empty(), "{last} groups must start balanced");
+            // Move three quarters of the slots to group 1 manually, leaving two moves in progress.
             for slot in
-                (0..SLOTS).filter(|slot| slot % 4 > 0 && first_owner(Slot(*slot), last) != 1)
+                (0..SLOTS).filter(|slot| slot % 4 > 0 && initial_owner(Slot(*slot), last) != 1)
             {
                 slots.owners.insert(slot, (1, 2));
             }
@@ -120,13 +123,13 @@ mod tests {
                     },
                 );
             }
-            let by_hand = slots.clone();
-            slots.level(last, 1);
+            let manual = slots.clone();
+            slots.rebalance(last, 1);
             assert_eq!(
-                slots, by_hand,
-                "what was moved by hand stays while the members do"
+                slots, manual,
+                "manual moves must stay until the membership changes"
             );
-            slots.level(last, 2);
+            slots.rebalance(last, 2);
             let counts = counts(&slots, last);
             assert!(
                 counts.iter().max().unwrap() - counts.iter().min().unwrap() < 2,
@@ -134,19 +137,19 @@ mod tests {
             );
             assert_eq!(
                 slots.moves[&(SLOTS - 1)],
-                by_hand.moves[&(SLOTS - 1)],
-                "what is on its way is left alone"
+                manual.moves[&(SLOTS - 1)],
+                "a move in progress must not change"
             );
             let moved: Vec<&Move> = slots.moves.values().filter(|m| m.to != 1).collect();
             assert!(!moved.is_empty() && moved.iter().all(|m| m.from == 1));
-            // In the place of those two, others go there.
+            // Up to two other slots may take the places of the two that are still moving.
             assert!(
                 moved
                     .iter()
-                    .filter(|m| first_owner(m.slot, last) != m.to)
+                    .filter(|m| initial_owner(m.slot, last) != m.to)
                     .count()
                     <= 2,
-                "what comes from there goes home: {moved:?}"
+                "slots must return to their initial owner: {moved:?}"
             );
         }
     }

@@ -1,10 +1,10 @@
-//! How a member that asked its leader for something learns that it is committed: with the answer. The leader's next append would tell it, too,
-//! but may come later.
+//! Piggybacks the commit index on responses to forwarded requests, so that the forwarding member
+//! need not wait for the leader's next append.
 
 use super::{Replica, replica::timed_out};
 use crate::{
     pb::raft::{AppendRequest, LogId, VoteState},
-    raft::append_from,
+    raft::append_from_pb,
 };
 use futures_util::future::{Either, select};
 use squall_env::{Env, LocalInstant, timeout_at};
@@ -12,13 +12,13 @@ use std::pin::pin;
 use tonic::Status;
 
 impl<E: Env> Replica<E> {
-    /// As the leader of this term: what a member is told with an answer that rests on the log up to this index. `None` where that is not known to
-    /// be committed.
-    pub(super) fn committed(&self, term: u64, index: u64) -> Option<AppendRequest> {
-        // What is applied is committed.
+    /// Returns an empty append with which the leader of `term` announces that `index` is committed.
+    /// Returns `None` if `index` is not applied here yet.
+    pub(super) fn commit_notice(&self, term: u64, index: u64) -> Option<AppendRequest> {
+        // An applied entry is committed.
         let applied = self
             .machine
-            .applying()
+            .state()
             .last_applied
             .filter(|id| id.index >= index)?;
         let vote = VoteState {
@@ -37,31 +37,34 @@ impl<E: Env> Replica<E> {
         })
     }
 
-    /// Waits until everything up to this index is applied here, and lets Raft know what the leader told of it.
-    pub(super) async fn seen_here(
+    /// Waits until `index` is applied on this node. Passes the leader's commit `notice`, if any, to
+    /// Raft to speed that up.
+    pub(super) async fn wait_applied(
         &self,
         index: u64,
-        told: Option<AppendRequest>,
+        notice: Option<AppendRequest>,
         deadline: LocalInstant,
     ) -> Result<(), Status> {
         if self
             .machine
-            .applying()
+            .state()
             .last_applied
             .is_some_and(|id| id.index >= index)
         {
             return Ok(());
         }
         let seen = async {
-            let Some(told) = told else {
-                self.machine.applied(index, self.machine.progress()).await;
+            let Some(notice) = notice else {
+                self.machine
+                    .wait_applied(index, self.machine.progress())
+                    .await;
                 return Ok(());
             };
-            let (told, known) = (append_from::<E>(told)?, self.machine.progress_at_leisure());
-            // It is a heartbeat that came another way. Whoever led in this term may have lost it since: Raft sees to that.
+            let (notice, progress) = (append_from_pb::<E>(notice)?, self.machine.lazy_progress());
+            // The notice is an ordinary heartbeat. Raft rejects it if its term is stale.
             match select(
-                pin!(self.machine.applied(index, known)),
-                pin!(self.raft.append_entries(told)),
+                pin!(self.machine.wait_applied(index, progress)),
+                pin!(self.raft.append_entries(notice)),
             )
             .await
             {

@@ -1,4 +1,4 @@
-//! A slot's keys, as they come into a store and leave it.
+//! Imports and removes the keys of a slot that moves between stores.
 
 use super::store::{Store, Version};
 use crate::{
@@ -9,53 +9,54 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 
 impl Store {
-    /// Takes in a version that was made elsewhere, where its slot's past is known from `floor` on.
-    pub(super) fn take_in(&mut self, v: internal::Version, floor: i64) {
+    /// Imports a version from another store. `floor` is the compaction revision of the version's
+    /// slot.
+    pub(super) fn import_version(&mut self, v: internal::Version, floor: i64) {
         let (key, revision) = (v.key.clone(), v.mod_revision);
         self.fold(&key);
         self.fold(&revision.to_le_bytes());
         self.append(key, Version::from_wire(v));
-        // What was so before the floor is a value, and no change that anybody is told.
+        // A version below the compaction revision is readable, but is not an event for watches.
         if revision < floor {
-            self.written.pop(revision);
+            self.change_index.pop(revision);
         }
     }
 
-    /// The keys of a slot that say they hang on one of these leases.
-    pub(super) fn hanging_on(&self, slot: Slot, leases: &BTreeSet<i64>) -> Vec<Bytes> {
-        let hangs = |versions: &Vec<Version>| {
+    /// Returns the live keys in `slot` that are attached to one of these leases.
+    pub(super) fn keys_attached_to(&self, slot: Slot, leases: &BTreeSet<i64>) -> Vec<Bytes> {
+        let is_attached = |versions: &Vec<Version>| {
             versions
                 .last()
                 .is_some_and(|v| v.value.is_some() && leases.contains(&v.lease))
         };
         self.keys
             .iter()
-            .filter(|(key, versions)| slot_of(key) == slot && hangs(versions))
+            .filter(|(key, versions)| slot_of(key) == slot && is_attached(versions))
             .map(|(key, _)| key.clone())
             .collect()
     }
 
-    /// Forgets every key of a slot, as if it had never been here.
-    pub(super) fn forget(&mut self, slot: Slot) {
+    /// Removes all keys, history and cached responses of a slot.
+    pub(super) fn drop_slot(&mut self, slot: Slot) {
         let Store {
             keys,
             leases,
-            written,
+            change_index: index,
             size,
             ..
         } = self;
         keys.retain(|key, versions| {
-            let goes = slot_of(key) == slot;
-            if goes {
+            let in_slot = slot_of(key) == slot;
+            if in_slot {
                 *size -= versions.iter().map(|v| v.size(key)).sum::<usize>();
                 leases
                     .values_mut()
                     .for_each(|lease| _ = lease.keys.remove(key));
             }
-            !goes
+            !in_slot
         });
-        // The others of each revision close up.
-        written.retain(
+        // Renumber the remaining changes of each revision.
+        index.retain(
             |key| slot_of(key) != slot,
             |revision, old, new, key| {
                 let versions = keys.get_mut(key).into_iter().flatten();
@@ -64,6 +65,6 @@ impl Store {
                     .for_each(|v| v.sub = new);
             },
         );
-        self.sessions.forget(slot);
+        self.sessions.drop_slot(slot);
     }
 }

@@ -1,12 +1,15 @@
-//! What the state machine tells whoever observes it.
+//! Reports from the state machine to its observer.
 
 use super::types::Types;
 use crate::{mvcc::Store, observe::Observer, slot::Slot};
 use openraft::type_config::alias::StoredMembershipOf;
 use squall_env::Env;
 
-/// Who is a member, from this log index on.
-pub(super) fn tell_members<E: Env>(observer: &dyn Observer, stored: &StoredMembershipOf<Types<E>>) {
+/// Reports an applied membership and its log index.
+pub(super) fn report_members<E: Env>(
+    observer: &dyn Observer,
+    stored: &StoredMembershipOf<Types<E>>,
+) {
     let Some(id) = stored.log_id() else { return };
     let (voters, learners): (Vec<u64>, Vec<u64>) = (
         stored.membership().voter_ids().collect(),
@@ -15,8 +18,8 @@ pub(super) fn tell_members<E: Env>(observer: &dyn Observer, stored: &StoredMembe
     observer.members(id.index, &voters, &learners);
 }
 
-/// What of a slot is here.
-pub(super) fn tell_slot(observer: &dyn Observer, store: &Store, slot: Slot) {
+/// Reports a slot's epoch, whether this store serves it, and a hash of its data.
+pub(super) fn report_slot(observer: &dyn Observer, store: &Store, slot: Slot) {
     let (epoch, here) = store.holding(slot);
     observer.slot(slot.0, epoch, here, store.hash_slot(slot));
 }

@@ -1,5 +1,7 @@
-//! A snapshot that is too long to be in memory a second time. It is encoded while it is written, and then the store's values are looked up
-//! in its file.
+//! Writes a snapshot that is too large to duplicate in memory.
+//!
+//! The snapshot is encoded while it is written. Afterwards the store's values point into the
+//! memory-mapped file.
 
 use crate::pb::internal;
 use bytes::Bytes;
@@ -7,94 +9,95 @@ use prost::Message;
 use squall_env::{Env, Mapped};
 use std::{ops::Range, time::Duration};
 
-/// How many bytes stand before what a snapshot file holds.
-pub(super) const HEAD: usize = 12;
+/// The length of a snapshot file's header: the checksum and the body length.
+pub(super) const HEADER_LEN: usize = 12;
 
-/// A file is written in parts of about this size.
-pub(super) const PART: usize = 4 << 20;
+/// The approximate size of each write to a snapshot file.
+pub(super) const PART_BYTES: usize = 4 << 20;
 
 /// The tag of `Snapshot.versions`: field 6, length-delimited.
-const VERSIONS: u8 = 6 << 3 | 2;
+const VERSIONS_TAG: u8 = 6 << 3 | 2;
 
-/// A snapshot, and how it lies in its file.
-pub(super) struct Long {
-    /// Everything but the versions.
+/// A snapshot and its layout in the file.
+pub(super) struct LargeSnapshot {
+    /// The encoding of all fields except the versions.
     rest: Vec<u8>,
     versions: Vec<internal::Version>,
-    /// Where in the file each version ends.
+    /// The file offset at which each version ends.
     ends: Vec<u64>,
-    sum: u32,
-    /// Where values are that an older snapshot has. To read them all must not bring them all in.
-    older: Option<Mapped>,
+    checksum: u32,
+    /// The mapped file of the previous snapshot, which holds many of the values. Its pages are
+    /// released regularly, so that reading all values does not make them all resident.
+    previous_file: Option<Mapped>,
 }
 
-impl Long {
+impl LargeSnapshot {
     pub(super) async fn new<E: Env>(
         mut snapshot: internal::Snapshot,
-        older: Option<Mapped>,
-    ) -> Long {
+        previous_file: Option<Mapped>,
+    ) -> LargeSnapshot {
         let versions = std::mem::take(&mut snapshot.versions);
-        let mut long = Long {
+        let mut large = LargeSnapshot {
             rest: snapshot.encode_to_vec(),
             versions,
             ends: Vec::new(),
-            sum: 0,
-            older,
+            checksum: 0,
+            previous_file,
         };
-        long.sum = crc32c::crc32c(&long.rest);
-        let mut end = HEAD + long.rest.len();
+        large.checksum = crc32c::crc32c(&large.rest);
+        let mut end = HEADER_LEN + large.rest.len();
         let (mut ends, mut encoded, mut read) =
-            (Vec::with_capacity(long.versions.len()), Vec::new(), 0);
-        for version in &long.versions {
+            (Vec::with_capacity(large.versions.len()), Vec::new(), 0);
+        for version in &large.versions {
             encoded.clear();
-            put(version, &mut encoded);
-            long.sum = crc32c::crc32c_append(long.sum, &encoded);
+            encode_version(version, &mut encoded);
+            large.checksum = crc32c::crc32c_append(large.checksum, &encoded);
             end += encoded.len();
             ends.push(end as u64);
             read += encoded.len();
-            if read > PART {
-                long.let_go();
+            if read > PART_BYTES {
+                large.release_pages();
                 read = 0;
-                // Others have their turn.
+                // Yield to other tasks.
                 E::sleep(Duration::ZERO).await;
             }
         }
-        long.ends = ends;
-        long.let_go();
-        long
+        large.ends = ends;
+        large.release_pages();
+        large
     }
 
-    /// What was read of the older one need not stay in memory.
-    fn let_go(&self) {
-        if let Some(older) = &self.older {
-            older.give_back();
+    /// Releases the resident pages of the previous snapshot's file.
+    fn release_pages(&self) {
+        if let Some(previous_file) = &self.previous_file {
+            previous_file.give_back();
         }
     }
 
-    /// The file, from its beginning to its end.
+    /// Returns the contents of the file, in parts of about [`PART_BYTES`].
     pub(super) fn parts(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let length = self
             .ends
             .last()
-            .map_or(self.rest.len(), |end| *end as usize - HEAD);
-        let mut first = self.sum.to_le_bytes().to_vec();
+            .map_or(self.rest.len(), |end| *end as usize - HEADER_LEN);
+        let mut first = self.checksum.to_le_bytes().to_vec();
         first.extend_from_slice(&(length as u64).to_le_bytes());
         first.extend_from_slice(&self.rest);
         let mut versions = self.versions.iter();
         let mut next = Some(first);
         std::iter::from_fn(move || {
             let mut part = next.take().unwrap_or_default();
-            while part.len() < PART
+            while part.len() < PART_BYTES
                 && let Some(version) = versions.next()
             {
-                put(version, &mut part);
+                encode_version(version, &mut part);
             }
-            self.let_go();
+            self.release_pages();
             (!part.is_empty()).then_some(part)
         })
     }
 
-    /// The values that it was made of, each with its version and its place in the file.
+    /// Returns each value with its version and its byte range in the file.
     pub(super) fn values(
         &self,
     ) -> impl Iterator<Item = (&internal::Version, &Bytes, Range<usize>)> {
@@ -103,22 +106,25 @@ impl Long {
             .zip(&self.ends)
             .filter_map(|(version, end)| {
                 let value = version.value.as_ref()?;
-                // Fields are written in the order of their numbers.
-                let behind = internal::Version {
+                // Fields are encoded in field number order, so only `lease` and `sub` follow the
+                // value.
+                let suffix_len = internal::Version {
                     lease: version.lease,
                     sub: version.sub,
                     ..Default::default()
                 }
                 .encoded_len();
-                let end = *end as usize - behind;
+                let end = *end as usize - suffix_len;
                 Some((version, value, end - value.len()..end))
             })
     }
 }
 
-fn put(version: &internal::Version, to: &mut Vec<u8>) {
-    to.push(VERSIONS);
-    version.encode_length_delimited(to).expect("a Vec has room");
+fn encode_version(version: &internal::Version, to: &mut Vec<u8>) {
+    to.push(VERSIONS_TAG);
+    version
+        .encode_length_delimited(to)
+        .expect("encoding into a Vec cannot fail");
 }
 
 #[cfg(test)]
@@ -134,7 +140,7 @@ mod tests {
     use squall_env::real::TokioEnv;
 
     #[tokio::test]
-    async fn it_is_the_same_snapshot_and_each_value_is_where_it_says() {
+    async fn round_trips_and_locates_each_value() {
         let mut store = Store::default();
         let mut put = |key: String, value: Vec<u8>| {
             apply::<TokioEnv>(
@@ -158,23 +164,23 @@ mod tests {
             ..Default::default()
         };
         apply::<TokioEnv>(&mut store, &Request::DeleteRange(gone), 1);
-        let long = Long::new::<TokioEnv>(store.to_snapshot(), None).await;
-        let parts: Vec<Vec<u8>> = long.parts().collect();
+        let large = LargeSnapshot::new::<TokioEnv>(store.to_snapshot(), None).await;
+        let parts: Vec<Vec<u8>> = large.parts().collect();
         let file = parts.concat();
         assert!(parts.len() > 1, "{} bytes", file.len());
         assert_eq!(
             u32::from_le_bytes(file[..4].try_into().unwrap()),
-            crc32c::crc32c(&file[HEAD..])
+            crc32c::crc32c(&file[HEADER_LEN..])
         );
         assert_eq!(
-            u64::from_le_bytes(file[4..HEAD].try_into().unwrap()),
-            (file.len() - HEAD) as u64
+            u64::from_le_bytes(file[4..HEADER_LEN].try_into().unwrap()),
+            (file.len() - HEADER_LEN) as u64
         );
         assert_eq!(
-            Store::from_snapshot(internal::Snapshot::decode(&file[HEAD..]).unwrap()),
+            Store::from_snapshot(internal::Snapshot::decode(&file[HEADER_LEN..]).unwrap()),
             store
         );
-        assert_eq!(long.values().count(), 3000);
-        assert!(long.values().all(|(_, value, at)| file[at] == value[..]));
+        assert_eq!(large.values().count(), 3000);
+        assert!(large.values().all(|(_, value, at)| file[at] == value[..]));
     }
 }

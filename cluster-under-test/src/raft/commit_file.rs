@@ -1,6 +1,7 @@
-//! A planted bug: how far the log is committed has a file of its own, which is durable before the entries are.
+//! The planted bug `committed-id-first`: the commit index is saved in a separate file, which can
+//! become durable before the entries do.
 
-use super::convert::{LogId, log_id_from, log_id_to};
+use super::convert::{LogId, log_id_from_pb, log_id_to_pb};
 use crate::{pb::raft as pb, wal::sync_dir};
 use prost::Message as _;
 use squall_env::{Disk, Env, File as _, OpenMode};
@@ -9,33 +10,33 @@ use std::io;
 const DIR: &str = "member";
 const FILE: &str = "member/committed";
 
-/// The file.
-pub(super) struct CommittedFirst<E: Env> {
+/// The file that holds the id of the last committed entry.
+pub(super) struct CommitFile<E: Env> {
     file: <E::Disk as Disk>::File,
 }
 
-impl<E: Env> CommittedFirst<E> {
-    /// Opens it, or makes it, and reads what it says.
+impl<E: Env> CommitFile<E> {
+    /// Opens or creates the file, and returns the log id that it holds.
     pub(super) async fn open(disk: &E::Disk) -> io::Result<(Self, Option<LogId<E>>)> {
         disk.create_dir(DIR).await?;
         let file = disk.open(FILE, OpenMode::OrCreate).await?;
         sync_dir::<E>(disk, DIR).await?;
-        let sealed = file.read_at(0, file.len().await? as usize).await?;
-        // What is torn was never relied upon.
-        let whole = sealed
+        let file_bytes = file.read_at(0, file.len().await? as usize).await?;
+        // Ignore a torn write, which was never acknowledged.
+        let whole = file_bytes
             .split_first_chunk::<4>()
             .filter(|(sum, body)| crc32c::crc32c(body) == u32::from_le_bytes(**sum));
         let saved = whole.and_then(|(_, body)| pb::LogId::decode_length_delimited(body).ok());
         Ok((
-            CommittedFirst { file },
-            saved.map(|id| log_id_from::<E>(&id)),
+            CommitFile { file },
+            saved.map(|id| log_id_from_pb::<E>(&id)),
         ))
     }
 
-    /// Makes it say this, whatever the log holds.
+    /// Writes and syncs `id`, whether or not the log is durable up to it.
     pub(super) async fn save(&self, id: &LogId<E>) -> io::Result<()> {
-        let mut body = log_id_to::<E>(id).encode_length_delimited_to_vec();
-        body.resize(BODY, 0);
+        let mut body = log_id_to_pb::<E>(id).encode_length_delimited_to_vec();
+        body.resize(BODY_LEN, 0);
         self.file
             .write_at(
                 0,
@@ -46,5 +47,5 @@ impl<E: Env> CommittedFirst<E> {
     }
 }
 
-/// The most bytes that a log id takes.
-const BODY: usize = 28;
+/// The padded length of an encoded log id, in bytes.
+const BODY_LEN: usize = 28;

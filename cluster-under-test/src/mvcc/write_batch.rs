@@ -1,4 +1,4 @@
-//! Writing: puts, deletions, leases, members, compaction.
+//! Writes to the store: puts, deletions, leases, members, sessions and compaction.
 
 use super::{Lease, RequestError, Store, Version, bugs::Bugs};
 use crate::pb::{
@@ -12,29 +12,30 @@ use crate::pb::{
 use bytes::Bytes;
 use prost::Message as _;
 
-/// One command in the making: all its changes share one revision.
-pub(super) struct Change<'s> {
+/// The writes of one command, which all share one revision.
+pub(super) struct WriteBatch<'s> {
     pub(super) store: &'s mut Store,
     pub(super) revision: i64,
     pub(super) changed: bool,
     pub(super) bugs: Bugs,
-    /// Which grants are meant by the leases' ids; where none is named, the one that is there.
-    pub(super) meant: &'s [LeaseMeant],
+    /// The grant number that each lease must have. A lease that is not listed may have any.
+    pub(super) expected_grants: &'s [LeaseMeant],
 }
 
-impl Change<'_> {
+impl WriteBatch<'_> {
     pub(super) fn current(&self, key: &[u8]) -> Option<&Version> {
         self.store.at(key, self.revision)
     }
 
-    /// Whether a key may hang on this lease.
+    /// Returns whether a key may be attached to lease `id`. Id 0 means no lease, which is always
+    /// valid.
     pub(super) fn has_lease(&self, id: i64) -> bool {
-        let is_meant = |lease: &Lease| {
-            self.meant
-                .iter()
-                .all(|meant| meant.id != id || meant.grant == lease.grant)
+        let is_expected = |lease: &Lease| {
+            self.expected_grants.iter().all(|expected_grants| {
+                expected_grants.id != id || expected_grants.grant == lease.grant
+            })
         };
-        id == 0 || self.store.leases.get(&id).is_some_and(is_meant)
+        id == 0 || self.store.leases.get(&id).is_some_and(is_expected)
     }
 
     fn previous(&self, key: &Bytes) -> Option<KeyValue> {
@@ -60,9 +61,9 @@ impl Change<'_> {
         if (put.ignore_value || put.ignore_lease) && before.is_none() {
             return Err(RequestError::KeyNotFound);
         }
-        // A planted bug: what was deleted is the same key afterwards.
+        // Planted bug: a recreated key continues from its deleted version.
         let deleted = if self.bugs.created_survives {
-            self.store.ever(&put.key)
+            self.store.last_put(&put.key)
         } else {
             None
         };
@@ -73,8 +74,12 @@ impl Change<'_> {
             Some(before) => before.value.clone(),
             None => Some(put.value.clone()),
         };
-        let on = before.as_ref().map_or(0, |v| v.lease);
-        let lease = if put.ignore_lease { on } else { put.lease };
+        let old_lease = before.as_ref().map_or(0, |v| v.lease);
+        let lease = if put.ignore_lease {
+            old_lease
+        } else {
+            put.lease
+        };
         self.store.push(
             put.key.clone(),
             Version {
@@ -87,7 +92,7 @@ impl Change<'_> {
             },
         );
         if self.bugs.overwrite_detaches
-            && on == lease
+            && old_lease == lease
             && let Some(lease) = self.store.leases.get_mut(&lease)
         {
             lease.keys.remove(&put.key);
@@ -105,14 +110,16 @@ impl Change<'_> {
             .scan(&delete.key, &delete.range_end, self.revision)
             .map(|(key, v)| (key.clone(), v.to_kv(key, false)))
             .collect();
-        // A planted bug: the key at the end goes, too.
-        if self.bugs.takes_end && !delete.range_end.is_empty() {
+        // Planted bug: also delete the key at `range_end`.
+        if self.bugs.delete_includes_end && !delete.range_end.is_empty() {
             found.extend(
                 self.previous(&delete.range_end)
                     .map(|kv| (delete.range_end.clone(), kv)),
             );
         }
-        found.iter().for_each(|(key, _)| self.bury(key.clone()));
+        found
+            .iter()
+            .for_each(|(key, _)| self.write_tombstone(key.clone()));
         let deleted = found.len() as i64;
         let prev_kvs = if delete.prev_kv {
             found.into_iter().map(|(_, kv)| kv).collect()
@@ -126,9 +133,9 @@ impl Change<'_> {
         }
     }
 
-    /// Deletes a key that is there.
-    pub(super) fn bury(&mut self, key: Bytes) {
-        let gone = Version {
+    /// Deletes an existing key.
+    pub(super) fn write_tombstone(&mut self, key: Bytes) {
+        let tombstone = Version {
             create_revision: 0,
             mod_revision: self.revision,
             version: 0,
@@ -136,7 +143,7 @@ impl Change<'_> {
             lease: 0,
             sub: 0,
         };
-        self.store.push(key, gone);
+        self.store.push(key, tombstone);
         self.changed = true;
     }
 
@@ -156,64 +163,66 @@ impl Change<'_> {
         })
     }
 
-    /// The lease goes, and its keys with it, in order of key.
+    /// Removes a lease and deletes its keys, in key order.
     pub(super) fn revoke(&mut self, id: i64) -> Result<LeaseRevokeResponse, RequestError> {
         let lease = self
             .store
             .leases
             .remove(&id)
             .ok_or(RequestError::LeaseNotFound)?;
-        self.store.spread.gone(id, lease.grant);
+        self.store.remote_leases.begin_ending(id, lease.grant);
         self.store.fold(&id.to_le_bytes());
         for key in lease.keys {
             if self.changed && self.bugs.lease_keys_one_by_one {
                 self.store.revision = self.revision;
                 self.revision += 1;
             }
-            self.bury(key);
+            self.write_tombstone(key);
         }
         Ok(LeaseRevokeResponse { header: None })
     }
 
-    /// Only the leader of the entry's own term knows that the lease is over.
+    /// Revokes an expired lease, if the expiry is for the current grant and was logged in the term
+    /// that decided it. A later leader resets all deadlines.
     pub(super) fn expire(
         &mut self,
-        over: &LeaseExpiry,
+        expiry: &LeaseExpiry,
         term: u64,
     ) -> Result<LeaseRevokeResponse, RequestError> {
-        match self.store.leases.get(&over.id) {
+        match self.store.leases.get(&expiry.id) {
             Some(lease)
-                if lease.grant == over.grant && (over.term == term || self.bugs.any_term) =>
+                if lease.grant == expiry.grant
+                    && (expiry.term == term || self.bugs.expire_in_any_term) =>
             {
-                self.revoke(over.id)
+                self.revoke(expiry.id)
             }
             _ => Err(RequestError::LeaseNotFound),
         }
     }
 
-    /// A member tells of itself, or is told what is wanted of it: names and addresses are kept where the
-    /// news has none.
-    pub(super) fn member(&mut self, news: &MemberInfo) -> MemberInfo {
-        let mut member = self.store.members.remove(&news.id).unwrap_or_default();
-        member.id = news.id;
-        member.vote_wanted = news.vote_wanted;
-        if !news.name.is_empty() {
-            member.name = news.name.clone();
-            member.client_urls = news.client_urls.clone();
+    /// Updates a member's attributes. An update with an empty name keeps the stored name and client
+    /// URLs.
+    pub(super) fn update_member(&mut self, update: &MemberInfo) -> MemberInfo {
+        let mut member = self.store.members.remove(&update.id).unwrap_or_default();
+        member.id = update.id;
+        member.vote_wanted = update.vote_wanted;
+        if !update.name.is_empty() {
+            member.name = update.name.clone();
+            member.client_urls = update.client_urls.clone();
         }
-        self.store.fold(&news.encode_to_vec());
-        self.store.members.insert(news.id, member.clone());
+        self.store.fold(&update.encode_to_vec());
+        self.store.members.insert(update.id, member.clone());
         member
     }
 
-    pub(super) fn open_session(&mut self, most: u64) -> u64 {
-        let id = self.store.sessions.open(most);
+    pub(super) fn open_session(&mut self, max_sessions: u64) -> u64 {
+        let id = self.store.sessions.open(max_sessions);
         self.store.fold(&id.to_le_bytes());
         id
     }
 
-    pub(super) fn join_session(&mut self, id: u64, most: u64) -> u64 {
-        self.store.sessions.join(id, most);
+    pub(super) fn join_session(&mut self, id: u64, max_sessions: u64) -> u64 {
+        self.store.sessions.join(id, max_sessions);
         self.store.fold(&id.to_le_bytes());
         id
     }

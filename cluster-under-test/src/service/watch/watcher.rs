@@ -1,4 +1,4 @@
-//! One watch: which keys it covers, and what it is told of a change.
+//! A single watch: the keys that it covers, and the events that it produces.
 
 use crate::{
     mvcc::KeyChange,
@@ -10,22 +10,23 @@ use crate::{
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One watch.
+/// The settings and position of one watch.
 pub(super) struct Watch {
     pub(super) key: Bytes,
-    /// Empty: the one key; "\0": from the key on.
+    /// The exclusive end of the range. Empty means only `key`, and `"\0"` means all keys from `key`
+    /// on.
     pub(super) range_end: Bytes,
     pub(super) no_put: bool,
     pub(super) no_delete: bool,
     pub(super) prev_kv: bool,
-    pub(super) progress: bool,
+    pub(super) progress_notify: bool,
     pub(super) fragment: bool,
-    /// The first revision that it was not told yet.
+    /// The first revision that has not been sent. It is advanced only while the watch is unsynced.
     pub(super) next: i64,
-    /// The slot of its keys, in the epoch in which it watches; `None` where slots do not matter.
+    /// The slot and epoch of the watched keys, or `None` if the cluster is not sharded.
     pub(super) mark: Option<SlotMark>,
-    /// It was told something since it was last told how far it is.
-    pub(super) lively: bool,
+    /// True if events were sent since the last round of progress notifications.
+    pub(super) sent_events: bool,
 }
 
 impl Watch {
@@ -38,7 +39,8 @@ impl Watch {
             }
     }
 
-    /// The event that a change is for this watch. `unfiltered` is a planted bug's.
+    /// Returns this watch's event for a change, unless the change is too old or filtered out. A
+    /// planted bug sets `unfiltered`.
     pub(super) fn event(&self, change: &KeyChange<'_>, unfiltered: bool) -> Option<Event> {
         let deleted = change.version.value.is_none();
         if change.version.mod_revision < self.next
@@ -48,7 +50,7 @@ impl Watch {
         }
         let mut kv = change.version.to_kv(change.key, false);
         if deleted {
-            // etcd tells the key and the revision of a deletion, and no more.
+            // As in etcd, a deletion event has only the key and the revision.
             kv = crate::pb::KeyValue {
                 key: kv.key,
                 mod_revision: kv.mod_revision,
@@ -72,14 +74,14 @@ impl Watch {
     }
 }
 
-/// Which watches of a stream a key concerns.
+/// An index for finding the watches of a stream that cover a key.
 #[derive(Default)]
-pub(super) struct Index {
+pub(super) struct WatchIndex {
     pub(super) single: BTreeMap<Bytes, BTreeSet<i64>>,
     pub(super) ranges: BTreeSet<i64>,
 }
 
-impl Index {
+impl WatchIndex {
     pub(super) fn insert(&mut self, id: i64, watch: &Watch) {
         if watch.range_end.is_empty() {
             self.single.entry(watch.key.clone()).or_default().insert(id);
