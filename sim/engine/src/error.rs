@@ -75,6 +75,26 @@ pub enum Error {
         /// The directory or archive.
         path: PathBuf,
     },
+    /// The operation needs a failing plan, but the plan's run has no violation.
+    #[error("{name} does not fail: there is nothing to {operation}")]
+    DoesNotFail {
+        /// The path of the plan or its archive.
+        name: String,
+        /// The operation, such as `shrink`.
+        operation: &'static str,
+    },
+    /// A regression's name is empty or has a character that is not allowed.
+    #[error("`{name}` is not a valid name: use only letters, digits, dashes and underscores")]
+    InvalidName {
+        /// The rejected name.
+        name: String,
+    },
+    /// A regression with this name already exists.
+    #[error("{} exists: choose another --name", path.display())]
+    RegressionExists {
+        /// The existing file.
+        path: PathBuf,
+    },
     /// No system with this name is registered.
     #[error("there is no system `{name}`; the systems are: {}", known.join(", "))]
     UnknownSystem {

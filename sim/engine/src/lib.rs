@@ -9,6 +9,8 @@
 //! | load a scenario and plan it for a seed | [`scenario`] |
 //! | run and check one plan, or a range of seeds | [`run`] |
 //! | save a run, or load a saved one | [`artifacts`], [`bundle`] |
+//! | minimize a failing plan, or find what its failure needs | [`shrink`], [`explain`] |
+//! | save a failing plan as a regression | [`keep`] |
 //!
 //! # Worker processes
 //!
@@ -36,22 +38,27 @@ pub mod bundle;
 pub mod clock;
 mod error;
 mod exit_code;
+pub mod explain;
 pub mod fork_server;
 pub mod history;
 pub mod input;
 pub mod interrupt;
 pub mod isolate;
+pub mod keep;
+mod parallel;
+mod plural;
 pub mod process;
 pub mod project;
 pub mod run;
 pub mod scenario;
+pub mod shrink;
 pub mod supervise;
 mod systems;
-#[allow(missing_docs)]
-pub mod trials;
+mod violation;
 mod worker;
 
 pub use error::{Aborted, Error, NONDETERMINISM_CAUSES};
 pub use exit_code::Exit;
 pub use systems::Systems;
+pub use violation::Violation;
 pub use worker::serve_if_worker;

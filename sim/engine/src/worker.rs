@@ -1,11 +1,14 @@
 //! The entry point of worker processes.
 
 use crate::{
-    Error, Systems, fork_server,
+    Error, Systems,
+    explain::TraceResponseJob,
+    fork_server,
     isolate::{self, JOB_MODE, Job, WORKER_FLAG, serve},
     process::write_unlocked,
     run::{RerunJob, SeedJob},
-    trials::{Candidate, Locate, SaveTraced, TraceResponse, Variant},
+    shrink::SaveTracedJob,
+    violation::{CandidateJob, FindFailureJob, VariantJob},
 };
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
@@ -58,11 +61,11 @@ fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {
     let serve = match name {
         SeedJob::NAME => serve::<SeedJob>,
         RerunJob::NAME => serve::<RerunJob>,
-        Candidate::NAME => serve::<Candidate>,
-        Variant::NAME => serve::<Variant>,
-        Locate::NAME => serve::<Locate>,
-        SaveTraced::NAME => serve::<SaveTraced>,
-        TraceResponse::NAME => serve::<TraceResponse>,
+        CandidateJob::NAME => serve::<CandidateJob>,
+        VariantJob::NAME => serve::<VariantJob>,
+        FindFailureJob::NAME => serve::<FindFailureJob>,
+        SaveTracedJob::NAME => serve::<SaveTracedJob>,
+        TraceResponseJob::NAME => serve::<TraceResponseJob>,
         other => return Err(Error::Usage(format!("there is no job `{other}`"))),
     };
     serve(file, systems)

@@ -1,7 +1,7 @@
 //! What a sweep prints, writes and shrinks once its runs are over, and its exit code.
 
 use super::running::Stop;
-use crate::{commands::shrink, format::FormatOf, terminal::show};
+use crate::{format::FormatOf, terminal::show};
 use squall_engine::{Error, Exit, Systems, artifacts::SavedRun};
 use squall_report::{Ending, FailureSummary, Format, Kind, Small, Sweep};
 use std::{
@@ -50,7 +50,7 @@ fn with_summaries(sweep: &Sweep) -> Cow<'_, Sweep> {
         .into_iter()
         .filter_map(|group| group.cheapest.kept.clone());
     for dir in examples
-        .flat_map(|kept| [format!("{kept}/{}", shrink::SMALL), kept])
+        .flat_map(|kept| [format!("{kept}/small"), kept])
         .filter(|dir| !sweep.failure_summaries.contains_key(dir))
     {
         let path = SavedRun::new(&dir).summary_path();
@@ -155,8 +155,10 @@ pub(super) fn shrink_each(sweep: &Sweep, systems: &Systems, interrupted: &Arc<At
             continue;
         };
         eprintln!("shrinking {kept}");
-        let args = shrink::Args::of(PathBuf::from(kept));
-        if let Err(failure) = shrink::shrink_until(&args, systems, interrupted) {
+        let (dir, options) = (PathBuf::from(kept), Default::default());
+        let report = squall_engine::shrink::shrink(&dir, &options, systems, interrupted, &|_| {});
+        let report = report.inspect(|report| eprintln!("{report}"));
+        if let Err(failure) = report.and_then(|report| report.into_exit()) {
             crate::terminal::print_error(&failure);
         }
     }

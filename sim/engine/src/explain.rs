@@ -1,0 +1,189 @@
+//! Finds what a failure needs, by rerunning its plan with one change at a time.
+//!
+//! The experiments show which faults are needed, which hosts and links they must affect, and when
+//! the failure becomes unavoidable.
+
+mod experiments;
+mod faults;
+mod finding;
+mod response;
+mod runner;
+mod tally;
+
+pub use faults::{FaultResult, FaultRole};
+pub use finding::{ExplainEvent, Finding, PlanOrigin, Search, Threshold};
+pub(crate) use response::TraceResponseJob;
+pub use tally::Tally;
+
+use crate::{
+    Error, Exit, Systems,
+    artifacts::smallest_plan_path,
+    bundle::RunInput,
+    plural::plural,
+    scenario::load_plan,
+    violation::{Selection, find_failure, single_line},
+};
+use runner::Runner;
+use squall_history::SimTime;
+use squall_report::CommandLine;
+use std::{
+    path::Path,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+/// The fraction of the budget that the experiments with faults may use. The rest is reserved for
+/// the searches in time.
+const FAULT_BUDGET_SHARE: f64 = 0.7;
+
+/// Options for [`explain`].
+#[derive(Clone, Debug)]
+pub struct ExplainOptions {
+    /// The CPU time after which no more runs are started.
+    pub budget: Duration,
+    /// The number of parallel runs.
+    pub jobs: usize,
+}
+
+impl Default for ExplainOptions {
+    fn default() -> ExplainOptions {
+        ExplainOptions {
+            budget: Duration::from_secs(120),
+            jobs: 2,
+        }
+    }
+}
+
+/// The result of [`explain`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// All findings, in the order in which they were reported.
+    pub findings: Vec<Finding>,
+    /// The interval in which the failure becomes unavoidable, if it was found.
+    pub damage: Option<(SimTime, SimTime)>,
+    /// The number of runs.
+    pub runs: usize,
+    /// The CPU-seconds that the runs used.
+    pub cpu_s: f64,
+    /// True if the budget ran out, so that findings may be missing.
+    pub budget_spent: bool,
+    /// True if the explanation was cancelled, so that findings may be missing.
+    pub cancelled: bool,
+    plan_name: String,
+    origin: PlanOrigin,
+}
+
+impl Explanation {
+    /// Returns the text that follows the findings: the cost, and a command that traces the
+    /// interval of the damage.
+    pub fn footer(&self) -> String {
+        let note = match (self.cancelled, self.budget_spent) {
+            (true, _) => " (interrupted: the results are partial)",
+            (false, true) => " (the budget is spent: raise --budget for more)",
+            (false, false) => "",
+        };
+        let runs = plural(self.runs, "run");
+        let mut text = format!("\n{runs}, {:.1} CPU-seconds{note}\n", self.cpu_s);
+        if let Some((from, to)) = self.damage {
+            // Given an archive, `replay` would run the original plan.
+            let (first_step, plan) = match self.origin {
+                PlanOrigin::ShrunkInArchive => (", unpack the file and run", "plan.min.yaml"),
+                _ => ("", self.plan_name.as_str()),
+            };
+            let replay = CommandLine::replay(plan).option("--trace", format!("{from}..{to}"));
+            text += &format!("To see the messages of that interval{first_step}:\n  {replay}\n");
+        }
+        text
+    }
+
+    /// Returns the exit code for this result.
+    pub fn exit(&self) -> Exit {
+        if self.cancelled {
+            Exit::Interrupted
+        } else {
+            Exit::Ok
+        }
+    }
+}
+
+/// Explains the earliest violation of the plan at `path`.
+///
+/// `path` is a plan file, a saved run or an exported archive. The shrunk plan is used if there is
+/// one. Each finding is passed to `on_event` as soon as it is known. Fails with
+/// [`Error::DoesNotFail`] if the plan has no violation.
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, explain::{ExplainOptions, explain}};
+/// use std::{path::Path, sync::atomic::AtomicBool};
+///
+/// fn print_explanation(saved_run: &Path, systems: &Systems) -> Result<(), Error> {
+///     let (options, cancel) = (ExplainOptions::default(), AtomicBool::new(false));
+///     let explanation = explain(saved_run, &options, systems, &cancel, &|_| {})?;
+///     for finding in &explanation.findings {
+///         println!("{finding}");
+///     }
+///     Ok(())
+/// }
+/// ```
+pub fn explain(
+    path: &Path,
+    options: &ExplainOptions,
+    systems: &Systems,
+    cancel: &AtomicBool,
+    on_event: &(dyn Fn(ExplainEvent<'_>) + Sync),
+) -> Result<Explanation, Error> {
+    let input = RunInput::open(path)?;
+    let path = smallest_plan_path(&input.path)?;
+    let name = input.display_name(&path);
+    let plan = load_plan(&path, systems)?;
+    let Some((failure, history)) = find_failure(&plan, Selection::Earliest, systems)? else {
+        let operation = "explain";
+        return Err(Error::DoesNotFail { name, operation });
+    };
+    let is_unpacked = name != path.display().to_string();
+    let origin = match path.ends_with("plan.min.yaml") {
+        true if is_unpacked => PlanOrigin::ShrunkInArchive,
+        true => PlanOrigin::Shrunk,
+        false if input.path.is_dir() => PlanOrigin::Original,
+        false => PlanOrigin::File,
+    };
+
+    let budget_s = options.budget.as_secs_f64();
+    let mut runner = Runner {
+        systems,
+        violation: &failure.violation,
+        jobs: options.jobs.max(1),
+        runs: 1,
+        cpu_s: failure.cpu_s,
+        budget_s: budget_s * FAULT_BUDGET_SHARE,
+        findings: Vec::new(),
+        cancel,
+        on_event,
+    };
+    runner.report(Finding::Plan {
+        name: single_line(&name),
+        origin,
+    });
+    runner.report(Finding::Violation {
+        violation: failure.violation.clone(),
+        at: failure.at,
+        summary: failure.summary.clone(),
+    });
+    response::trace_response(&mut runner, &plan, &history, &failure.ops)?;
+    let failing_seeds = experiments::find_failing_seeds(&mut runner, &plan);
+    experiments::test_faults(&mut runner, &plan, &failing_seeds);
+    experiments::test_targets(&mut runner, &plan, &history);
+    runner.budget_s = budget_s;
+    let damage = experiments::test_timing(&mut runner, &plan, failure.at);
+    Ok(Explanation {
+        findings: runner.findings,
+        damage,
+        runs: runner.runs,
+        cpu_s: runner.cpu_s,
+        budget_spent: runner.cpu_s >= budget_s,
+        cancelled: cancel.load(Ordering::Relaxed),
+        plan_name: name,
+        origin,
+    })
+}

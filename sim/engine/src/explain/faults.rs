@@ -1,0 +1,135 @@
+//! Ranks faults by how often the failure reproduces without each one, and with that one alone.
+
+use super::tally::{MIN_RUNS_FOR_CONCLUSION, Tally};
+
+/// A fault's part in a failure. Variants are ordered from most to least important.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FaultRole {
+    /// No run fails without the fault, and every run fails with it alone.
+    NeededAndSufficient,
+    /// No run fails without the fault.
+    Needed,
+    /// Every run fails with the fault alone.
+    Sufficient,
+    /// Only some runs fail without the fault.
+    Contributes,
+    /// Every run fails without the fault.
+    NotNeeded,
+    /// The plan was not run without the fault.
+    Untested,
+}
+
+/// The results of the experiments with one fault.
+#[derive(Clone, Debug)]
+pub struct FaultResult {
+    /// The fault's identifier and trigger, such as `partition, at 3s`.
+    pub name: String,
+    /// The runs with all faults except this one.
+    pub without: Tally,
+    /// The runs with only this fault.
+    pub alone: Tally,
+}
+
+impl FaultResult {
+    /// Returns the role that the results suggest.
+    pub fn role(&self) -> FaultRole {
+        match (self.without.none_failed(), self.alone.all_failed()) {
+            (true, true) => FaultRole::NeededAndSufficient,
+            (true, false) => FaultRole::Needed,
+            // Tested first, because a failure that needs no fault also occurs with any one alone.
+            (false, _) if self.without.all_failed() => FaultRole::NotNeeded,
+            (false, true) => FaultRole::Sufficient,
+            (false, false) if self.without.total == 0 => FaultRole::Untested,
+            (false, false) => FaultRole::Contributes,
+        }
+    }
+
+    fn conclusion(&self) -> String {
+        let (without, alone) = (self.without.total, self.alone.total);
+        let (text, runs) = match self.role() {
+            FaultRole::NeededAndSufficient => ("needed, and enough by itself", without.min(alone)),
+            FaultRole::Needed => ("needed", without),
+            FaultRole::Sufficient => ("enough by itself", alone),
+            FaultRole::Contributes => ("makes it more likely", without),
+            FaultRole::NotNeeded => ("not needed", without),
+            FaultRole::Untested => return String::new(),
+        };
+        match runs {
+            1 => format!("uncertain: {text} in the one run tried"),
+            ..MIN_RUNS_FOR_CONCLUSION => format!("uncertain: {text} in the {runs} runs tried"),
+            _ => text.to_string(),
+        }
+    }
+}
+
+/// Sorts the most important fault first. Faults of equal importance keep their order.
+pub(super) fn rank(results: &mut [FaultResult]) {
+    results.sort_by_key(|result| {
+        let Tally { failed, total } = result.without;
+        (result.role(), failed * 1_000 / total.max(1))
+    });
+}
+
+/// Formats the results as a table, without a final newline.
+pub(super) fn table(results: &[FaultResult]) -> String {
+    let widths = results.iter().map(|result| result.name.chars().count());
+    let width = widths.fold("Fault".len(), usize::max);
+    let mut table = format!("Runs that fail:\n{:<width$}  without it  it alone", "Fault");
+    for result in results {
+        let (name, without, alone) = (&result.name, result.without, result.alone);
+        let conclusion = result.conclusion();
+        table += format!("\n{name:<width$}  {without:<10}  {alone:<9}  {conclusion}").trim_end();
+    }
+    table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn result(name: &str, without: usize, alone: usize, total: usize) -> FaultResult {
+        let tally = |failed| Tally { failed, total };
+        FaultResult {
+            name: name.to_string(),
+            without: tally(without),
+            alone: tally(alone),
+        }
+    }
+
+    #[test]
+    fn the_most_important_fault_comes_first() {
+        let mut results = [
+            result("untried", 0, 0, 0),
+            result("idle", 8, 0, 8),
+            result("weak", 6, 0, 8),
+            result("strong", 2, 0, 8),
+            result("needed", 0, 3, 8),
+        ];
+        rank(&mut results);
+        let text = table(&results);
+        let rows = text.lines().skip(2);
+        let names: Vec<&str> = rows.filter_map(|line| line.split(' ').next()).collect();
+        assert_eq!(
+            names,
+            ["needed", "strong", "weak", "idle", "untried"],
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn conclusions_from_few_runs_are_marked_uncertain() {
+        assert_eq!(
+            result("", 0, 1, 1).conclusion(),
+            "uncertain: needed, and enough by itself in the one run tried"
+        );
+        assert_eq!(
+            result("", 2, 0, 2).conclusion(),
+            "uncertain: not needed in the 2 runs tried"
+        );
+        assert_eq!(
+            result("", 0, 8, 8).conclusion(),
+            "needed, and enough by itself"
+        );
+        assert_eq!(result("", 8, 8, 8).conclusion(), "not needed");
+    }
+}

@@ -1,0 +1,278 @@
+//! The findings and events that `explain` reports, and their text.
+
+use super::{
+    faults::{FaultResult, table},
+    tally::{MIN_RUNS_FOR_CONCLUSION, Tally},
+};
+use crate::{plural::plural, violation::Violation};
+use squall_history::{ClientId, SimTime};
+use squall_run::Spared;
+use std::fmt;
+
+/// The number of timing seeds that [`Search::Rerandomize`] tries at each time.
+pub(super) const RERANDOMIZED_RUNS: u64 = 12;
+
+/// An event of [`explain`](fn@crate::explain::explain).
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum ExplainEvent<'a> {
+    /// A batch of runs has finished.
+    Progress {
+        /// The number of runs so far.
+        runs: usize,
+        /// The CPU-seconds that those runs used.
+        cpu_s: f64,
+    },
+    /// The next part of the explanation is known.
+    Finding(&'a Finding),
+}
+
+/// The source of the plan that is explained.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PlanOrigin {
+    /// A plan file.
+    File,
+    /// The original plan of a saved run that has not been shrunk.
+    Original,
+    /// A shrunk plan.
+    Shrunk,
+    /// The shrunk plan inside an exported archive.
+    ShrunkInArchive,
+}
+
+/// A change that a binary search applies to the run at different times.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Search {
+    /// Ends the plan at that time, so that the heal and the final reads follow.
+    EndEarly,
+    /// Like `EndEarly`, but also kills all clients, so that pending operations get no response.
+    StopClients,
+    /// Uses other timing seeds from that time on.
+    Rerandomize,
+}
+
+/// The earliest time at which the change of a [`Search`] no longer prevents the failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Threshold {
+    /// The change prevents the failure even at the latest time, or that time could not be tested.
+    Never,
+    /// The change does not prevent the failure even at the earliest time.
+    Always,
+    /// The threshold lies between these times, which are at most 20 ms apart.
+    Between(SimTime, SimTime),
+    /// The threshold lies between these times. The search stopped before it could narrow them.
+    Unfinished(SimTime, SimTime),
+}
+
+/// One part of an explanation. Printed in order, each followed by a newline, they form the report.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Finding {
+    /// The plan that is explained.
+    Plan {
+        /// The path of the plan or its archive.
+        name: String,
+        /// The kind of file that the plan came from.
+        origin: PlanOrigin,
+    },
+    /// The plan's earliest violation.
+    Violation {
+        /// The checker and the kind of witness.
+        violation: Violation,
+        /// The time at which the checker could first detect the violation.
+        at: SimTime,
+        /// The witness's summary.
+        summary: String,
+    },
+    /// The last successful operation in the witness.
+    Response {
+        /// The client that invoked the operation.
+        client: ClientId,
+        /// The request, as text.
+        request: String,
+        /// The response, as text.
+        response: String,
+    },
+    /// The chain of messages that caused that response, as a table.
+    Messages(String),
+    /// That response involved neither another node nor a disk.
+    LocalResponse,
+    /// The runs of the unchanged plan with other timing seeds.
+    Reproducibility(Tally),
+    /// The experiments with each of the plan's faults, the most important fault first.
+    Faults(Vec<FaultResult>),
+    /// The experiments that exempt one host or link from all faults.
+    Targets {
+        /// The hosts and links that faults affected.
+        affected: Vec<Spared>,
+        /// The hosts and links whose exemption prevents the failure. It is `None` if the budget
+        /// ran out.
+        needed: Option<Vec<Spared>>,
+    },
+    /// The start of a binary search.
+    Search(Search),
+    /// One step of the current search.
+    Step {
+        /// The time at which the change was applied.
+        at: SimTime,
+        /// The runs that were made.
+        tally: Tally,
+        /// The number of runs that the step has if it does not stop early.
+        planned: usize,
+    },
+    /// The result of [`Search::EndEarly`].
+    Inevitable(Threshold),
+    /// The result of [`Search::Rerandomize`].
+    TimingMatters(Threshold),
+    /// The interval in which the failure becomes unavoidable.
+    Damage {
+        /// The start of the interval.
+        from: SimTime,
+        /// The end of the interval.
+        to: SimTime,
+        /// False if the budget ran out before the interval was narrowed down.
+        is_narrow: bool,
+    },
+}
+
+const BUDGET_RAN_OUT: &str = "the budget ran out before that was narrowed down";
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Finding::Plan { name, origin } => {
+                let note = match origin {
+                    PlanOrigin::File => "",
+                    PlanOrigin::Original => " (the original plan: this run has not been shrunk)",
+                    PlanOrigin::Shrunk => " (the shrunk plan)",
+                    PlanOrigin::ShrunkInArchive => " (its shrunk plan, plan.min.yaml)",
+                };
+                write!(f, "Plan: {name}{note}")
+            }
+            Finding::Violation {
+                violation,
+                at,
+                summary,
+            } => write!(f, "{} fails at {at}: {summary}", violation.checker),
+            Finding::Response {
+                client,
+                request,
+                response,
+            } => write!(
+                f,
+                "\n{client} sent `{request}` and received `{response}`. These messages led to the \
+                 response:"
+            ),
+            Finding::Messages(table) => f.write_str(table.strip_suffix('\n').unwrap_or(table)),
+            Finding::LocalResponse => {
+                f.write_str("The response did not wait for another node or for a disk.")
+            }
+            Finding::Reproducibility(tally) if tally.total == 0 => {
+                f.write_str("\nNo other timing seed was tried.")
+            }
+            // The faults are also ranked with the plan's own seed, which the tally does not count.
+            Finding::Reproducibility(tally) if tally.failed + 1 < MIN_RUNS_FOR_CONCLUSION => {
+                write!(
+                    f,
+                    "\nIt reproduces with {tally} other timing seeds, too rarely to rank the faults \
+                 reliably."
+                )
+            }
+            Finding::Reproducibility(tally) => {
+                write!(f, "\nIt reproduces with {tally} other timing seeds.")
+            }
+            Finding::Faults(results) if results.is_empty() => {
+                f.write_str("\nThe plan has no faults, so the failure needs none.")
+            }
+            Finding::Faults(results) => write!(f, "\n{}", table(results)),
+            Finding::Targets { affected, needed } => write!(
+                f,
+                "\nFaults hit {}. With this timing seed, {}.",
+                count_targets(affected),
+                describe_needed(needed.as_deref())
+            ),
+            Finding::Search(search) => f.write_str(match search {
+                Search::EndEarly => {
+                    "\nEnding the plan early and healing everything (one run each, with this \
+                     timing seed):"
+                }
+                Search::StopClients => "\nAlso stopping all clients at that time (one run each):",
+                Search::Rerandomize => {
+                    "\nRe-randomizing latencies, disks and timeouts from a given time on (runs \
+                     that fail):"
+                }
+            }),
+            Finding::Step { at, tally, planned } => match (planned, tally.total) {
+                (1, 1) if tally.all_failed() => write!(f, "  {at}  fails"),
+                (1, 1) => write!(f, "  {at}  does not fail"),
+                _ => write!(f, "  {at}  {tally}"),
+            },
+            Finding::Inevitable(threshold) => f.write_str(&describe_inevitable(*threshold)),
+            Finding::TimingMatters(threshold) => f.write_str(&describe_timing(*threshold)),
+            Finding::Damage {
+                from,
+                to,
+                is_narrow,
+            } => {
+                write!(f, "The damage occurs between {from} and {to}")?;
+                if !is_narrow {
+                    write!(f, "; {BUDGET_RAN_OUT}")?;
+                }
+                f.write_str(".")
+            }
+        }
+    }
+}
+
+fn count_targets(targets: &[Spared]) -> String {
+    let is_link = |target: &&Spared| matches!(target, Spared::Link(..));
+    let links = targets.iter().filter(is_link).count();
+    match (targets.len() - links, links) {
+        (0, links) => plural(links, "link"),
+        (hosts, 0) => plural(hosts, "host"),
+        (hosts, links) => format!("{} and {}", plural(hosts, "host"), plural(links, "link")),
+    }
+}
+
+fn describe_needed(needed: Option<&[Spared]>) -> String {
+    match needed {
+        None => "the budget ran out before all of them were tested".to_string(),
+        Some([]) => "no single one of them is needed".to_string(),
+        Some([target]) => format!("the failure needs the fault on {target}"),
+        Some(targets) => {
+            let names: Vec<String> = targets.iter().map(ToString::to_string).collect();
+            format!("the failure needs the fault on all of {}", names.join(", "))
+        }
+    }
+}
+
+fn describe_inevitable(threshold: Threshold) -> String {
+    match threshold {
+        Threshold::Never => "The failure is not visible without the later part of the plan.".into(),
+        Threshold::Always => {
+            "It fails even if the plan ends at once: startup and the final reads are enough.".into()
+        }
+        Threshold::Between(_, to) => {
+            format!("From {to} on, ending the plan no longer prevents the failure in this run.")
+        }
+        Threshold::Unfinished(from, to) => {
+            format!("Ending the plan stops helping between {from} and {to}; {BUDGET_RAN_OUT}.")
+        }
+    }
+}
+
+fn describe_timing(threshold: Threshold) -> String {
+    match threshold {
+        Threshold::Never => "Timing matters until the violation.".into(),
+        Threshold::Always => format!(
+            "Timing does not seem to matter: all {RERANDOMIZED_RUNS} re-randomized runs fail."
+        ),
+        Threshold::Between(_, to) => format!(
+            "Timing stops mattering at {to}: all {RERANDOMIZED_RUNS} runs re-randomized from then \
+             on fail."
+        ),
+        Threshold::Unfinished(from, to) => {
+            format!("Timing stops mattering between {from} and {to}.")
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Traces the messages that caused the last response in a witness.
+
+use super::{finding::Finding, runner::Runner};
+use crate::{
+    Error, Systems,
+    isolate::{Job, job_cpu_s},
+    run::run_traced,
+    violation::single_line,
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{ClientId, Entry, OpEnd, OpId, Party, SimTime, View};
+use squall_run::{To, led_to};
+use squall_scenario::Plan;
+
+/// Reports the messages that caused the last successful response among `witness_ops`.
+pub(super) fn trace_response(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    history: &[Entry],
+    witness_ops: &[OpId],
+) -> Result<(), Error> {
+    let view = View::new(history);
+    let in_witness = view.ops().iter().filter(|op| witness_ops.contains(&op.id));
+    let successful = in_witness.filter_map(|op| match &op.end {
+        OpEnd::Ok(at, response) => Some((*at, op, response)),
+        _ => None,
+    });
+    let last = successful.max_by_key(|(at, ..)| *at);
+    let Some((responded, op, response)) = last.filter(|_| !runner.is_stopped()) else {
+        return Ok(());
+    };
+    let job = TraceResponseJob {
+        client: op.client,
+        invoked: op.invoked,
+        responded,
+    };
+    let trace = job.run(plan, runner.systems)?;
+    runner.cpu_s += trace.cpu_s;
+    runner.runs += 1;
+    if let Some(messages) = trace.messages {
+        runner.report(Finding::Response {
+            client: op.client,
+            request: single_line(&op.ask.to_string()),
+            response: single_line(&response.to_string()),
+        });
+        runner.report(Finding::Messages(messages));
+        if trace.is_local {
+            runner.report(Finding::LocalResponse);
+        }
+    }
+    Ok(())
+}
+
+/// A job that traces the messages that caused a client's response.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct TraceResponseJob {
+    client: ClientId,
+    invoked: SimTime,
+    responded: SimTime,
+}
+
+/// The result of a [`TraceResponseJob`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ResponseTrace {
+    /// The chain of messages as a table, if there is a chain.
+    messages: Option<String>,
+    /// True if the chain starts at the request and involves neither another node nor a disk.
+    is_local: bool,
+    cpu_s: f64,
+}
+
+impl Job for TraceResponseJob {
+    const NAME: &'static str = "trace-response";
+    type Output = ResponseTrace;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<ResponseTrace, Error> {
+        let report = run_traced(plan, (self.invoked, self.responded), systems)?.report;
+        let client = Party::Client(self.client);
+        let indexes = led_to(&report.told, client, self.responded);
+        let chain: Vec<_> = indexes.iter().map(|index| &report.told[*index]).collect();
+        let leaves_node = chain.iter().any(|event| {
+            matches!(
+                (event.from, event.to),
+                (Party::Node(_), To::Host(Party::Node(_)) | To::Disk)
+            )
+        });
+        Ok(ResponseTrace {
+            messages: (!chain.is_empty()).then(|| squall_report::trace(chain.iter().copied())),
+            is_local: !leaves_node && chain.first().is_some_and(|first| first.from == client),
+            cpu_s: job_cpu_s(report.cpu_s),
+        })
+    }
+}

@@ -1,0 +1,139 @@
+//! Runs the modified plans of an explanation within a CPU budget, and collects the findings.
+
+use super::{
+    finding::{ExplainEvent, Finding, Threshold},
+    tally::Tally,
+};
+use crate::{Systems, parallel, violation::Violation};
+use squall_history::SimTime;
+use squall_run::Otherwise;
+use squall_scenario::Plan;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+/// A binary search stops when its interval is this short.
+const RESOLUTION: Duration = Duration::from_millis(20);
+
+/// A plan, and the overrides with which it is run.
+pub(super) type Variant = (Plan, Otherwise);
+
+/// The state that all experiments of one explanation share.
+pub(super) struct Runner<'a> {
+    pub(super) systems: &'a Systems,
+    /// The violation that counts as a failure.
+    pub(super) violation: &'a Violation,
+    pub(super) jobs: usize,
+    pub(super) runs: usize,
+    pub(super) cpu_s: f64,
+    /// No run is started once `cpu_s` has reached this value.
+    pub(super) budget_s: f64,
+    pub(super) findings: Vec<Finding>,
+    pub(super) cancel: &'a AtomicBool,
+    pub(super) on_event: &'a (dyn Fn(ExplainEvent<'_>) + Sync),
+}
+
+impl Runner<'_> {
+    /// Returns true if the budget is spent or the explanation was cancelled.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.cpu_s >= self.budget_s || self.cancel.load(Ordering::Relaxed)
+    }
+
+    /// Sends a finding to the callback and stores it.
+    pub(super) fn report(&mut self, finding: Finding) {
+        (self.on_event)(ExplainEvent::Finding(&finding));
+        self.findings.push(finding);
+    }
+
+    /// Runs at most `jobs` variants in parallel, and returns whether each one failed. Returns no
+    /// results if the runner has stopped.
+    pub(super) fn run_batch(&mut self, batch: &[Variant]) -> Vec<bool> {
+        if self.is_stopped() {
+            return Vec::new();
+        }
+        let (violation, systems) = (self.violation, self.systems);
+        let trials = parallel::map(batch, self.jobs, |(plan, overrides)| {
+            let trial = violation.test_with_overrides(plan, *overrides, systems);
+            trial.unwrap_or_default()
+        });
+        self.runs += trials.len();
+        self.cpu_s += trials.iter().map(|trial| trial.cpu_s).sum::<f64>();
+        let (runs, cpu_s) = (self.runs, self.cpu_s);
+        (self.on_event)(ExplainEvent::Progress { runs, cpu_s });
+        trials.iter().map(|trial| trial.fails).collect()
+    }
+
+    /// Runs as many of the variants as the budget allows, and counts the failures.
+    pub(super) fn tally(&mut self, variants: &[Variant]) -> Tally {
+        self.tally_while(variants, |_| true)
+    }
+
+    /// Like [`Runner::tally`], but stops after a batch if `should_continue` returns false.
+    fn tally_while(
+        &mut self,
+        variants: &[Variant],
+        should_continue: impl Fn(Tally) -> bool,
+    ) -> Tally {
+        let mut tally = Tally::default();
+        for batch in variants.chunks(self.jobs) {
+            for fails in self.run_batch(batch) {
+                tally.add(fails);
+            }
+            if !should_continue(tally) {
+                break;
+            }
+        }
+        tally
+    }
+
+    /// Runs and reports one step of a search. Returns whether all variants fail, or `None` if too
+    /// few of them could be run to know.
+    fn step(&mut self, at: SimTime, variants: &[Variant]) -> Option<bool> {
+        // One passing run decides a step. Time 0 is run in full to show the base failure rate.
+        let tally = self.tally_while(variants, |tally| at == SimTime(0) || tally.all_failed());
+        let planned = variants.len();
+        self.report(Finding::Step { at, tally, planned });
+        let is_decided = tally.total > 0 && (!tally.all_failed() || tally.total == planned);
+        is_decided.then_some(tally.all_failed())
+    }
+
+    /// Like [`Runner::search`], but first verifies that all variants fail at `to`.
+    pub(super) fn verify_and_search(
+        &mut self,
+        (from, to): (SimTime, SimTime),
+        variants_at: &dyn Fn(SimTime) -> Vec<Variant>,
+    ) -> Threshold {
+        match self.step(to, &variants_at(to)) {
+            Some(true) => self.search((from, to), variants_at),
+            _ => Threshold::Never,
+        }
+    }
+
+    /// Finds the earliest time at which all variants fail, by binary search. They are assumed to
+    /// fail at `to`.
+    pub(super) fn search(
+        &mut self,
+        (mut from, mut to): (SimTime, SimTime),
+        variants_at: &dyn Fn(SimTime) -> Vec<Variant>,
+    ) -> Threshold {
+        match self.step(from, &variants_at(from)) {
+            None => return Threshold::Unfinished(from, to),
+            Some(true) => return Threshold::Always,
+            Some(false) => {}
+        }
+        while to.since(from) > RESOLUTION && !self.is_stopped() {
+            let middle = from + to.since(from) / 2;
+            match self.step(middle, &variants_at(middle)) {
+                None => break,
+                Some(true) => to = middle,
+                Some(false) => from = middle,
+            }
+        }
+        if to.since(from) > RESOLUTION {
+            Threshold::Unfinished(from, to)
+        } else {
+            Threshold::Between(from, to)
+        }
+    }
+}

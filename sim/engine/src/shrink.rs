@@ -1,0 +1,269 @@
+//! Searches for the smallest plan that fails in the same way as a given one.
+//!
+//! [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
+//! accepted if the same checker reports the same kind of witness.
+//!
+//! A plan that fails with only one timing seed is of little use, so the search also looks for
+//! variations that fail with more of 16 fixed seeds. Later candidates must preserve that rate.
+
+mod candidate_errors;
+mod oracle;
+
+pub use oracle::ShrinkProgress;
+
+use crate::{
+    Error, Exit, Systems,
+    artifacts::{SavedRun, plan_path, save_to},
+    isolate::Job,
+    parallel,
+    plural::plural,
+    run::run_traced,
+    scenario::load_plan,
+    violation::{Selection, Violation, find_failure, timing_seed},
+};
+use candidate_errors::CandidateErrors;
+use oracle::TrialOracle;
+use serde::{Deserialize, Serialize};
+use squall_history::SimTime;
+use squall_report::CommandLine;
+use squall_scenario::{
+    Plan, format_duration,
+    shrink::{Oracle, Weight},
+};
+use std::{
+    ffi::OsString,
+    fmt, fs,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+/// The number of timing seeds that the search uses, including the plan's own.
+const SEARCH_SEEDS: usize = 16;
+
+/// The number of other timing seeds with which the result's reproduction rate is measured.
+pub const VALIDATION_SEEDS: u64 = 20;
+
+/// The saved run of the shrunk plan includes all messages from this long before the plan ends.
+const TRACE_WINDOW: Duration = Duration::from_secs(10);
+
+/// The maximum length, in characters, of the witness summary in the shrunk plan's header.
+const SUMMARY_MAX: usize = 300;
+
+/// Options for [`shrink`].
+#[derive(Clone, Debug)]
+pub struct ShrinkOptions {
+    /// The CPU time after which the search stops.
+    pub budget: Duration,
+    /// The number of parallel runs. It does not affect the result unless the budget runs out.
+    pub jobs: usize,
+    /// The file for the shrunk plan. By default it is `plan.min.yaml` in the saved run, and a run
+    /// of the shrunk plan is saved too.
+    pub out: Option<PathBuf>,
+}
+
+impl Default for ShrinkOptions {
+    fn default() -> ShrinkOptions {
+        ShrinkOptions {
+            budget: Duration::from_secs(60),
+            jobs: 2,
+            out: None,
+        }
+    }
+}
+
+/// The result of [`shrink`]. It displays as a three-line summary.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ShrinkReport {
+    /// The violation that both plans have.
+    pub violation: Violation,
+    /// The size of the original plan.
+    pub original_size: Weight,
+    /// The shrunk plan, with a timing seed with which it fails.
+    pub plan: Plan,
+    /// The file to which the shrunk plan was written.
+    pub path: PathBuf,
+    /// The number of the [`VALIDATION_SEEDS`] with which the shrunk plan fails too. It is `None`
+    /// if the search was cancelled.
+    pub reproductions: Option<usize>,
+    /// The number of runs that the search made.
+    pub runs: u64,
+    /// The CPU-seconds that the search used.
+    pub cpu_s: f64,
+    /// True if the budget or a cancellation stopped the search, so that a smaller plan may exist.
+    pub stopped_early: bool,
+    /// An error that did not prevent writing the shrunk plan: either its run could not be saved,
+    /// or some candidates got no verdict.
+    pub error: Option<Error>,
+}
+
+impl ShrinkReport {
+    /// Returns the exit code for this result, or [`ShrinkReport::error`] if there is one.
+    pub fn into_exit(self) -> Result<Exit, Error> {
+        match (self.error, self.reproductions) {
+            (Some(error), _) => Err(error),
+            (None, None) => Ok(Exit::Interrupted),
+            (None, Some(_)) => Ok(Exit::Ok),
+        }
+    }
+}
+
+impl fmt::Display for ShrinkReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let before = describe_size(&self.original_size);
+        let after = describe_size(&Weight::of(&self.plan));
+        writeln!(f, "{}: {before} -> {after}", self.violation)?;
+        let note = match (self.reproductions, self.stopped_early) {
+            (None, _) => " (interrupted: this is the smallest plan found so far)",
+            (Some(_), true) => " (the budget is spent)",
+            (Some(_), false) => "",
+        };
+        let rate = describe_rate(self.reproductions);
+        let Self { runs, cpu_s, .. } = self;
+        writeln!(f, "{rate}; {runs} runs, {cpu_s:.1} CPU-seconds{note}")?;
+        write!(f, "{}", CommandLine::replay(&self.path))
+    }
+}
+
+/// Shrinks the plan at `path`, a saved run or a plan file, and writes the result to a file.
+///
+/// If `cancel` is set, the search stops and the smallest plan found so far is written. Fails with
+/// [`Error::DoesNotFail`] if the plan has no violation.
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, shrink::{ShrinkOptions, shrink}};
+/// use std::{path::Path, sync::atomic::AtomicBool};
+///
+/// fn minimize(saved_run: &Path, systems: &Systems) -> Result<(), Error> {
+///     let (options, cancel) = (ShrinkOptions::default(), AtomicBool::new(false));
+///     let report = shrink(saved_run, &options, systems, &cancel, &|progress| {
+///         eprintln!("{progress}");
+///     })?;
+///     println!("{} faults remain in {}", report.plan.faults.len(), report.path.display());
+///     report.error.map_or(Ok(()), Err)
+/// }
+/// ```
+pub fn shrink(
+    path: &Path,
+    options: &ShrinkOptions,
+    systems: &Systems,
+    cancel: &AtomicBool,
+    on_progress: &(dyn Fn(ShrinkProgress) + Sync),
+) -> Result<ShrinkReport, Error> {
+    let path = plan_path(path);
+    if options.out.is_none() && !path.ends_with("plan.yaml") {
+        // In a directory of scenarios, sweeps would run the shrunk plan under the scenario's name.
+        return Err(Error::Usage(format!(
+            "{} is not in a saved run: pass --out to name the file for the shrunk plan",
+            path.display()
+        )));
+    }
+    let plan = load_plan(&path, systems)?;
+    let Some((failure, history)) = find_failure(&plan, Selection::Primary, systems)? else {
+        return Err(Error::DoesNotFail {
+            name: path.display().to_string(),
+            operation: "shrink",
+        });
+    };
+
+    let (violation, errors) = (&failure.violation, CandidateErrors::default());
+    let trial = |plan: &Plan, seed: u64| {
+        let plan = plan.with_world_seed(seed);
+        let result = errors.record(&plan, violation.test(&plan, systems));
+        result.unwrap_or_default()
+    };
+    let rerun = |plan: &Plan, seed: u64| {
+        let (plan, selection) = (
+            plan.with_world_seed(seed),
+            Selection::Matching(violation.clone()),
+        );
+        let (failure, history) =
+            errors.record(&plan, find_failure(&plan, selection, systems))??;
+        Some((history, failure.at))
+    };
+    let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
+    let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
+    let budget_s = options.budget.as_secs_f64() - failure.cpu_s;
+    let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget_s, options.jobs, cancel);
+    (oracle.rerun, oracle.on_progress) = (&rerun, on_progress);
+    let shrunk = squall_scenario::shrink::shrink(&plan, &history, failure.at, &mut oracle);
+    let (runs, cpu_s) = (oracle.runs + 1, oracle.cpu_s + failure.cpu_s);
+    let stopped_early = oracle.is_spent();
+    let shrunk = shrunk.with_world_seed(oracle.failing_seed(&shrunk));
+    let reproductions = (!cancel.load(Ordering::Relaxed)).then(|| {
+        let seeds: Vec<u64> = (1..=VALIDATION_SEEDS).map(timing_seed).collect();
+        let trials = parallel::map(&seeds, options.jobs, |seed| trial(&shrunk, *seed));
+        trials.iter().filter(|trial| trial.fails).count()
+    });
+
+    let saved = SavedRun::new(path.with_file_name(""));
+    let out = options.out.clone();
+    let out = out.unwrap_or_else(|| saved.shrunk_plan_path());
+    let text = format!(
+        "# Shrunk from `{}`, seed {}: it fails by {violation}.\n\
+         # Original failure: {:.SUMMARY_MAX$}\n\
+         # It fails with the timing seed below (world_seed); {}.\n{}",
+        plan.name,
+        plan.seed.as_deref().unwrap_or("?"),
+        failure.summary,
+        describe_rate(reproductions),
+        shrunk.to_yaml_text()
+    );
+    let partial = out.with_extension("partial");
+    fs::write(&partial, text)
+        .and_then(|()| fs::rename(&partial, &out))
+        .map_err(Error::io(&out))?;
+    let saving = match options.out {
+        Some(_) => Ok(()),
+        None => SaveTracedJob(saved.shrunk_run().dir().into()).run(&shrunk, systems),
+    };
+    let error = saving.and_then(|()| errors.check(&out.with_extension("error.yaml")));
+    Ok(ShrinkReport {
+        violation: failure.violation,
+        original_size: Weight::of(&plan),
+        plan: shrunk,
+        path: out,
+        reproductions,
+        runs,
+        cpu_s,
+        stopped_early,
+        error: error.err(),
+    })
+}
+
+fn describe_rate(reproductions: Option<usize>) -> String {
+    match reproductions {
+        Some(count) => format!("{count} of {VALIDATION_SEEDS} other timing seeds fail too"),
+        None => "no other timing seeds were tried".to_string(),
+    }
+}
+
+fn describe_size(size: &Weight) -> String {
+    let operations = match size.ops {
+        Some(count) => plural(count, "operation"),
+        None => "generated operations".to_string(),
+    };
+    format!(
+        "{}, {}, {operations}, {}, {}",
+        plural(size.faults, "fault"),
+        plural(size.clients as usize, "client"),
+        plural(size.nodes as usize, "node"),
+        format_duration(size.duration)
+    )
+}
+
+/// A job that saves a run in this directory, with the messages of its last [`TRACE_WINDOW`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SaveTracedJob(OsString);
+
+impl Job for SaveTracedJob {
+    const NAME: &'static str = "save-traced";
+    type Output = ();
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(), Error> {
+        let from = SimTime(0) + plan.duration.saturating_sub(TRACE_WINDOW);
+        let checked = run_traced(plan, (from, SimTime::MAX), systems)?;
+        save_to(plan, None, &checked, Path::new(&self.0)).map(drop)
+    }
+}

@@ -1,0 +1,78 @@
+//! Collects the candidates that got no verdict, for example because a checker panicked or the
+//! candidate's YAML could not be parsed.
+//!
+//! The shrinker cannot accept such a candidate, but it must not treat it as passing either: the
+//! result may not be minimal, and the harness has a bug that its author needs to see.
+
+use crate::Error;
+use squall_run::RunError;
+use squall_scenario::Plan;
+use std::{collections::BTreeMap, fs, path::Path, sync::Mutex};
+
+/// The error message of each candidate without a verdict, keyed by the candidate's YAML.
+#[derive(Default)]
+pub(super) struct CandidateErrors(Mutex<BTreeMap<String, String>>);
+
+impl CandidateErrors {
+    /// Returns the result of running `candidate`, or records the error and returns `None`.
+    pub(super) fn record<T>(&self, candidate: &Plan, result: Result<T, Error>) -> Option<T> {
+        let message = match result {
+            Ok(value) => return Some(value),
+            Err(Error::Run(RunError::Harness(message))) => message,
+            Err(other) => {
+                let text = other.to_string();
+                text.trim().trim_start_matches("error: ").to_string()
+            }
+        };
+        let mut errors = self.0.lock().expect("this mutex is never poisoned");
+        errors.insert(candidate.to_yaml_text(), message);
+        None
+    }
+
+    /// Fails if any error was recorded, after saving the shortest such candidate at `path`.
+    pub(super) fn check(&self, path: &Path) -> Result<(), Error> {
+        let errors = self.0.lock().expect("this mutex is never poisoned");
+        let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else {
+            return Ok(());
+        };
+        fs::write(path, plan).map_err(Error::io(path))?;
+        Err(Error::harness(format!(
+            "{error}. {} of the candidates got no verdict, so the result may not be minimal. One \
+             is saved as {}",
+            errors.len(),
+            path.display()
+        )))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Exit;
+    use squall_scenario::{plan, testing::parse};
+
+    #[test]
+    fn candidate_without_a_verdict_is_saved_and_reported() {
+        let yaml = "format: 1\nname: x\nworkloads: [ notes: {} ]\nduration: 1s\n";
+        let plan = plan(&parse("x", yaml).unwrap(), 1);
+        let unparsable = Error::Worker {
+            exit: Exit::Scenario,
+            message: "error: unknown key\n".to_string(),
+        };
+        for (error, message) in [
+            (Error::harness("a checker panicked"), "a checker panicked"),
+            (unparsable, "unknown key"),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let path = dir.path().join("plan.error.yaml");
+            let errors = CandidateErrors::default();
+            assert_eq!(errors.record(&plan, Ok(false)), Some(false));
+            assert!(errors.check(&path).is_ok() && !path.exists());
+            assert_eq!(errors.record::<bool>(&plan, Err(error)), None);
+            let reported = errors.check(&path).unwrap_err();
+            assert_eq!(reported.exit(), Exit::Harness);
+            assert!(reported.to_string().contains(message), "{reported}");
+            assert_eq!(fs::read_to_string(&path).unwrap(), plan.to_yaml_text());
+        }
+    }
+}

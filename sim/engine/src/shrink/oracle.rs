@@ -1,0 +1,458 @@
+//! Decides which candidates the shrinker accepts, by running each with as few timing seeds as the
+//! decision needs.
+//!
+//! Decisions depend neither on the number of parallel runs nor on the order in which seeds are
+//! tried, so the seeds that have rejected the most candidates go first. Throughout this file, a
+//! *slot* is an index into the oracle's list of timing seeds.
+
+use crate::{parallel, violation::Trial};
+use squall_history::{Entry, SimTime};
+use squall_scenario::{Plan, shrink::Oracle};
+use std::{
+    cmp::Reverse,
+    collections::BTreeMap,
+    fmt,
+    sync::atomic::{AtomicBool, Ordering},
+};
+
+/// The number of seeds with which a candidate is tried while a single failure is enough. A
+/// timing-dependent failure may need a different seed after the plan has changed.
+const ATTEMPTS: usize = 3;
+
+/// Replaces [`ATTEMPTS`] while the shrinker tries candidates that are cheap to run.
+const PERSISTENT_ATTEMPTS: usize = 8;
+
+/// The maximum number of variations that are run with all seeds when searching for a plan that
+/// fails more reliably.
+const FINALISTS: usize = 6;
+
+/// A progress event of [`shrink`](fn@crate::shrink::shrink). It displays as one line.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ShrinkProgress {
+    /// The number of candidate runs so far.
+    pub runs: u64,
+    /// The CPU-seconds that those runs used.
+    pub cpu_s: f64,
+    /// The CPU-seconds available for candidate runs.
+    pub budget_s: f64,
+    /// The number of timing seeds with which a candidate must now fail to be accepted.
+    pub required_failures: usize,
+    /// The number of timing seeds that the search uses.
+    pub seeds: usize,
+}
+
+impl fmt::Display for ShrinkProgress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (runs, cpu_s, budget_s) = (self.runs, self.cpu_s, self.budget_s);
+        write!(f, "{runs} runs, {cpu_s:.0} of {budget_s:.0} CPU-seconds")?;
+        match (self.required_failures, self.seeds) {
+            (1, _) => Ok(()),
+            (required, seeds) => write!(
+                f,
+                ", candidates must fail with {required} of {seeds} timing seeds"
+            ),
+        }
+    }
+}
+
+/// Tests a plan with a timing seed.
+type TrialFn<'a> = dyn Fn(&Plan, u64) -> Trial + Sync + 'a;
+
+/// Runs a plan with a timing seed and, if it fails, returns the history and the violation's time.
+type RerunFn<'a> = dyn Fn(&Plan, u64) -> Option<(Vec<Entry>, SimTime)> + Sync + 'a;
+
+/// A plan to test.
+struct Candidate<'p> {
+    plan: &'p Plan,
+    /// The key under which the plan's results are cached.
+    yaml: String,
+}
+
+impl<'p> Candidate<'p> {
+    fn new(plan: &'p Plan) -> Candidate<'p> {
+        let yaml = plan.to_yaml_text();
+        Candidate { plan, yaml }
+    }
+}
+
+/// The state of the decision about one candidate.
+enum Decision {
+    Accepted,
+    Rejected,
+    /// The candidate must first be run in these slots.
+    Pending(Vec<usize>),
+}
+
+/// An [`Oracle`] that runs candidates and caches the results.
+pub(super) struct TrialOracle<'a> {
+    trial: &'a TrialFn<'a>,
+    pub(super) rerun: &'a RerunFn<'a>,
+    pub(super) on_progress: &'a (dyn Fn(ShrinkProgress) + Sync),
+    seeds: Vec<u64>,
+    /// The slot in which the smallest plan so far is known to fail.
+    failing_slot: usize,
+    /// For each slot, the number of candidates that did not fail in it.
+    passes: Vec<u32>,
+    /// The number of slots in which a candidate must fail.
+    required_failures: usize,
+    /// The number of slots in which a candidate is tried while `required_failures` is 1.
+    attempts: usize,
+    /// For each candidate's YAML and each slot: whether it failed, or `None` if it was not run.
+    results: BTreeMap<String, Vec<Option<bool>>>,
+    pub(super) runs: u64,
+    pub(super) cpu_s: f64,
+    budget_s: f64,
+    jobs: usize,
+    cancel: &'a AtomicBool,
+}
+
+impl<'a> TrialOracle<'a> {
+    /// Creates an oracle. The original plan must fail with the first of `seeds`.
+    pub(super) fn new(
+        trial: &'a TrialFn<'a>,
+        seeds: Vec<u64>,
+        budget_s: f64,
+        jobs: usize,
+        cancel: &'a AtomicBool,
+    ) -> TrialOracle<'a> {
+        TrialOracle {
+            trial,
+            rerun: &|_, _| None,
+            on_progress: &|_| {},
+            failing_slot: 0,
+            passes: vec![0; seeds.len()],
+            seeds,
+            required_failures: 1,
+            attempts: ATTEMPTS,
+            results: BTreeMap::new(),
+            runs: 0,
+            cpu_s: 0.0,
+            budget_s,
+            jobs: jobs.max(1),
+            cancel,
+        }
+    }
+
+    /// Returns a timing seed with which `plan`, the last accepted candidate, fails.
+    pub(super) fn failing_seed(&mut self, plan: &Plan) -> u64 {
+        let candidate = Candidate::new(plan);
+        let slots = match self.required_failures {
+            1 => vec![self.failing_slot],
+            _ => self.all_slots(),
+        };
+        for slot in slots {
+            if self.result(&candidate, slot).is_none() {
+                self.run_batch(&[(&candidate, slot)]);
+            }
+            if self.result(&candidate, slot) == Some(true) {
+                return self.seeds[slot];
+            }
+        }
+        self.seeds[self.failing_slot]
+    }
+
+    fn all_slots(&self) -> Vec<usize> {
+        (0..self.seeds.len()).collect()
+    }
+
+    /// Returns whether the candidate failed in this slot, or `None` if it has not been run there.
+    fn result(&self, candidate: &Candidate<'_>, slot: usize) -> Option<bool> {
+        self.results.get(&candidate.yaml)?[slot]
+    }
+
+    /// Counts the `slots` in which the candidate is known to fail.
+    fn count_failures(&self, candidate: &Candidate<'_>, slots: &[usize]) -> usize {
+        let fails = |slot: &&usize| self.result(candidate, **slot) == Some(true);
+        slots.iter().filter(fails).count()
+    }
+
+    /// Runs each candidate in its slot, in parallel, and caches the results.
+    fn run_batch(&mut self, batch: &[(&Candidate<'_>, usize)]) {
+        let (trial, seeds) = (self.trial, &self.seeds);
+        let trials = parallel::map(batch, self.jobs, |(candidate, slot)| {
+            trial(candidate.plan, seeds[*slot])
+        });
+        for ((candidate, slot), Trial { fails, cpu_s }) in batch.iter().zip(trials) {
+            let results = self.results.entry(candidate.yaml.clone());
+            results.or_insert_with(|| vec![None; seeds.len()])[*slot] = Some(fails);
+            self.passes[*slot] += u32::from(!fails);
+            self.runs += 1;
+            self.cpu_s += cpu_s;
+        }
+        (self.on_progress)(ShrinkProgress {
+            runs: self.runs,
+            cpu_s: self.cpu_s,
+            budget_s: self.budget_s,
+            required_failures: self.required_failures,
+            seeds: self.seeds.len(),
+        });
+    }
+
+    /// Runs each candidate in each of `slots` that has no result yet, until the budget is spent.
+    fn run_all(&mut self, candidates: &[&Candidate<'_>], slots: &[usize]) {
+        let missing: Vec<_> = candidates
+            .iter()
+            .flat_map(|candidate| slots.iter().map(move |slot| (*candidate, *slot)))
+            .filter(|(candidate, slot)| self.result(candidate, *slot).is_none())
+            .collect();
+        for batch in missing.chunks(self.jobs) {
+            if self.is_spent() {
+                return;
+            }
+            self.run_batch(batch);
+        }
+    }
+
+    /// Decides from the cached results whether the candidate fails in `required` of `slots`.
+    fn decide(&self, candidate: &Candidate<'_>, slots: &[usize], required: usize) -> Decision {
+        // When one failure is enough, results after a slot that was not run are ignored. The
+        // first failing slot is then the same, whatever else happens to be cached.
+        let results: Vec<Option<bool>> = slots
+            .iter()
+            .map(|slot| self.result(candidate, *slot))
+            .take_while(|result| required != 1 || result.is_some())
+            .collect();
+        let count = |fails: bool| results.iter().filter(|r| **r == Some(fails)).count();
+        let (failed, passed) = (count(true), count(false));
+        if failed >= required {
+            return Decision::Accepted;
+        }
+        if passed + required > slots.len() {
+            return Decision::Rejected;
+        }
+        let fewest_runs = (required - failed).min(slots.len() + 1 - required - passed);
+        let untried = |slot: &usize| self.result(candidate, *slot).is_none();
+        let untried = slots.iter().copied().filter(untried);
+        Decision::Pending(untried.take(fewest_runs).collect())
+    }
+
+    /// Returns the index of the first candidate that fails in `required` of `slots`.
+    fn first_accepted(
+        &mut self,
+        candidates: &[Candidate<'_>],
+        slots: &[usize],
+        required: usize,
+    ) -> Option<usize> {
+        loop {
+            let mut batch = Vec::new();
+            for (index, candidate) in candidates.iter().enumerate() {
+                match self.decide(candidate, slots, required) {
+                    Decision::Accepted if batch.is_empty() => return Some(index),
+                    // An earlier candidate is still undecided, but no later one can be first.
+                    Decision::Accepted => break,
+                    Decision::Rejected => {}
+                    Decision::Pending(slots) => {
+                        batch.extend(slots.into_iter().map(|slot| (candidate, slot)))
+                    }
+                }
+                if batch.len() >= self.jobs {
+                    break;
+                }
+            }
+            if batch.is_empty() || self.is_spent() {
+                return None;
+            }
+            batch.truncate(self.jobs);
+            self.run_batch(&batch);
+        }
+    }
+}
+
+/// Returns the number of seeds with which all variations of `plan` are run before any is dropped.
+///
+/// Cheaper plans get more seeds. The cost is estimated from the plan, because measured CPU time
+/// would make the search nondeterministic.
+fn screening_seeds(plan: &Plan) -> usize {
+    let node_seconds = plan.duration.as_secs_f64() * f64::from(plan.nodes());
+    ((10.0 / node_seconds) as usize).clamp(2, 8)
+}
+
+impl Oracle for TrialOracle<'_> {
+    fn first(&mut self, candidates: &[Plan]) -> Option<usize> {
+        let candidates: Vec<_> = candidates.iter().map(Candidate::new).collect();
+        let mut slots = self.all_slots();
+        if self.required_failures > 1 {
+            slots.sort_by_key(|slot| Reverse(self.passes[*slot]));
+            return self.first_accepted(&candidates, &slots, self.required_failures);
+        }
+        slots.sort_by_key(|slot| *slot != self.failing_slot);
+        slots.truncate(self.attempts);
+        let index = self.first_accepted(&candidates, &slots, 1)?;
+        let fails = |slot: &usize| self.result(&candidates[index], *slot) == Some(true);
+        self.failing_slot = slots.into_iter().find(fails)?;
+        Some(index)
+    }
+
+    fn run_of(&mut self, accepted: &Plan) -> Option<(Vec<Entry>, SimTime)> {
+        let seed = self.failing_seed(accepted);
+        (self.rerun)(accepted, seed)
+    }
+
+    fn width(&self) -> usize {
+        self.jobs
+    }
+
+    fn is_spent(&self) -> bool {
+        self.cpu_s >= self.budget_s || self.cancel.load(Ordering::Relaxed)
+    }
+
+    fn persist(&mut self, persist: bool) {
+        self.attempts = if persist {
+            PERSISTENT_ATTEMPTS
+        } else {
+            ATTEMPTS
+        };
+    }
+
+    fn score(&mut self, plan: &Plan) -> usize {
+        let (candidate, slots) = (Candidate::new(plan), self.all_slots());
+        self.run_all(&[&candidate], &slots);
+        self.count_failures(&candidate, &slots)
+    }
+
+    fn steadier(&mut self, current: &Plan, variations: &[Plan]) -> Option<(usize, usize)> {
+        let current = Candidate::new(current);
+        let variations: Vec<_> = variations.iter().map(Candidate::new).collect();
+        // A more reliable variation must fail in a slot in which the current plan passes, so those
+        // slots go first.
+        let (passing, failing): (Vec<usize>, Vec<usize>) = self
+            .all_slots()
+            .into_iter()
+            .partition(|slot| self.result(&current, *slot) != Some(true));
+        let slots = [&passing[..], &failing[..]].concat();
+
+        // Successive halving: each round adds a slot and drops the weaker half of the variations.
+        let mut remaining: Vec<usize> = (0..variations.len()).collect();
+        for count in screening_seeds(current.plan).min(passing.len())..=slots.len() {
+            let contenders: Vec<_> = remaining.iter().map(|index| &variations[*index]).collect();
+            self.run_all(&contenders, &slots[..count]);
+            let failures =
+                |index: &usize| self.count_failures(&variations[*index], &slots[..count]);
+            remaining.retain(|index| failures(index) > 0);
+            // Ties go to the earlier variation, which changes the plan less.
+            remaining.sort_by_key(|index| (Reverse(failures(index)), *index));
+            if remaining.len() <= FINALISTS {
+                break;
+            }
+            remaining.truncate(remaining.len().div_ceil(2).max(FINALISTS));
+        }
+
+        let (mut best, mut best_score) = (None, failing.len());
+        for index in remaining {
+            if best_score + 1 >= self.seeds.len() || self.is_spent() {
+                break;
+            }
+            let accepted = self.first_accepted(&variations[index..=index], &slots, best_score + 1);
+            if accepted.is_some() {
+                self.run_all(&[&variations[index]], &slots);
+                best = Some(index);
+                best_score = self.count_failures(&variations[index], &slots);
+            }
+        }
+        best.map(|index| (index, best_score))
+    }
+
+    fn trials(&self) -> usize {
+        self.seeds.len()
+    }
+
+    fn demand(&mut self, score: usize) {
+        self.required_failures = score;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::{ClientId, EntryKind, Op, OpId, stream};
+    use squall_scenario::{
+        plan,
+        shrink::shrink,
+        testing::{Note, parse},
+    };
+
+    const SCENARIO: &str = "
+format: 1
+name: lucky
+cluster: { nodes: 3 }
+workloads: [ notes: { clients: 3, keys: 2 } ]
+duration: 9s
+faults:
+  - every: 1s..2s
+    partition: { isolate: leader, for: 1s }
+";
+
+    fn original_plan() -> Plan {
+        plan(&parse("lucky", SCENARIO).unwrap(), 1)
+    }
+
+    fn seeds() -> Vec<u64> {
+        (100..112).collect()
+    }
+
+    #[test]
+    fn result_does_not_depend_on_the_number_of_jobs() {
+        // The original plan always fails. Other plans with a fault fail with two of three seeds.
+        let original = original_plan();
+        let original_yaml = original.to_yaml_text();
+        let trial = |plan: &Plan, seed: u64| {
+            let yaml = plan.to_yaml_text();
+            let triggers = !stream(seed, &yaml).bits().is_multiple_of(3);
+            Trial {
+                fails: yaml == original_yaml || (triggers && !plan.faults.is_empty()),
+                cpu_s: 0.001,
+            }
+        };
+        let history: Vec<Entry> = (0..60)
+            .map(|i| Entry {
+                t: SimTime(i * 100_000_000),
+                what: EntryKind::Invoke {
+                    client: ClientId(i as u32 % 3 + 1),
+                    op: OpId(i),
+                    ask: Op::new(Note::Put(format!("v{i}"))),
+                },
+            })
+            .collect();
+        let shrink_with = |jobs: usize| {
+            let cancel = AtomicBool::new(false);
+            let mut oracle = TrialOracle::new(&trial, seeds(), 60.0, jobs, &cancel);
+            let shrunk = shrink(&original, &history, SimTime(6_000_000_000), &mut oracle);
+            let seed = oracle.failing_seed(&shrunk);
+            assert!(
+                trial(&shrunk, seed).fails,
+                "the shrunk plan must fail with the returned seed"
+            );
+            (shrunk.to_yaml_text(), seed)
+        };
+        let sequential = shrink_with(1);
+        assert_eq!(sequential, shrink_with(2));
+        assert_eq!(sequential, shrink_with(7));
+    }
+
+    #[test]
+    fn runs_only_the_trials_that_a_decision_needs() {
+        let trial = |_: &Plan, seed: u64| Trial {
+            fails: seed < 110,
+            cpu_s: 0.001,
+        };
+        let cancel = AtomicBool::new(false);
+        let mut oracle = TrialOracle::new(&trial, seeds(), 60.0, 2, &cancel);
+        let original = original_plan();
+        assert_eq!((oracle.score(&original), oracle.runs), (10, 12));
+        oracle.demand(11);
+        let other = original.with_world_seed(7);
+        assert_eq!(
+            (oracle.first(std::slice::from_ref(&other)), oracle.runs),
+            (None, 14),
+            "the two seeds that have rejected a candidate must be tried first"
+        );
+        assert_eq!(
+            (oracle.first(&[other]), oracle.runs),
+            (None, 14),
+            "results must be cached"
+        );
+        oracle.demand(10);
+        assert_eq!((oracle.first(&[original]), oracle.runs), (Some(0), 14));
+    }
+}

@@ -1,0 +1,228 @@
+//! Finds the violation in a failing plan, and tests whether modified plans reproduce it.
+//!
+//! Every run here is a [`Job`], so these functions can be called repeatedly for any system.
+
+use crate::{
+    Error, Systems, history,
+    isolate::{Job, job_cpu_s},
+    run::{CheckedRun, StopAt, has_violation, run_once, run_with_overrides},
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{History, OpId, Party, SimTime, stream};
+use squall_judge::{Verdict, Witness, unexplained};
+use squall_report::fingerprint;
+use squall_run::{Otherwise, Spared};
+use squall_scenario::Plan;
+use std::fmt;
+
+/// The identity of a violation. Two runs fail in the same way if both fields are equal.
+///
+/// It displays as `checker/kind`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Violation {
+    /// The name of the checker that reported the violation.
+    pub checker: String,
+    /// The kind of the checker's witness.
+    pub kind: String,
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.checker, self.kind)
+    }
+}
+
+/// The result of testing one plan for a violation.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct Trial {
+    /// True if the run had the violation.
+    pub(crate) fails: bool,
+    pub(crate) cpu_s: f64,
+}
+
+impl Violation {
+    fn matches(&self, checker: &str, witness: &Witness) -> bool {
+        checker == self.checker && witness.kind == self.kind
+    }
+
+    /// Tests a plan for this violation, using only the violation's checker.
+    pub(crate) fn test(&self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
+        CandidateJob(self.clone()).run(plan, systems)
+    }
+
+    /// Tests a plan for this violation, with `overrides` applied to the run.
+    pub(crate) fn test_with_overrides(
+        &self,
+        plan: &Plan,
+        overrides: Otherwise,
+        systems: &Systems,
+    ) -> Result<Trial, Error> {
+        let job = VariantJob {
+            violation: self.clone(),
+            rerandomize: overrides.drawn_anew,
+            spared: overrides.spared.map(|spared| match spared {
+                Spared::Link(a, b) => (a, Some(b)),
+                Spared::Party(host) => (host, None),
+            }),
+            stop_clients_at: overrides.clients_leave,
+        };
+        job.run(plan, systems)
+    }
+}
+
+/// Returns the `index`th of a fixed sequence of timing seeds that is independent of any plan.
+pub(crate) fn timing_seed(index: u64) -> u64 {
+    stream(index, "a fresh world seed").bits() >> 1
+}
+
+/// Replaces control characters with spaces, so that `text` is one line and safe for a terminal.
+pub(crate) fn single_line(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
+
+/// The rule for choosing one of a run's violations.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Selection {
+    /// The violation that the plan expects if the run has it, or else the one in its fingerprint.
+    Primary,
+    /// The first violation, which may have caused the others.
+    Earliest,
+    /// Only this violation.
+    Matching(Violation),
+}
+
+impl Selection {
+    fn choose(&self, plan: &Plan, checked: &CheckedRun) -> Option<Failure> {
+        let (checker, witness) = match self {
+            Selection::Primary => {
+                let fingerprint = fingerprint(&checked.report.verdicts);
+                let expected =
+                    witnesses(checked).find(|(checker, _)| plan.expect.checker() == Some(*checker));
+                expected.or_else(|| {
+                    witnesses(checked).find(|(checker, witness)| {
+                        fingerprint == Some(format!("{checker}/{}", witness.kind))
+                    })
+                })
+            }
+            Selection::Earliest => witnesses(checked).min_by_key(|(_, witness)| witness.at),
+            Selection::Matching(violation) => {
+                witnesses(checked).find(|(checker, witness)| violation.matches(checker, witness))
+            }
+        }?;
+        Some(Failure {
+            violation: Violation {
+                checker: checker.to_string(),
+                kind: witness.kind.to_string(),
+            },
+            at: witness.at,
+            summary: single_line(&witness.summary),
+            ops: witness.ops.clone(),
+            cpu_s: job_cpu_s(checked.report.cpu_s),
+        })
+    }
+}
+
+/// Returns the name and witness of each checker that found a violation.
+fn witnesses(checked: &CheckedRun) -> impl Iterator<Item = (&'static str, &Witness)> {
+    let verdicts = checked.report.verdicts.iter();
+    verdicts.filter_map(|(checker, verdict)| match verdict {
+        Verdict::Invalid(witness) => Some((*checker, &**witness)),
+        _ => None,
+    })
+}
+
+/// A violation as it occurred in one run.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Failure {
+    pub(crate) violation: Violation,
+    /// The time at which the checker could first detect the violation.
+    pub(crate) at: SimTime,
+    /// The witness's summary, on one line.
+    pub(crate) summary: String,
+    /// The operations in the witness.
+    pub(crate) ops: Vec<OpId>,
+    /// The CPU-seconds that the run took.
+    pub(crate) cpu_s: f64,
+}
+
+/// Runs a plan and returns the selected violation with the history, or `None` if there is none.
+pub(crate) fn find_failure(
+    plan: &Plan,
+    selection: Selection,
+    systems: &Systems,
+) -> Result<Option<(Failure, History)>, Error> {
+    let pack = systems.get(&plan.system)?;
+    if pack.may_share_process() {
+        // Without a worker, the history need not be encoded and decoded.
+        let checked = run_once(plan, systems)?;
+        let failure = selection.choose(plan, &checked);
+        return Ok(failure.map(|failure| (failure, checked.run.history)));
+    }
+    let Some((failure, lines)) = FindFailureJob(selection).run(plan, systems)? else {
+        return Ok(None);
+    };
+    Ok(Some((failure, history::decode(&lines, &*pack)?)))
+}
+
+/// The job behind [`find_failure`]. It returns the history in encoded form.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct FindFailureJob(Selection);
+
+impl Job for FindFailureJob {
+    const NAME: &'static str = "find-failure";
+    type Output = Option<(Failure, String)>;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let checked = run_once(plan, systems)?;
+        let failure = self.0.choose(plan, &checked);
+        Ok(failure.map(|failure| (failure, history::encode(&checked.run.history))))
+    }
+}
+
+/// The job behind [`Violation::test`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CandidateJob(Violation);
+
+impl Job for CandidateJob {
+    const NAME: &'static str = "candidate";
+    type Output = Trial;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
+        let (fails, cpu_s) = has_violation(plan, (&self.0.checker, &self.0.kind), systems)?;
+        let cpu_s = job_cpu_s(cpu_s);
+        Ok(Trial { fails, cpu_s })
+    }
+}
+
+/// The job behind [`Violation::test_with_overrides`], with the overrides in serializable form.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct VariantJob {
+    violation: Violation,
+    /// The time from which the run uses another timing seed, and that seed.
+    rerandomize: Option<(SimTime, u64)>,
+    /// The host, or the link between two hosts, that faults do not affect.
+    spared: Option<(Party, Option<Party>)>,
+    stop_clients_at: Option<SimTime>,
+}
+
+impl Job for VariantJob {
+    const NAME: &'static str = "variant";
+    type Output = Trial;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
+        let overrides = Otherwise {
+            drawn_anew: self.rerandomize,
+            spared: self.spared.map(|spared| match spared {
+                (a, Some(b)) => Spared::Link(a, b),
+                (host, None) => Spared::Party(host),
+            }),
+            clients_leave: self.stop_clients_at,
+        };
+        let violation = self.violation;
+        let stop_at = StopAt::violation(&violation.checker, &violation.kind);
+        let checked = unexplained(|| run_with_overrides(plan, overrides, Some(stop_at), systems))?;
+        let fails = witnesses(&checked).any(|(name, witness)| violation.matches(name, witness));
+        let cpu_s = job_cpu_s(checked.report.cpu_s);
+        Ok(Trial { fails, cpu_s })
+    }
+}
