@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn non_prefix_violation_is_unknown_in_truncated_history() {
-        let ask = |client, op| EntryKind::Invoke {
+        let invoke = |client, op| EntryKind::Invoke {
             client: ClientId(client),
             op: OpId(op),
             ask: Untyped("get".into()).into(),
@@ -230,8 +230,8 @@ mod tests {
                 within: 100,
                 nodes: vec![NodeId(1)],
             },
-            ask(1, 1),
-            ask(2, 2),
+            invoke(1, 1),
+            invoke(2, 2),
             EntryKind::Ok {
                 op: OpId(1),
                 output: Untyped("got".into()).into(),

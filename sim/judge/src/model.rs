@@ -39,7 +39,7 @@ where
     by_model_of(
         &view.ops().iter().collect::<Vec<_>>(),
         model,
-        |ask| ask.get::<M::Input>().cloned(),
+        |request| request.get::<M::Input>().cloned(),
         |output| output.get::<M::Output>().cloned(),
     )
 }

@@ -183,7 +183,7 @@ mod tests {
             ops,
             surviving: vec![],
         };
-        let judged = Judged {
+        let results = Judged {
             verdicts: vec![("log", Verdict::Invalid(Box::new(witness)))],
             not_applicable: vec![],
             facts: Facts::default(),
@@ -196,7 +196,7 @@ mod tests {
                 sometimes: &[],
                 canary: None,
             },
-            judged,
+            results,
             "d",
         );
         FailureSummary::of(&report, &history, &|checker, kind| {

@@ -70,12 +70,12 @@ impl RunReport {
     }
 
     /// Creates the report of a checked run. The cost, trace and replay fields start out empty.
-    pub fn of(plan: &Judging<'_>, judged: Judged, digest: &str) -> RunReport {
+    pub fn of(plan: &Judging<'_>, results: Judged, digest: &str) -> RunReport {
         let Judged {
             verdicts,
             not_applicable,
             facts,
-        } = judged;
+        } = results;
         RunReport {
             scenario: plan.scenario.to_string(),
             seed: plan.seed.to_string(),

@@ -193,14 +193,14 @@ impl Sweep {
     /// Returns the failed runs, grouped by scenario.
     pub fn failures(&self) -> Vec<&Record> {
         // Use the order of selection, and put scenarios that were not selected last.
-        let place = |name: &str| {
+        let rank = |name: &str| {
             self.selected
                 .iter()
                 .position(|s| s.scenario == name)
                 .unwrap_or(usize::MAX)
         };
         let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
-        all.sort_by_key(|(name, _)| place(name));
+        all.sort_by_key(|(name, _)| rank(name));
         all.into_iter()
             .flat_map(|(_, tally)| tally.full_records())
             .filter(|r| r.meaning() == Meaning::Failed)
@@ -331,7 +331,7 @@ impl Sweep {
         let named = |s| -> Vec<(&str, &str, usize)> {
             let s: &Selected = s;
             let tally = self.tally(&s.scenario);
-            let judged = |name: &String| {
+            let has_verdict = |name: &String| {
                 tally
                     .verdict_counts
                     .get(name)
@@ -340,7 +340,7 @@ impl Sweep {
             let never = s
                 .checkers
                 .iter()
-                .filter(|name| tally.len() > 0 && !judged(name));
+                .filter(|name| tally.len() > 0 && !has_verdict(name));
             never
                 .map(|name| (s.scenario.as_str(), name.as_str(), tally.len()))
                 .collect()

@@ -194,22 +194,22 @@ fn check(check: &CheckReport<'_>) -> String {
 }
 
 fn by_model(by: &ByModel<'_>, object: &mut Value) {
-    let judged = by.judged;
+    let results = by.judged;
     object["format"] = by.format.into();
     object["model"] = by.model.into();
     object["read_cpu_ms"] = ms(by.took.0).into();
     object["check_cpu_ms"] = ms(by.took.1).into();
     object["peak_mb"] = by.peak_mb.round().into();
     // The check may have been stopped before the calls were counted.
-    if judged.keys > 0 {
-        object["calls"] = judged.calls.into();
-        object["keys"] = judged.keys.into();
+    if results.keys > 0 {
+        object["calls"] = results.calls.into();
+        object["keys"] = results.keys.into();
     }
-    if !judged.remarks.is_empty() {
+    if !results.remarks.is_empty() {
         let remark = |r: &Remark| json!({ "count": r.count, "what": r.what, "line": r.line });
-        object["remarks"] = judged.remarks.iter().map(remark).collect();
+        object["remarks"] = results.remarks.iter().map(remark).collect();
     }
-    match &judged.verdict {
+    match &results.verdict {
         Found::Linearizable(orders) if by.witness => {
             let orders = orders.iter().map(|(key, order)| {
                 json!({ "key": key.as_ref().map(ToString::to_string), "order": ids(order) })

@@ -21,7 +21,7 @@ pub(super) fn report(verdict: Verdict) -> RunReport {
         sometimes: &[],
         canary: None,
     };
-    let judged = Judged {
+    let results = Judged {
         verdicts: vec![("raft", verdict)],
         not_applicable: vec!["lease"],
         facts: Facts::default(),
@@ -40,7 +40,7 @@ pub(super) fn report(verdict: Verdict) -> RunReport {
     };
     RunReport {
         told: vec![log],
-        ..RunReport::of(&plan, judged, "d1")
+        ..RunReport::of(&plan, results, "d1")
     }
 }
 
@@ -594,7 +594,7 @@ fn check_lists_each_checker_and_the_reason_for_stopping() {
 }
 
 fn by_model<'h>(
-    judged: &'h squall_linear::Judged,
+    results: &'h squall_linear::Judged,
     whole: bool,
     history: Option<&'h RawHistory>,
 ) -> CheckReport<'h> {
@@ -602,7 +602,7 @@ fn by_model<'h>(
     let by = ByModel {
         model: "register",
         format: "edn",
-        judged,
+        judged: results,
         history,
         witness: true,
         whole,
@@ -626,11 +626,11 @@ fn model_check_reports_its_counterexample() {
         .iter()
         .find(|m| m.name == "register")
         .unwrap();
-    let judged = (model.judge)(&history, &mut Options::default()).unwrap();
+    let results = (model.judge)(&history, &mut Options::default()).unwrap();
     let of = |name: &str, check: &CheckReport<'_>| {
         render_check(Format::named(name).unwrap(), check).unwrap()
     };
-    let check = by_model(&judged, true, Some(&history));
+    let check = by_model(&results, true, Some(&history));
     let text = of("text", &check);
     assert!(
         text.starts_with(
@@ -657,11 +657,11 @@ fn model_check_reports_its_counterexample() {
             .starts_with("::error file=h.edn,title=register/no-order::call 2 cannot be linearized")
     );
     // A linearizable but truncated history is `unknown`.
-    let judged = squall_linear::Judged {
+    let results = squall_linear::Judged {
         verdict: Found::Linearizable(vec![]),
-        ..judged
+        ..results
     };
-    let check = by_model(&judged, false, None);
+    let check = by_model(&results, false, None);
     assert_eq!(check.judgement(), Judgement::Unknown);
     assert!(of("text", &check).contains("(CPU); the history is truncated\n"));
     assert!(

@@ -68,12 +68,12 @@ fn points(
 ) -> Vec<(usize, f64)> {
     let step = 0.8 / (order.len() + 1) as f64;
     let mut last = 0.0_f64;
-    let place = |id: &OpId| {
+    let point = |id: &OpId| {
         let row = ops.iter().position(|op| op.id == *id)?;
         last = last.max(moments[&ops[row].invoked_at] as f64) + step;
         Some((row, last))
     };
-    order.iter().filter_map(place).collect()
+    order.iter().filter_map(point).collect()
 }
 
 fn picture(ops: &[&CompletedOp], surviving: &Surviving) -> Markup {
@@ -87,7 +87,7 @@ fn picture(ops: &[&CompletedOp], surviving: &Surviving) -> Markup {
         .iter()
         .flat_map(ends)
         .flatten()
-        .map(|place| (place, 0))
+        .map(|index| (index, 0))
         .collect();
     moments
         .values_mut()

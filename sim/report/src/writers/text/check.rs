@@ -19,16 +19,21 @@ macro_rules! say {
 /// Returns the verdict line.
 pub(super) fn head(check: &CheckReport<'_>) -> String {
     let verdict = check.judgement().word().to_uppercase();
-    let JudgedBy::Model(ByModel { model, judged, .. }) = &check.by else {
+    let JudgedBy::Model(ByModel {
+        model,
+        judged: results,
+        ..
+    }) = &check.by
+    else {
         return format!("{verdict}  {}\n", flat(&check.file));
     };
-    let calls = if judged.calls == 1 {
+    let calls = if results.calls == 1 {
         "1 call".to_string()
     } else {
-        format!("{} calls", judged.calls)
+        format!("{} calls", results.calls)
     };
     // The check may have been stopped before the calls were counted.
-    let counted = match judged.keys {
+    let counted = match results.keys {
         0 => String::new(),
         1 => format!(": {calls}, 1 key"),
         keys => format!(": {calls}, {keys} keys"),
@@ -49,8 +54,8 @@ pub(super) fn rest(check: &CheckReport<'_>) -> String {
 }
 
 fn by_model(out: &mut String, by: &ByModel<'_>) {
-    let judged = by.judged;
-    for remark in &judged.remarks {
+    let results = by.judged;
+    for remark in &results.remarks {
         say!(out, "note: {}", flat(&remark.to_string()));
     }
     let [read, check] = [by.took.0, by.took.1].map(|time| (time.as_secs_f64() * 1e6).round() / 1e3);
@@ -63,7 +68,7 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
         out,
         "{read:.1} ms to read, {check:.1} ms to check (CPU){cut}"
     );
-    match (&judged.verdict, by.history) {
+    match (&results.verdict, by.history) {
         (Found::Linearizable(orders), _) if by.witness && orders.is_empty() => {
             say!(out, "\nThe order was not computed within the limits.")
         }
